@@ -52,6 +52,34 @@ public:
         return ask<folder_changes>(&hosted::changes, std::forward<Token>(token), cursor);
     }
 
+    /// Completes once this node holds the lock, and this disk has the edits of all earlier holders that unlocked without
+    /// an error. See docs/operating/locks.md.
+    ///
+    /// Signature: `void(error_code, folder_lock)`. Errors: busy, timed_out, needs_person, refused, read_only,
+    /// would_block, invalid_argument. The result's failure() gives the reason.
+    template <class Token>
+    auto async_lock(lock_options wanted, Token&& token) {
+        return ask<folder_lock>(&hosted::lock, std::forward<Token>(token), std::move(wanted));
+    }
+    /// Commits the files that were closed here before the call, and then frees the lock. It goes on after a cancellation.
+    ///
+    /// Signature: `void(error_code, std::string reason)`. errc::needs_person: an edit of this node could not be read, or
+    /// met a conflict. errc::lock_lost: the edits still arrive, but another holder may have missed them.
+    template <class Token>
+    auto async_unlock(folder_lock lock, Token&& token) {
+        return ask<std::string>(&hosted::unlock, std::forward<Token>(token), std::move(lock));
+    }
+    /// Completes when the lock is released, or with an error when the work under it must stop.
+    ///
+    /// Signature: `void(error_code)`. errc::would_block: such a call for this lock is pending.
+    template <class Token>
+    auto async_lock_ended(folder_lock lock, Token&& token) {
+        auto begin = [held = std::move(lock)](embed::node_host&, hosted& node, const embed::call_ptr<>& c) {
+            node.locks().await_end(held, c);
+        };
+        return on_node<void(error_code)>(std::move(begin), std::forward<Token>(token));
+    }
+
     // A path is relative to the directory, and "" is the directory itself. errc::invalid_argument: a path has ".", ".."
     // or an empty name, or is in `.lockstep`.
 

@@ -235,7 +235,7 @@ TEST_CASE("truncated, damaged and newer snapshots are rejected") {
 TEST_CASE("a tree_decoder repeats its first error") {
     const auto good = encode(example());
     tree_decoder newer;
-    const std::byte version{3};
+    const std::byte version{4};
     CHECK(newer.feed(byte_view(&version, 1)).error() == errc::newer_format);
     CHECK(newer.feed(from_hex("00").view()).error() == errc::newer_format);
     CHECK(newer.feed(good.view()).error() == errc::newer_format);

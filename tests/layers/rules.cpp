@@ -58,6 +58,7 @@ const std::map<std::string, names>& folder_table() {
         {"member/commands/", {}},
         {"member/start/", member_values},
         {"member/changes/", with(member_values, {"start/"})},
+        {"node/locks/", {}},
         {"node/state/", node_values},
         {"node/report/", node_values},
         {"node/parts/", with(node_values, {"state/"})},

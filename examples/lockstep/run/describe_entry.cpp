@@ -18,6 +18,9 @@ std::string_view verb_of(lockstep::folder::operation what) {
         case operation::set_attributes: return "changed the mode or time of";
         case operation::replace: return "replaced";
         case operation::purge: return "purged the history of";
+        case operation::lock: return "asked for the lock";
+        case operation::renew: return "renewed the lock";
+        case operation::unlock: return "ended a request for the lock";
     }
     return "changed";
 }

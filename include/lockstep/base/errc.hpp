@@ -73,6 +73,8 @@ enum class errc {
     // other users of the machine
     foreign_owner,  ///< the node's state or `.lockstep` belongs to another user
     foreign_link,   ///< the path contains a symlink that another user could have placed
+    // locks
+    lock_lost,  ///< the lock was not renewed in time, and another holder may have it
 };
 
 /// The error category of `errc`. message() returns a short lower-case phrase without a full stop.
@@ -150,6 +152,7 @@ public:
             case errc::needs_person: return "a user must act first";
             case errc::rolled_back: return "the state of this node was rolled back";
             case errc::foreign_owner: return "the node's state or .lockstep belongs to another user";
+            case errc::lock_lost: return "the lock was lost";
             case errc::foreign_link:
                 return "the path contains a symbolic link that another user could have placed: name its target instead";
             case errc::other: break;

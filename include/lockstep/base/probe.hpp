@@ -68,6 +68,9 @@ namespace lockstep {
     X(parents_made_anew)                                                                                               \
     X(duplicate_command_dropped)                                                                                       \
     X(gap_in_session)                                                                                                  \
+    X(lock_released)                                                                                                   \
+    X(lock_expiry_proposed)                                                                                            \
+    X(lock_requests_installed)                                                                                         \
     X(command_fenced)                                                                                                  \
     X(mode_set_elsewhere_kept)                                                                                         \
     /* sync: scanning */                                                                                               \

@@ -62,7 +62,7 @@ private:
     LOCKSTEP_DECL void take(byte_view piece);
     LOCKSTEP_DECL void take_record(const shared_bytes& bytes);
 
-    enum class stage : std::uint8_t { version, entries, sessions, purges, ended };
+    enum class stage : std::uint8_t { version, entries, sessions, purges, locks, ended };
     stage stage_ = stage::version;
     std::uint8_t version_ = 0;
     byte_buffer held_;  // the start of an incomplete record

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/embed/call.hpp>
+#include <lockstep/embed/hosted_locks.hpp>
 #include <lockstep/embed/hosted_node.hpp>
 #include <lockstep/folder/tree_path.hpp>
 #include <lockstep/node/any_folder_node.hpp>
@@ -56,6 +57,10 @@ public:
             cursor, [c, counted = readers_](folder_changes found) { c->complete({}, std::move(found)); });
         c->on_cancel = [this, number] { face().give_up_changes(number); };
     }
+
+    virtual hosted_locks& locks() = 0;
+    virtual void lock(const lock_options& wanted, const call_ptr<folder_lock>& c) = 0;
+    void unlock(const folder_lock& held, const call_ptr<std::string>& c) { locks().unlock(held, c); }
 
     void decide_removals(const std::string& path, removal_choice choice, const call_ptr<std::size_t>& c) {
         if (!folder::is_tree_path(path)) return c->fail(errc::invalid_argument);

@@ -38,13 +38,25 @@ public:
         };
         founding_.check(founding_rules_of(options_, state_path(options_), !options_.peers.empty()), std::move(checked));
     }
+    hosted_locks& locks() override { return locks_; }
+    void lock(const lock_options& wanted, const call_ptr<folder_lock>& c) override {
+        locks_.lock(wanted, c);
+        if (lock_timer_ == 0) keep_locks();
+    }
     void stop() override {
+        rt_.cancel(std::exchange(lock_timer_, 0));
         server.reset();
         founding_.stop();
         hosting::stop();
     }
 
 private:
+    void keep_locks() {
+        locks_.turn();
+        lock_timer_ =
+            locks_.empty() ? 0 : rt_.schedule(rt_.now() + hosted_locks::turn_interval, [this] { keep_locks(); });
+    }
+
     void start_node(unique_function<void(error_code, std::string)> started) {
         // This blocks the loop, on which nothing else runs yet.
         if (const start_result refused = directories_.create(options_); refused.code) {
@@ -64,6 +76,8 @@ private:
     typename P::byte_streams streams_;
     founding_guard<P> founding_{rt_, fs_, streams_};
     folder_directories<typename P::file_system> directories_;
+    hosted_locks locks_{node().locks()};
+    timer_id lock_timer_ = 0;
 };
 
 template <class Policies>

@@ -46,6 +46,7 @@ public:
         return node_.decide_removals(path, choice);
     }
     lockstep::history::reader& history() override { return node_.history(); }
+    lock_service& locks() override { return node_.locks(); }
 
     invite_result invite(node_id replaces, newcomer_role role) override { return node_.invite(replaces, role); }
     std::uint64_t change_members(const member_change& change, duration timeout,

@@ -18,7 +18,16 @@ enum class operation : std::uint8_t {
     replace = 6,         ///< a change of type (`rm a; mkdir a`): removes `entry`, then acts like `create`
     /// Destroys the former contents at and below `path`. It has no sequence number; `entry` identifies the request.
     purge = 7,
+    // For these three, `path` is the name of a lock, and `entry` identifies the request. See locks.hpp.
+    lock = 8,   ///< queues a request; its id is {session, sequence} of this command
+    renew = 9,  ///< keeps the session's request from expiring, if it holds the lock
+    /// Ends a request of the session. With a `content_base`, it ends any request that was last renewed at that index.
+    unlock = 10,
 };
+
+constexpr bool is_about_lock(operation what) noexcept {
+    return what == operation::lock || what == operation::renew || what == operation::unlock;
+}
 
 /// `where` is the parent and name that the proposing node saw on its disk. `path` is the same place as a full
 /// path ("a/b/c"); it is used if the parent directory no longer exists. Fields that the operation does not use
@@ -46,6 +55,8 @@ struct command {
     bool sets_mtime = true;
     /// When the author proposed it, in milliseconds since the Unix epoch; 0: unknown. Only the history reads it.
     std::int64_t stamp_ms = 0;
+    std::uint32_t ttl_ms = 0;  ///< for lock
+    bool queues = false;       ///< for lock: if false, it is refused while the lock is held
     friend bool operator==(const command&, const command&) = default;
 };
 

@@ -1,5 +1,5 @@
-// The replicated directory as a value: entries by id and by name, each node's session, and a digest. It enforces the
-// structure of a tree, not the rules for commands (see apply.hpp).
+// The replicated directory as a value: entries by id and by name, each node's session, the locks, and a digest. It
+// enforces the structure of a tree, not the rules for commands (see apply.hpp).
 #pragma once
 
 #include <lockstep/base/assert.hpp>
@@ -7,6 +7,7 @@
 #include <lockstep/base/persistent_index.hpp>
 #include <lockstep/base/shared_record.hpp>
 #include <lockstep/folder/entry.hpp>
+#include <lockstep/folder/locks.hpp>
 
 #include <algorithm>
 #include <compare>
@@ -121,13 +122,16 @@ public:
     /// Total size of all files.
     std::uint64_t bytes() const noexcept { return bytes_; }
 
-    /// Returns a hash of all entries, sessions and purges. It does not depend on the order in which changes were made.
+    /// Returns a hash of all entries, sessions, purges and locks. It does not depend on the order of changes.
     LOCKSTEP_DECL std::uint64_t digest() const noexcept;
     /// Like digest(), but only of the entries.
     std::uint64_t entries_digest() const noexcept { return entries_sum_; }
 
     /// The newest purges, oldest first.
     std::span<const purge> purges() const noexcept { return purges_ ? *purges_ : std::span<const purge>(); }
+
+    /// Valid until this tree is changed.
+    lock_requests locks() const noexcept { return locks_ ? *locks_ : lock_requests(); }
 
     std::optional<session_state> session(node_id node) const {
         const node_session* const s = sessions_.find(node);
@@ -146,6 +150,9 @@ public:
     LOCKSTEP_DECL void set_session(node_id node, session_state state);
     /// Forgets the oldest purge if there are more than purges_max.
     LOCKSTEP_DECL void add_purge(purge newest);
+    /// Adds a request, or replaces the one with its name and fence. These two are linear in the number of requests.
+    LOCKSTEP_DECL void put_lock(const lock_request& request);
+    LOCKSTEP_DECL void erase_locks(std::span<const entry_id> ids);
 
     /// Builds a tree from entries sorted by id. `by_place` holds indexes into `by_id`, sorted by parent and name.
     /// Nothing is validated: use tree_builder for untrusted input.
@@ -161,7 +168,8 @@ public:
     }
 
     friend bool operator==(const tree& a, const tree& b) {
-        bool same = a.size() == b.size() && std::ranges::equal(a.purges(), b.purges());
+        bool same = a.size() == b.size() && std::ranges::equal(a.purges(), b.purges()) &&
+                    std::ranges::equal(a.locks(), b.locks());
         diff(a.sessions_, b.sessions_,
              [&](const node_session* x, const node_session* y) { same = same && x && y && x->state == y->state; });
         if (same) diff(a, b, [&](entry_id, const entry*, const entry*) { same = false; });
@@ -188,7 +196,8 @@ private:
     persistent_index<shared_entry, id_of> by_id_;
     persistent_index<const entry*, place_of> by_place_;  ///< by_id_ keeps these entries alive
     persistent_index<shared_record<node_session>, node_of> sessions_;
-    std::shared_ptr<const std::vector<purge>> purges_;  ///< null if there are none
+    std::shared_ptr<const std::vector<purge>> purges_;        ///< null if there are none
+    std::shared_ptr<const std::vector<lock_request>> locks_;  ///< may be null
     std::uint64_t files_ = 0;
     std::uint64_t links_ = 0;
     std::uint64_t bytes_ = 0;

@@ -25,6 +25,8 @@ public:
     [[nodiscard]] LOCKSTEP_DECL bool add_session(node_id node, session_state state);
     /// Returns false and ignores the purge if it is invalid, out of order or one too many.
     [[nodiscard]] LOCKSTEP_DECL bool add_purge(purge p);
+    /// Returns false and ignores the request if it is invalid, out of order or one too many.
+    [[nodiscard]] LOCKSTEP_DECL bool add_lock(lock_request request);
 
     /// Returns the tree and clears the builder. Fails with errc::corrupt if two entries have the same parent and name,
     /// if a parent is missing or not a directory, or if an entry is deeper than depth_max (as in a cycle).
@@ -40,6 +42,7 @@ private:
     std::vector<shared_entry> entries_;
     std::vector<std::pair<node_id, session_state>> sessions_;
     std::vector<purge> purges_;
+    std::vector<lock_request> locks_;
 };
 
 }  // namespace lockstep::folder

@@ -5,6 +5,7 @@
 #include <lockstep/http/query.hpp>
 #include <lockstep/http/status_json.hpp>
 
+#include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/beast/http/message.hpp>
 #include <boost/beast/http/string_body.hpp>
 
@@ -18,6 +19,7 @@
 
 namespace lockstep::detail {
 
+using admin_stream = boost::asio::generic::stream_protocol::socket;
 using http_status = boost::beast::http::status;
 using http_verb = boost::beast::http::verb;
 using http_request = boost::beast::http::request<boost::beast::http::string_body>;
@@ -44,6 +46,8 @@ struct admin_answer {
     unique_function<void(piece_taker)> pieces{};
     std::optional<std::uint64_t> length{};  ///< of all pieces, if it is known
     bool is_endless = false;                ///< the stream ends as soon as the client closes its sending side
+    /// If set, gets the connection, and the server sends nothing.
+    unique_function<void(admin_stream)> takes_over{};
 
     static admin_answer failure(http_status code, const std::string& why) { return {code, error_json(why)}; }
 };

@@ -169,6 +169,7 @@ private:
     void fail(http_status status, const std::string& why) { respond(admin_answer::failure(status, why)); }
 
     void respond(admin_answer answer) {
+        if (answer.takes_over) return answer.takes_over(stream_.release_socket());
         all_->open.splice(all_->open.end(), all_->open, place_);
         const bool is_streamed = answer.pieces && !header_only_;
         if (is_streamed && !begin_waiting()) return;

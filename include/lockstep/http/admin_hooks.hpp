@@ -33,6 +33,7 @@ struct admin_hooks {
     unique_function<void(std::string path, unique_function<void(path_explanation)>)> why{};
     unique_function<invite_result(newcomer_role)> invite_as{};  ///< like `invite`
     unique_function<member_kind()> kind{};                      ///< without it, the node counts as a data member
+    lock_service* locks = nullptr;  ///< without it, POST /lock is refused. It must outlive the server
 };
 
 /// All hooks but `invite`, `invite_as` and `change_members`. `directory` is absolute. Stop the server before the node.
@@ -41,6 +42,7 @@ inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory)
     hooks.directory = directory;
     hooks.kind = [&node] { return node.kind(); };
     hooks.history = &node.history();
+    hooks.locks = &node.locks();
     hooks.why = [&node](std::string path, auto done) { node.why(std::move(path), std::move(done)); };
     hooks.status = [&node] {
         node.ask_peers();  // the peers' answers appear in the next status

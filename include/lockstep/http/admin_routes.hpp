@@ -7,6 +7,7 @@
 #include <lockstep/http/event_routes.hpp>
 #include <lockstep/http/foreign_requests.hpp>
 #include <lockstep/http/history_routes.hpp>
+#include <lockstep/http/lock_route.hpp>
 #include <lockstep/http/metrics_text.hpp>
 #include <lockstep/http/page_sessions.hpp>
 #include <lockstep/http/request_parameters.hpp>
@@ -44,10 +45,14 @@ public:
         add(tree_routes(history_));
         add(event_routes(history_));
         routes_.push_back(why_route(hooks_));
+        routes_.push_back(locks_.route(hooks_.locks));
     }
 
     /// Answers that are under way no longer use the node.
-    void stop() { history_->reader = nullptr; }
+    void stop() {
+        history_->reader = nullptr;
+        locks_.stop();
+    }
 
     void add(std::vector<admin_route> routes) {
         for (admin_route& route : routes) routes_.push_back(std::move(route));
@@ -286,6 +291,7 @@ private:
     std::vector<std::string> host_names_;
     std::string token_;
     page_sessions sessions_;
+    lock_route locks_;
     shared_history history_ = std::make_shared<history_source>();
     std::vector<admin_route> routes_;
 };

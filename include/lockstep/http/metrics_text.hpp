@@ -78,6 +78,13 @@ inline void write_files(metrics_writer& out, const node_status& s) {
     out.sample("kind", "unwritable", s.unwritable.count);
 }
 
+inline void write_locks(metrics_writer& out, const node_status& s) {
+    std::size_t waiters = 0;
+    for (const lock_status& lock : s.locks) waiters += lock.waiters;
+    out.gauge("locks_held", "Locks that are held in the cluster.", s.locks.size());
+    out.gauge("lock_waiters", "Requests in the cluster that wait for a lock.", waiters);
+}
+
 inline void write_totals(metrics_writer& out, const node_status& s) {
     out.counter("commands_total", "Applied commands.", s.commands);
     out.counter("conflicts_total", "Applied commands that made a conflict copy.", s.conflicts);
@@ -100,6 +107,7 @@ inline std::string metrics_text(const node_status& status) {
     detail::write_roles(out, status);
     detail::write_peers(out, status);
     detail::write_files(out, status);
+    detail::write_locks(out, status);
     detail::write_totals(out, status);
     return out.take();
 }

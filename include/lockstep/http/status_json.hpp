@@ -76,6 +76,14 @@ inline boost::json::array to_json_array(const std::vector<transfer_status>& tran
     return out;
 }
 
+inline boost::json::array to_json_array(const std::vector<lock_status>& locks) {
+    boost::json::array out;
+    for (const auto& one : locks)
+        out.push_back(boost::json::object{
+            {"name", json_text(one.name)}, {"node", one.node.value}, {"fence", one.fence}, {"waiters", one.waiters}});
+    return out;
+}
+
 inline boost::json::value to_json_value(const std::optional<waiting_barrier>& barrier) {
     if (!barrier) return nullptr;
     return boost::json::object{{"age_ms", milliseconds(barrier->age)}, {"missing", json_text(barrier->missing)}};
@@ -163,6 +171,7 @@ inline std::string to_json(const node_status& s) {
         {"ignore_error", detail::json_text(s.ignore_error)},
         {"warnings", std::move(warnings)},
         {"conflict_copies", detail::to_json_array(s.conflict_copies)},
+        {"locks", detail::to_json_array(s.locks)},
         {"barrier", detail::to_json_value(s.barrier)},
         {"members", detail::to_json_array(s.members.list)},
         {"encrypted", s.members.encrypted},

@@ -246,6 +246,7 @@ public:
     }
 
     const sync::edit_tracker& tracker() const noexcept { return tracker_; }
+    std::uint64_t take_sequence() noexcept { return tracker_.take_sequence(); }
     bool root_missing() const noexcept { return paused_for_ && paused_for_ != errc::too_many_open_files; }
     /// Why no committed changes can be written to this disk. Empty if they can.
     error_code disk_trouble() const noexcept {

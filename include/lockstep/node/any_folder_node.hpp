@@ -4,6 +4,7 @@
 #include <lockstep/history/reader.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/node/folder_changes.hpp>
+#include <lockstep/node/locks/lock_service.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/node/path_explanation.hpp>
 #include <lockstep/node/status.hpp>
@@ -41,6 +42,7 @@ public:
     virtual void why(std::string path, unique_function<void(path_explanation)> done) = 0;
     virtual std::size_t decide_removals(const std::string& path, removal_choice choice) = 0;
     virtual lockstep::history::reader& history() = 0;
+    virtual lock_service& locks() = 0;
 
     virtual invite_result invite(node_id replaces, newcomer_role role) = 0;
     virtual std::uint64_t change_members(const member_change& change, duration timeout,

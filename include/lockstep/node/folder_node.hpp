@@ -8,6 +8,7 @@
 #include <lockstep/member/member.hpp>
 #include <lockstep/mirror/barrier/barriers.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
+#include <lockstep/node/locks/lock_calls.hpp>
 #include <lockstep/node/parts/cluster_contact.hpp>
 #include <lockstep/node/parts/folder_options.hpp>
 #include <lockstep/node/parts/folder_readiness.hpp>
@@ -94,6 +95,7 @@ public:
         }
         alive_.end();
         barriers_.stop();
+        locks_.stop();
         explainer_.stop();
         rendezvous_.stop();
         start_.stop();
@@ -126,6 +128,8 @@ public:
     void give_up_changes(std::uint64_t number) {
         if (feed_) feed_->queue().give_up(number);
     }
+
+    lock_service& locks() noexcept { return locks_; }
 
     /// The past of the directory, as far as this node keeps it.
     lockstep::history::reader& history() noexcept { return tree_.history(); }
@@ -455,6 +459,7 @@ private:
                                     errc::wrong_node);
             case command_standing::opened: return session_opened();
             case command_standing::decided:
+                locks_.decided(command, outcome.kind);
                 if (has_mirror()) mirror_->decided(index, command, outcome);
                 return;
             case command_standing::foreign:
@@ -467,6 +472,7 @@ private:
     void installed(const std::vector<entry_id>& changed, log_position at) {
         conflict_copies_.find_in(committed());
         if (feed_) feed_->queue().add_gap();
+        locks_.installed();
         if (on_installed) on_installed(at, committed());
         observe(report::level::info, "installed snapshot at index " + std::to_string(at.index.value));
         const auto newest = committed().session(options_.id).value_or(folder::session_state{});
@@ -516,6 +522,7 @@ private:
         keeper_.turn(now, replicates() ? &mirror_->tracker().local() : nullptr);
         guard_.turn(now);
         if (recovery_.is_due(now)) recovery_.begin(committed(), root_location());
+        locks_.turn();
         if (!member_.core()) return barriers_.expire();
         renewal_.turn(now);
         single_disk_.turn(member_, peer_disks_);
@@ -560,6 +567,8 @@ private:
     time_point ready_by_{};
     barriers<member_type, runtime_type, condition_type> barriers_{member_, rt_, condition_,
                                                                   options_.formation_interval};
+    lock_calls<member_type, runtime_type, condition_type, decltype(session_)> locks_{member_, rt_, condition_, session_,
+                                                                                     tree_.committed()};
     std::unique_ptr<folder_change_feed> feed_;  ///< null until somebody asks for changes
 
     conflict_copies conflict_copies_;

@@ -43,6 +43,13 @@ struct conflict_copy {
     duration age{};
 };
 
+struct lock_status {
+    std::string name;
+    node_id node;  ///< of the holder
+    std::uint64_t fence = 0;
+    std::size_t waiters = 0;
+};
+
 enum class node_state : std::uint8_t {
     starting,
     waiting,
@@ -110,6 +117,7 @@ struct node_status : mirror_status {
     member_kind kind = member_kind::data;
     /// With two data voters and a witness: one of the two may lack committed edits, or takes no new ones.
     bool on_one_disk = false;
+    std::vector<lock_status> locks{};  ///< of the whole cluster, in order of name
 
     void set_state(node_state to) {
         state_kind = to;

@@ -150,7 +150,7 @@ private:
         if (!member_.core()) return "this node waits for " + member_.waiting_for();
         std::set<node_id> older = member_.peers();
         std::erase_if(older, [this](node_id peer) { return member_.members().reads_configurations(peer); });
-        if (member_.options().log_format < newest_command_version) older.insert(member_.id());
+        if (member_.options().log_format < members_log_format) older.insert(member_.id());
         return older.empty() ? std::string() : "a purge needs " + nodes_text(older) + " to be upgraded and connected";
     }
     void catch_up(unique_function<void(bool)> done) override {

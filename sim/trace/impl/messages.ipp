@@ -133,8 +133,9 @@ LOCKSTEP_DECL message_words words_of(const shared_bytes& frame) {
 }
 
 LOCKSTEP_DECL std::string words_of(const raft::entry& e) {
-    static constexpr std::string_view operations[] = {"a session begins",  "create", "write", "move", "remove",
-                                                      "set attributes of", "replace"};
+    static constexpr std::string_view operations[] = {
+        "a session begins", "create", "write", "move",  "remove", "set attributes of",
+        "replace",          "purge",  "lock",  "renew", "unlock"};
     std::string text = "applies " + detail::position(e.index, e.term) + ": ";
     if (e.kind != raft::entry_kind::command)
         return text + (e.kind == raft::entry_kind::empty ? "nothing" : "a membership");

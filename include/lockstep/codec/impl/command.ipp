@@ -25,6 +25,7 @@ inline constexpr std::uint8_t inline_command_version = 1;
 inline constexpr std::uint8_t chunked_command_version = 2;
 inline constexpr std::uint8_t flagged_command_version = 3;
 inline constexpr std::uint8_t stamped_command_version = 4;
+inline constexpr std::uint8_t lock_command_version = 5;
 
 /// Version 3 has these flags before the fields of version 1. Version 4 also has the stamp after them.
 enum command_flags : std::uint8_t { is_chunked = 1, sets_mode = 2, sets_mtime = 4 };
@@ -53,8 +54,22 @@ void serialize(Archive& ar, stamped_command& c) {
     ar(c.flags, c.command, c.command.stamp_ms);
 }
 
+/// Version 5 is only for commands about locks, and has only their fields.
+struct command_about_lock {
+    folder::command command;
+};
+template <class Archive>
+void serialize(Archive& ar, command_about_lock& about) {
+    using folder::operation;
+    folder::command& c = about.command;
+    ar(c.session, c.sequence, bounded_enum<operation>{c.what, operation::unlock}, c.entry, text_field{c.path});
+    if (c.what == operation::lock) ar(c.ttl_ms, c.queues);
+    if (c.what == operation::unlock) ar(c.content_base);
+}
+
 /// The lowest version up to `newest` that holds as much of the command as possible.
 inline std::uint8_t version_for(const folder::command& c, std::uint8_t newest) noexcept {
+    if (folder::is_about_lock(c.what)) return lock_command_version;
     if (c.what == folder::operation::purge || (newest >= stamped_command_version && c.stamp_ms != 0))
         return stamped_command_version;
     if (newest >= flagged_command_version && !(c.sets_mode && c.sets_mtime)) return flagged_command_version;
@@ -74,6 +89,11 @@ result<folder::command> decode_flagged_command(const shared_bytes& bytes) {
 }
 
 inline result<folder::command> decode_fields(const shared_bytes& bytes, std::uint8_t version) {
+    if (version == lock_command_version) {
+        auto about = decode_all<command_about_lock>(bytes, lock_command_version);
+        if (!about) return about.error();
+        return std::move(about->command);
+    }
     if (version == stamped_command_version) return decode_flagged_command<stamped_command>(bytes);
     if (version == flagged_command_version) return decode_flagged_command<flagged_command>(bytes);
     auto command = decode_all<folder::command>(bytes, chunked_command_version);
@@ -91,6 +111,10 @@ LOCKSTEP_DECL shared_bytes encode_command_for(std::uint8_t newest, const folder:
     bytes.reserve(256 + command.path.size() + command.where.name.size() + command.content.size());
     const std::uint8_t version = codec::version_for(command, newest);
     append_le(bytes, version);
+    if (version == codec::lock_command_version) {
+        codec::encode_to(bytes, codec::command_about_lock{command});
+        return shared_bytes(std::move(bytes));
+    }
     if (version >= codec::flagged_command_version) append_le(bytes, codec::flags_of(command));
     codec::encode_to(bytes, command);
     if (version == codec::stamped_command_version) append_le(bytes, static_cast<std::uint64_t>(command.stamp_ms));
@@ -114,6 +138,7 @@ LOCKSTEP_DECL std::uint8_t version_of_command(byte_view bytes) noexcept {
 LOCKSTEP_DECL bool is_chunked_command(byte_view bytes) noexcept {
     const std::uint8_t version = version_of_command(bytes);
     if (version < codec::flagged_command_version) return version == codec::chunked_command_version;
+    if (version == codec::lock_command_version) return false;
     return bytes.size() > 1 && (std::to_integer<unsigned>(bytes[1]) & codec::is_chunked) != 0;
 }
 

@@ -16,18 +16,24 @@ template <class Archive>
 void serialize(Archive& ar, session_state& s) {
     ar(s.number, s.last);
 }
+
+template <class Archive>
+void serialize(Archive& ar, lock_request& r) {
+    ar(r.id, r.fence, r.renewed, r.ttl_ms, codec::text_field{r.name});
+}
 }  // namespace folder
 
 namespace codec {
 
-inline constexpr std::uint8_t tree_snapshot_version = 2;
-/// Version 2 adds purges. A tree without any is written in version 1.
+inline constexpr std::uint8_t tree_snapshot_version = 3;
+/// Version 2 adds purges, and version 3 locks. A tree is written in the lowest version that holds it.
 inline std::uint8_t version_for(const folder::tree& tree) noexcept {
-    return tree.purges().empty() ? 1 : tree_snapshot_version;
+    if (!tree.locks().empty()) return 3;
+    return tree.purges().empty() ? 1 : 2;
 }
 
 /// The first byte of each record.
-enum class record_kind : std::uint8_t { file = 1, directory, symlink, chunked_file, session, end, purge };
+enum class record_kind : std::uint8_t { file = 1, directory, symlink, chunked_file, session, end, purge, lock };
 
 inline record_kind kind_of(const folder::entry& e) noexcept {
     if (!e.manifest.empty()) return record_kind::chunked_file;
@@ -69,11 +75,11 @@ inline std::size_t entry_tail_bytes(record_kind kind) noexcept {
 inline std::optional<std::size_t> record_bytes(byte_view bytes) {
     if (bytes.empty()) return std::nullopt;
     const auto kind = static_cast<record_kind>(bytes.front());
-    if (kind < record_kind::file || kind > record_kind::purge) throw malformed{};
+    if (kind < record_kind::file || kind > record_kind::lock) throw malformed{};
     if (kind == record_kind::session) return 1 + 24;
     if (kind == record_kind::end) return 1 + 8;
-    if (kind == record_kind::purge) {
-        constexpr std::size_t head_bytes = 1 + 8 + 24 + 4;
+    if (kind == record_kind::purge || kind == record_kind::lock) {  // both end with a text
+        const std::size_t head_bytes = kind == record_kind::purge ? 1 + 8 + 24 + 4 : 1 + 24 + 8 + 8 + 4 + 4;
         if (bytes.size() < head_bytes) return std::nullopt;
         const auto path = load_le<std::uint32_t>(bytes.data() + head_bytes - 4);
         if (path > folder::path_bytes_max) throw malformed{};
@@ -119,6 +125,10 @@ LOCKSTEP_DECL void tree_encoder::append_end(byte_buffer& to) const {
     for (folder::purge p : tree_.purges()) {
         ar.number(static_cast<std::uint8_t>(codec::record_kind::purge));
         ar(p.index, p.request, codec::text_field{p.path});
+    }
+    for (const folder::lock_request& request : tree_.locks()) {
+        ar.number(static_cast<std::uint8_t>(codec::record_kind::lock));
+        ar(request);
     }
     ar.number(static_cast<std::uint8_t>(codec::record_kind::end));
     ar(tree_.digest());
@@ -170,13 +180,18 @@ LOCKSTEP_DECL void tree_decoder::take_record(const shared_bytes& bytes) {
         node_id node;
         folder::session_state state;
         ar(node, state);
-        legal = stage_ != stage::purges && builder_.add_session(node, state);
+        legal = stage_ <= stage::sessions && builder_.add_session(node, state);
         stage_ = stage::sessions;
     } else if (kind == codec::record_kind::purge) {
         folder::purge p;
         ar(p.index, p.request, codec::text_field{p.path});
-        legal = builder_.add_purge(std::move(p));
+        legal = stage_ <= stage::purges && builder_.add_purge(std::move(p));
         stage_ = stage::purges;
+    } else if (kind == codec::record_kind::lock) {
+        folder::lock_request request;
+        ar(request);
+        legal = builder_.add_lock(std::move(request));
+        stage_ = stage::locks;
     } else {
         folder::entry e;
         e.type = codec::type_of(kind);

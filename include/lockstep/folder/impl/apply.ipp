@@ -3,6 +3,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/folder/apply.hpp>
+#include <lockstep/folder/impl/lock_rules.hpp>
 #include <lockstep/folder/path.hpp>
 
 #include <algorithm>
@@ -64,7 +65,7 @@ LOCKSTEP_DECL bool well_formed(const command& c) noexcept {
     if (c.what == operation::open_session) return c.sequence == 0;
     if (c.what == operation::purge) return c.sequence == 0 && (c.path.empty() || valid_path(c.path));
     if (c.sequence == 0 || c.entry == root_entry || c.mode > 0777) return false;
-    if (!c.path.empty() && !valid_path(c.path)) return false;
+    if (is_about_lock(c.what) ? !valid_lock_name(c.path) : !c.path.empty() && !valid_path(c.path)) return false;
     if (detail::has_place(c.what) && !detail::well_placed(c)) return false;
     if (!(c.sets_mode && c.sets_mtime) && c.what != operation::write && c.what != operation::set_attributes)
         return false;
@@ -74,7 +75,11 @@ LOCKSTEP_DECL bool well_formed(const command& c) noexcept {
         case operation::replace: return detail::well_filled(c);
         case operation::move:
         case operation::remove:
-        case operation::set_attributes: return true;
+        case operation::set_attributes:
+        case operation::renew:
+        case operation::unlock: return true;
+        case operation::lock:
+            return c.entry == entry_id{c.session, c.sequence} && valid_lock_ttl(std::chrono::milliseconds(c.ttl_ms));
         case operation::open_session:
         case operation::purge: break;
     }
@@ -132,6 +137,7 @@ private:
         if (number == now.number) return outcome_kind::duplicate;
         if (number < now.number) return outcome_kind::fenced;
         tree_.set_session(node, {number, 0});
+        end_waiters_of(tree_, node);
         return outcome_kind::applied;
     }
 
@@ -166,10 +172,17 @@ private:
             case operation::remove: return remove();
             case operation::set_attributes: return set_attributes();
             case operation::replace: return replace();
+            case operation::lock: return applied_if(add_lock_request(tree_, index_, command_));
+            case operation::renew: return applied_if(renew_lock_request(tree_, index_, command_));
+            case operation::unlock: return applied_if(end_lock_request(tree_, index_, command_));
             case operation::open_session:
             case operation::purge: break;
         }
         return outcome_kind::invalid;
+    }
+
+    static outcome_kind applied_if(bool is_done) noexcept {
+        return is_done ? outcome_kind::applied : outcome_kind::refused;
     }
 
     // ---- operations

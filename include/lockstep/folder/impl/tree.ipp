@@ -55,6 +55,17 @@ inline byte_buffer digest_bytes(const purge& p) {
     return bytes;
 }
 
+inline byte_buffer digest_bytes(const lock_request& request) {
+    byte_buffer bytes;
+    append_le(bytes, std::uint8_t{'l'});
+    append_id(bytes, request.id);
+    append_le(bytes, request.fence.value);
+    append_le(bytes, request.renewed.value);
+    append_le(bytes, request.ttl_ms);
+    for (char c : request.name) bytes.push_back(static_cast<std::byte>(c));
+    return bytes;
+}
+
 inline void add_to_sum(std::uint64_t (&sum)[2], const byte_buffer& bytes, bool in) noexcept {
     for (std::uint64_t i = 0; i < 2; ++i) {
         const std::uint64_t hash = checksum(bytes, i + 1);
@@ -167,6 +178,28 @@ LOCKSTEP_DECL void tree::add_purge(purge newest) {
     purges_ = std::make_shared<const std::vector<purge>>(std::move(all));
 }
 
+LOCKSTEP_DECL void tree::put_lock(const lock_request& request) {
+    std::vector<lock_request> all(locks().begin(), locks().end());
+    const auto at = std::lower_bound(all.begin(), all.end(), request, is_before);
+    if (at == all.end() || is_before(request, *at)) {
+        all.insert(at, request);
+    } else {
+        detail::add_to_sum(sum_, detail::digest_bytes(*at), /*in=*/false);
+        *at = request;
+    }
+    detail::add_to_sum(sum_, detail::digest_bytes(request), /*in=*/true);
+    locks_ = std::make_shared<const std::vector<lock_request>>(std::move(all));
+}
+
+LOCKSTEP_DECL void tree::erase_locks(std::span<const entry_id> ids) {
+    std::vector<lock_request> rest;
+    for (const lock_request& request : locks()) {
+        if (std::ranges::find(ids, request.id) == ids.end()) rest.push_back(request);
+        else detail::add_to_sum(sum_, detail::digest_bytes(request), /*in=*/false);
+    }
+    locks_ = std::make_shared<const std::vector<lock_request>>(std::move(rest));
+}
+
 LOCKSTEP_DECL std::string_view find_fault(const entry& e) noexcept {
     const bool linked = e.type == entry_type::symlink;
     if (e.id == root_entry) return "the root must not be an entry";
@@ -197,6 +230,7 @@ LOCKSTEP_DECL std::optional<std::string> find_fault(const tree& t) {
     if (fault) return fault;
     t.for_each_session([&](node_id node, const session_state& state) { rebuilt.set_session(node, state); });
     for (const purge& p : t.purges()) rebuilt.add_purge(p);
+    for (const lock_request& request : t.locks()) rebuilt.put_lock(request);
     const bool counts = rebuilt.files() == t.files() && rebuilt.links() == t.links() && rebuilt.bytes() == t.bytes();
     if (!counts) return "wrong counts";
     if (rebuilt.digest() != t.digest()) return "wrong digest";

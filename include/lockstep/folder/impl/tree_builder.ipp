@@ -50,6 +50,15 @@ LOCKSTEP_DECL bool tree_builder::add_purge(purge p) {
     return true;
 }
 
+LOCKSTEP_DECL bool tree_builder::add_lock(lock_request request) {
+    if (!valid_lock_name(request.name) || !valid_lock_ttl(request.ttl())) return false;
+    if (request.fence == log_index{} || request.renewed < request.fence || find_request(locks_, request.id))
+        return false;
+    if (locks_.size() == lock_requests_max || (!locks_.empty() && !is_before(locks_.back(), request))) return false;
+    locks_.push_back(std::move(request));
+    return true;
+}
+
 LOCKSTEP_DECL std::vector<std::size_t> tree_builder::by_place() const {
     std::vector<std::size_t> order(entries_.size());
     std::iota(order.begin(), order.end(), std::size_t{0});
@@ -89,6 +98,7 @@ LOCKSTEP_DECL result<tree> tree_builder::finish() {
     entries_.clear();
     sessions_.clear();
     purges_.clear();
+    locks_.clear();
     return whole;
 }
 
@@ -98,6 +108,7 @@ LOCKSTEP_DECL result<tree> tree_builder::take() const {
     tree t = tree::from_sorted(entries_, order);
     for (const auto& [node, state] : sessions_) t.set_session(node, state);
     for (const purge& p : purges_) t.add_purge(p);
+    for (const lock_request& request : locks_) t.put_lock(request);
     return t;
 }
 

@@ -152,6 +152,7 @@ inline constexpr asset layout{"/page-layout.css", R"asset(header {
   }
 }
 
+#locks li,
 #transfers li {
   display: grid;
   grid-template-columns: 1fr auto;

@@ -71,6 +71,11 @@ inline constexpr asset markup{"/", R"asset(<!doctype html>
     <ul id="transfers" class="card rows"></ul>
   </section>
 
+  <section id="locks-section" aria-labelledby="locks-title" hidden>
+    <div class="title"><h2 id="locks-title">Locks</h2></div>
+    <ul id="locks" class="card rows"></ul>
+  </section>
+
   <section id="locked" class="card" aria-labelledby="locked-title" hidden>
     <svg class="icon" aria-hidden="true"><use href="#icon-lock"/></svg>
     <div>

@@ -13,6 +13,7 @@ inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
  *   kind: string}} Member
  * @typedef {Named & {what: string, bytes: number, done: number, arrived: number, rate: number,
  *   left_ms: number | null}} Transfer
+ * @typedef {{name: string, node: number, fence: number, waiters: number}} HeldLock
  * @typedef {Named & {why: string}} Problem
  * @typedef {Named & {node: number, original?: string, original_base64?: string}} Conflict
  * @typedef {{id: number, kind: string, state: string, waiting_for: string, leader: number, commit: number,
@@ -20,6 +21,7 @@ inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
  *   synced: number, files: number, bytes: number, encrypted: boolean, may_fail: number, peers: Peer[],
  *   members: Member[], transfers: Transfer[], held: Problem[], skipped: Problem[], unwritable: Problem[],
  *   conflict_copies: Conflict[], left_over: Problem[], ignore_error: string, warnings: string[], machine: string,
+ *   locks: HeldLock[],
  *   counters: {skipped_files: number, unwritable_files: number, conflict_copies: number, left_over: number}}} Status
  * @typedef {{tone: import("./page-dom.js").Tone, text: string}} NodeLine
  * @typedef {{in_sync: boolean, headline: string, detail: string, catching_up: boolean,

@@ -10,9 +10,10 @@ inline constexpr asset status_script{
 import { capitalised, counted, grouped, sizeText, timeLeftText, timeText } from "./page-text.js";
 
 /** @import { Tone } from "./page-dom.js" */
-/** @import { NodeLine, Overview, Status, Transfer } from "./page-requests.js" */
+/** @import { HeldLock, NodeLine, Overview, Status, Transfer } from "./page-requests.js" */
 
 const TRANSFERS_MAX = 8;
+const LOCKS_MAX = 20;
 
 /** @type {(tone: Tone, headline: string, detail: string) => void} */
 function showVerdict(tone, headline, detail) {
@@ -108,6 +109,20 @@ function showTransfers(transfers) {
   byId("transfers-section").hidden = rows.length === 0;
 }
 
+/** @type {(lock: HeldLock) => HTMLElement} */
+function lockRow({ name, node, fence, waiters }) {
+  const facts = element("span", { class: "size" }, `Fence ${fence} · ${counted(waiters, "waiter")}`);
+  return element("li", {}, visible(name, "name"), badge("busy", `Held on node ${node}`), element("p", {}, facts));
+}
+
+/** @type {(locks: HeldLock[]) => void} */
+function showLocks(locks) {
+  const rows = locks.slice(0, LOCKS_MAX).map(lockRow);
+  if (locks.length > rows.length) rows.push(note(`And ${grouped(locks.length - rows.length)} more`));
+  redraw("locks", rows);
+  byId("locks-section").hidden = rows.length === 0;
+}
+
 /** @type {(overview: Overview) => void} */
 export function showStatus(overview) {
   const { headline, detail, nodes, status } = overview;
@@ -120,6 +135,7 @@ export function showStatus(overview) {
   redraw("node-notes", [overview.notes.join(" · ")]);
   byId("nodes-section").hidden = false;
   showTransfers(status.transfers);
+  showLocks(status.locks);
 }
 
 /**
@@ -136,6 +152,7 @@ export function showAbsence(last, since) {
   redraw("figures", []);
   redraw("node-notes", []);
   showTransfers([]);
+  showLocks([]);
   if (last)
     redraw(
       "nodes",

@@ -8,6 +8,7 @@
 #include <lockstep/mirror/local/scan_types.hpp>
 
 #include <cstddef>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -37,13 +38,15 @@ public:
     }
 
     void add_if_unreadable(const sync::finding& found) {
-        if (found.what == sync::finding::kind::unreadable && !is_lost_and_found(found)) unreadable_.insert(found.path);
+        if (found.what == sync::finding::kind::unreadable && !is_lost_and_found(found))
+            unreadable_[found.path] = stamp_of(found.disk);
     }
 
     /// The paths that a new barrier must scan.
     std::vector<sync::scan_target> targets() const {
         std::vector<sync::scan_target> all;
-        for (const auto& path : unreadable_) all.push_back({.path = path, .inside = path.empty(), .deep = true});
+        for (const auto& [path, stamp] : unreadable_)
+            all.push_back({.path = path, .inside = path.empty(), .deep = true});
         for (const auto& path : unwatched_) all.push_back({.path = path, .by_other_name = true});
         return all;
     }
@@ -51,7 +54,8 @@ public:
     std::size_t unreadable_count() const noexcept { return unreadable_.size(); }
     left_out unreadable() const {
         left_out edits;
-        for (const auto& path : unreadable_) edits.add(path, barrier_failure::unreadable, "this node cannot read it");
+        for (const auto& [path, stamp] : unreadable_)
+            edits.add(path, barrier_failure::unreadable, "this node cannot read it", stamp);
         return edits;
     }
 
@@ -59,6 +63,11 @@ private:
     /// Only the superuser can read lost+found. It contains no users' edits, so it must not make barriers fail.
     static bool is_lost_and_found(const sync::finding& found) {
         return found.disk.type == file_type::directory && folder::split_last(found.path).second == "lost+found";
+    }
+
+    /// See left_out::add(). A directory's time hides edits below it, and whole seconds hide quick edits.
+    static std::int64_t stamp_of(const file_status& disk) {
+        return disk.type != file_type::directory && disk.ctime_ns % 1'000'000'000 != 0 ? disk.ctime_ns : 0;
     }
 
     /// Forgets the paths that were scanned. scanned() adds back those that are still unreadable or unwatched.
@@ -73,7 +82,7 @@ private:
         }
     }
 
-    std::set<std::string> unreadable_;
+    std::map<std::string, std::int64_t> unreadable_;  ///< with their stamps
     std::set<std::string> unwatched_;
 };
 

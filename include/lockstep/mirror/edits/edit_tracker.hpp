@@ -192,6 +192,8 @@ public:
     const std::map<std::uint64_t, undecided>& proposals() const noexcept { return undecided_; }
     /// The sequence number of the last proposal; 0 if there is none.
     std::uint64_t last_proposed() const noexcept { return next_sequence_ - 1; }
+    /// Uses up a sequence number, for a command of the session that is no edit.
+    std::uint64_t take_sequence() noexcept { return next_sequence_++; }
     /// Total size of the contents of undecided commands.
     std::uint64_t proposal_bytes() const noexcept { return proposal_bytes_; }
     const std::map<std::string, skip_reason>& skipped() const noexcept { return skipped_; }

@@ -16,6 +16,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <utility>
 #include <vector>
@@ -84,10 +85,11 @@ public:
     /// Proposes a command. Commands of one turn of the loop are sent together, in order.
     void submit(folder::command command) {
         if (member_.kind() != member_kind::data) return;
-        if (options_.stamps) command.stamp_ms = fs_.clock_ns() / 1'000'000;
-        timer_.proposed(command.sequence, rt_.now());
-        if (!outbox_.add(command.sequence, encode_command(command), rt_.now())) return;
-        rt_.post(alive_.guard([this] { propose(outbox_.take_leaving()); }));
+        // An edit is recorded between taking its number and this call, so a command about a lock can overtake it.
+        if (folder::is_about_lock(command.what)) ahead_.push_back(std::move(command));
+        else send(std::move(command));
+        for (; !ahead_.empty() && ahead_.front().sequence == last_sent_ + 1; ahead_.pop_front())
+            send(std::move(ahead_.front()));
     }
 
     /// Call after a command was applied. Returns what it means for this session.
@@ -133,6 +135,14 @@ public:
     }
 
 private:
+    void send(folder::command command) {
+        last_sent_ = command.sequence;
+        if (options_.stamps) command.stamp_ms = fs_.clock_ns() / 1'000'000;
+        if (!folder::is_about_lock(command.what)) timer_.proposed(command.sequence, rt_.now());
+        if (!outbox_.add(command.sequence, encode_command(command), rt_.now())) return;
+        rt_.post(alive_.guard([this] { propose(outbox_.take_leaving()); }));
+    }
+
     void choose_number() {
         logged_sessions_.clear();
         member_.worked();
@@ -182,6 +192,8 @@ private:
     session_id id_;
     std::map<node_id, std::uint64_t> logged_sessions_;  ///< until this node has caught up
     time_point begin_again_at_ = never;
+    std::uint64_t last_sent_ = 0;        ///< a sequence number
+    std::deque<folder::command> ahead_;  ///< commands that wait for an edit with a lower number
     outbox outbox_;
     commit_timer timer_;
     lifetime alive_;

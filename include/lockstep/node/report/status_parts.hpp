@@ -3,6 +3,7 @@
 
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/concepts/watcher.hpp>
+#include <lockstep/folder/locks.hpp>
 #include <lockstep/node/report/peer_disks.hpp>
 #include <lockstep/node/status.hpp>
 #include <lockstep/raft/core.hpp>
@@ -99,6 +100,10 @@ void fill_status(node_status& s, const Tree& tree) {
     s.history_oldest_ms = past.oldest_time_ms;
     s.fetching = tree.exchange().bytes_missing();
     add_received_files(s, tree);
+    folder::for_each_queue(tree.committed().locks(), [&s](folder::lock_requests queue) {
+        const folder::lock_request& holder = queue.front();
+        s.locks.push_back({holder.name, holder.id.session.node, holder.fence.value, queue.size() - 1});
+    });
 }
 
 }  // namespace lockstep

@@ -1,0 +1,356 @@
+// Carries out the locks that clients of this node ask for, and proposes the expiry of other holders. Does no I/O.
+//
+//   flush ─► `lock` ─► first in the queue ─► this disk catches up ─► granted, `renew` … ─► flush ─► `unlock`
+//
+// Each step reads the committed tree rather than the outcome of a command, because a snapshot has no outcomes.
+#pragma once
+
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/member_kind.hpp>
+#include <lockstep/base/probe.hpp>
+#include <lockstep/concepts/transport.hpp>
+#include <lockstep/folder/apply.hpp>
+#include <lockstep/member/member_change.hpp>
+#include <lockstep/mirror/barrier/left_out.hpp>
+#include <lockstep/node/locks/lock_expiry.hpp>
+#include <lockstep/node/locks/lock_lease.hpp>
+#include <lockstep/node/locks/lock_service.hpp>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace lockstep {
+
+/// `Member` is a lockstep::member, `Disk` a node_condition, and `Session` a folder_session. Runs on the event loop. All
+/// objects passed by reference must outlive it.
+template <class Member, class Runtime, class Disk, class Session>
+class lock_calls final : public lock_service {
+public:
+    static constexpr duration raise_format_max = std::chrono::seconds(10);
+    /// A user may have just repaired an unwritable path. The new attempt to write it gets this time.
+    static constexpr duration rewrite_max = std::chrono::milliseconds(500);
+
+    lock_calls(Member& member, Runtime& rt, const Disk& disk, Session& session, const folder::tree& committed)
+        : member_(member), rt_(rt), disk_(disk), session_(session), committed_(committed) {}
+    /// No listener is called afterwards.
+    void stop() noexcept { alive_.end(); }
+
+    std::uint64_t take(lock_options wanted, listener hear) override {
+        call& c = calls_[++last_];
+        c.number = last_;
+        c.wanted = std::move(wanted);
+        c.hear = std::make_shared<listener>(std::move(hear));
+        if (c.wanted.waits()) c.deadline = deadline_after(rt_.now(), c.wanted.timeout);
+        if (!folder::valid_lock_name(c.wanted.name) || !folder::valid_lock_ttl(c.wanted.ttl))
+            fail(c, errc::invalid_argument, "the name or the ttl is invalid");
+        else if (calls_.size() > folder::lock_requests_max) fail_as_full(c);
+        member_.turn_soon();
+        return last_;
+    }
+
+    void renew(std::uint64_t number) override {
+        call* const c = find(number);
+        if (!c || !is_in_use(*c) || c->client_awaits) return;
+        c->client_awaits = true;
+        propose(*c, operation::renew);
+    }
+
+    void release(std::uint64_t number) override {
+        call* const c = find(number);
+        if (c && c->at == stage::held) flush(*c, stage::releasing);
+        else abandon(number);
+    }
+
+    void abandon(std::uint64_t number) override {
+        call* const c = find(number);
+        if (c && c->at < stage::held) fail(*c, errc::cancelled, "the request was withdrawn");
+        else if (c && c->at == stage::held) c->at = stage::ended;
+    }
+
+    /// Call when a command of this session was decided.
+    void decided(const folder::command& command, folder::outcome_kind outcome) {
+        using enum folder::outcome_kind;
+        if (folder::is_about_lock(command.what) || outcome == applied || outcome == merged || outcome == no_op) return;
+        const std::string path = command.path.empty() ? committed_.path_of(command.entry).value_or("") : command.path;
+        spoil("the edit of " + path + (outcome == invalid ? " was refused" : " met a conflict"));
+    }
+
+    /// Call when a snapshot has replaced the committed tree, before the mirror hears of it.
+    void installed() {
+        sometimes(probe::lock_requests_installed, !committed_.locks().empty());
+        if (!disk_.mirror()) return;
+        const auto& edits = disk_.mirror()->tracker().proposals();
+        if (!edits.empty() && is_decided(edits.begin()->first))
+            spoil("this node caught up by a snapshot, and cannot tell whether its edits met a conflict");
+    }
+
+    /// Call when time has passed, entries were applied, or the disk has made progress.
+    void turn() {
+        const time_point now = rt_.now();
+        expiry_.look(committed_.locks(), now);
+        if (disk_.mirror() && has_format())
+            folder::for_each_queue(committed_.locks(), [&](folder::lock_requests queue) { expire(queue, now); });
+        if (calls_.empty()) return;
+        const std::string stall = why_stalled();
+        for (auto& [number, c] : calls_) {
+            c.stalled_since = stall.empty() ? never : std::min(c.stalled_since, now);
+            advance(c, now);
+            give_up_if_late(c, stall, now);
+        }
+        std::erase_if(calls_, [](const auto& each) { return each.second.at == stage::ended; });
+    }
+
+private:
+    using operation = folder::operation;
+    using event = lock_event::what;
+
+    enum class stage : std::uint8_t {
+        starting,     ///< until the node replicates
+        raising,      ///< until the leader has raised the log format
+        flushing,     ///< until the edits from before the call are committed
+        asking,       ///< until `lock` is applied
+        queued,       ///< until the request is first
+        catching_up,  ///< until this disk has reached `needed`
+        held,         ///< until release()
+        releasing,    ///< until the holder's edits are committed
+        unlocking,    ///< until `unlock` is applied
+        ended,
+    };
+
+    struct call {
+        std::uint64_t number = 0;
+        lock_options wanted;
+        std::shared_ptr<listener> hear;
+        stage at = stage::starting;
+        time_point deadline = never;
+        time_point stalled_since = never;
+        entry_id request;
+        std::uint64_t sequence = 0;  ///< of its last command
+        time_point proposed_at{};    ///< of its last command
+        bool client_awaits = false;  ///< the last command is a renewal that the client has asked for
+        log_index needed;
+        time_point rewrite_until = never;
+        std::shared_ptr<time_point> flush_until = std::make_shared<time_point>(never);
+        std::optional<left_out> flushed;  ///< set when the last flush has ended, to the edits that it left out
+        left_out left_before;             ///< the edits that were left out when the lock was granted
+        std::string flaw;                 ///< why the holder's edits are not all committed under their names
+    };
+
+    call* find(std::uint64_t number) {
+        const auto found = calls_.find(number);
+        return found == calls_.end() || found->second.at == stage::ended ? nullptr : &found->second;
+    }
+    static bool is_in_use(const call& c) noexcept { return c.at == stage::held || c.at == stage::releasing; }
+    folder::lock_requests queue_of(const call& c) const { return folder::queue_of(committed_.locks(), c.wanted.name); }
+    bool is_first(const call& c) const { return !queue_of(c).empty() && queue_of(c).front().id == c.request; }
+    bool is_decided(std::uint64_t sequence) const { return committed_.session(member_.id())->last >= sequence; }
+    bool has_format() const { return member_.members().log_format(member_.options().log_format) >= shapes_log_format; }
+
+    // --- the stages --------------------------------------------------------------------------------------------------
+
+    void advance(call& c, time_point now) {
+        if (c.at == stage::starting) begin(c, now);
+        if (c.at == stage::raising && has_format()) flush(c, stage::flushing);
+        if (c.at == stage::flushing && c.flushed) ask(c);
+        if (c.at == stage::asking && is_decided(c.sequence)) c.at = stage::queued;
+        if (c.at == stage::catching_up && !is_first(c)) c.at = stage::queued;
+        if (c.at == stage::queued) wait_for_turn(c);
+        if (c.at == stage::catching_up) catch_up(c, now);
+        if (is_in_use(c)) hold(c);
+        if (c.at == stage::releasing && c.flushed) unlock(c);
+        if (c.at == stage::catching_up || c.at == stage::releasing) keep_alive(c, now);
+        if (c.at == stage::unlocking && is_decided(c.sequence))
+            end(c, c.flaw.empty() ? lock_event{event::released}
+                                  : lock_event{event::spoiled, 0, errc::needs_person, c.flaw});
+    }
+
+    void begin(call& c, time_point now) {
+        if (const std::string refusal(refusal_of(member_.kind())); !refusal.empty())
+            return end(c, {event::barred, 0, errc::read_only, refusal});
+        if (!disk_.mirror() || member_.leader() == no_node) return;
+        if (has_format()) return flush(c, stage::flushing);
+        if (c.deadline <= now) return;
+        c.at = stage::raising;
+        auto answered = [this, number = c.number](const change_result& result) {
+            call* const asker = find(number);
+            if (!asker || asker->at != stage::raising) return;
+            asker->at = stage::starting;
+            if (result.outcome == change_result::what::done || member_.leader() == no_node) return;
+            const bool waits = result.outcome == change_result::what::waiting;
+            fail(*asker, errc::refused, (waits ? "the first lock waits for " : "") + result.text);
+        };
+        member_.changes().raise_format(std::min(c.deadline, now + raise_format_max) - now, alive_.guard(answered));
+    }
+
+    void flush(call& c, stage next) {
+        c.at = next;
+        c.flushed.reset();
+        auto done = [this, number = c.number] {
+            if (call* const waiting = find(number)) waiting->flushed = disk_.mirror()->edits_left_out();
+            member_.turn_soon();
+        };
+        disk_.mirror()->flush(alive_.guard(done), c.flush_until);
+    }
+
+    void ask(call& c) {
+        c.at = stage::asking;
+        propose(c, operation::lock);
+    }
+
+    void wait_for_turn(call& c) {
+        if (is_first(c)) {
+            c.at = stage::catching_up;
+            c.needed = queue_of(c).front().renewed;
+            return;
+        }
+        if (folder::find_request(queue_of(c), c.request)) return;
+        c.request = {};  // it was refused, or has expired
+        if (!c.wanted.waits() && !queue_of(c).empty()) return fail(c, errc::busy, holder_text(c));
+        if (committed_.locks().size() == folder::lock_requests_max) return fail_as_full(c);
+        ask(c);
+    }
+
+    void catch_up(call& c, time_point now) {
+        c.left_before = disk_.mirror()->edits_left_out();
+        if (const left_out missing = c.left_before.missing_paths(); !missing.empty())
+            return fail(c, errc::needs_person, "this disk lacks " + missing.text());
+        if (disk_.synced_index() < c.needed) return fail_if_unwritable(c, now);
+        c.at = stage::held;
+        tell(c, {event::granted, queue_of(c).front().fence.value});
+    }
+
+    void fail_if_unwritable(call& c, time_point now) {
+        const std::string paths = disk_.finally_unwritable_at(c.needed);
+        if (paths.empty()) return disk_.mirror()->disk_awaited();
+        if (c.rewrite_until <= now) return fail(c, errc::needs_person, "this node cannot write " + paths);
+        if (c.rewrite_until != never) return;
+        c.rewrite_until = now + rewrite_max;
+        disk_.mirror()->retry_writes();
+    }
+
+    /// An ended request never returns. So one that is still first was renewed by each decided renewal.
+    void hold(call& c) {
+        if (!is_first(c)) return end(c, {event::lost, 0, errc::lock_lost, "it has expired"});
+        if (!c.client_awaits || !is_decided(c.sequence)) return;
+        c.client_awaits = false;
+        tell(c, {event::renewed});
+    }
+
+    /// Renews a lock that waits for this node's disk. A client that renews in time comes first.
+    void keep_alive(call& c, time_point now) {
+        const duration pause = 2 * c.wanted.ttl / lock_lease::renewals_per_ttl;
+        if (is_decided(c.sequence) && now - c.proposed_at >= pause) propose(c, operation::renew);
+    }
+
+    void unlock(call& c) {
+        if (const left_out edits = c.flushed->changed_since(c.left_before); !edits.empty())
+            c.flaw = "an edit is not committed: " + edits.text();
+        sometimes(probe::lock_released, c.flaw.empty());
+        c.at = stage::unlocking;
+        propose(c, operation::unlock);
+    }
+
+    void spoil(const std::string& flaw) {
+        for (auto& [number, c] : calls_)
+            if (is_in_use(c) && c.flaw.empty()) c.flaw = flaw;
+    }
+
+    // --- time limits -------------------------------------------------------------------------------------------------
+
+    std::string why_stalled() const {
+        if (const std::string what = disk_.waiting_for(); !what.empty()) return "this node waits for " + what;
+        if (!disk_.mirror() || member_.leader() == no_node) return "this node waits for a leader";
+        return disk_.mirror()->tracker().written_without_end();
+    }
+
+    /// A stalled node must not keep a lock alive for ever.
+    void give_up_if_late(call& c, const std::string& stall, time_point now) {
+        const bool is_stuck = c.stalled_since <= now - c.wanted.stall_max();
+        if (c.at == stage::releasing && is_stuck) return end(c, {event::lost, 0, errc::lock_lost, stall});
+        if (c.at >= stage::held || c.at == stage::raising) return;
+        if (c.deadline <= now)
+            return fail(c, errc::timed_out, "the time is over: " + (stall.empty() ? wait_text(c) : stall));
+        const bool bears_stall = c.at == stage::queued || (c.deadline != never && c.at != stage::catching_up);
+        if (is_stuck && !bears_stall) fail(c, errc::timed_out, stall);
+    }
+
+    std::string wait_text(const call& c) const {
+        if (c.at == stage::flushing) return disk_.undecided();
+        if (c.at == stage::queued) return holder_text(c);
+        return c.at == stage::catching_up ? "this disk still lacks committed edits" : "no majority has answered";
+    }
+    std::string holder_text(const call& c) const {
+        return "the lock is held on node " + std::to_string(queue_of(c).front().id.session.node.value);
+    }
+
+    /// The leader also ends holders that nobody waits for. Otherwise they would fill the tree's requests in the end.
+    void expire(folder::lock_requests queue, time_point now) {
+        const folder::lock_request& holder = queue.front();
+        if (!expiry_.is_due(holder, now)) return;
+        const auto waits = [&](const auto& each) {
+            const call& c = each.second;
+            return c.at <= stage::queued && c.wanted.name == holder.name && c.request != holder.id;
+        };
+        if (!member_.is_leader() && std::ranges::none_of(calls_, waits)) return;
+        sometimes(probe::lock_expiry_proposed);
+        const node_id node = holder.id.session.node;
+        const bool is_away =
+            node != member_.id() && (!member_.is_connected(node) || member_.silence_of(node) >= holder.ttl());
+        for (folder::command& command : expiry_.expire(queue, is_away)) session_.submit(numbered(std::move(command)));
+    }
+
+    // --- effects -----------------------------------------------------------------------------------------------------
+
+    folder::command numbered(folder::command command) {
+        command.session = session_.id();
+        command.sequence = disk_.mirror()->take_sequence();
+        return command;
+    }
+
+    void propose(call& c, operation what) {
+        folder::command command = numbered(lock_command(what, c.wanted.name, c.request));
+        if (what == operation::lock) {
+            c.request = command.entry = {command.session, command.sequence};
+            command.ttl_ms =
+                static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(c.wanted.ttl).count());
+            command.queues = c.wanted.waits();
+        }
+        c.sequence = command.sequence;
+        c.proposed_at = rt_.now();
+        session_.submit(std::move(command));
+    }
+
+    void tell(const call& c, lock_event news) {
+        rt_.post(alive_.guard([hear = c.hear, told = std::move(news)] { (*hear)(told); }));
+    }
+    void end(call& c, lock_event last) {
+        c.at = stage::ended;
+        *c.flush_until = {};
+        tell(c, std::move(last));
+    }
+    /// Precondition: the lock was not granted.
+    void fail(call& c, errc why, std::string text) {
+        if (c.request != entry_id{}) propose(c, operation::unlock);
+        end(c, {event::failed, 0, why, std::move(text)});
+    }
+    void fail_as_full(call& c) {
+        fail(c, errc::would_block,
+             "there are already " + std::to_string(folder::lock_requests_max) + " requests for locks");
+    }
+
+    Member& member_;
+    Runtime& rt_;
+    const Disk& disk_;
+    Session& session_;
+    const folder::tree& committed_;
+    lock_expiry expiry_;
+    std::map<std::uint64_t, call> calls_;  ///< by number
+    std::uint64_t last_ = 0;
+    lifetime alive_;
+};
+
+}  // namespace lockstep
