@@ -217,6 +217,19 @@ void add_watch(CLI::App& app, command_line& line) {
                  "LOCKSTEP_INDEX is the newest index. A program that fails runs again.");
 }
 
+void add_lock(CLI::App& app, command_line& line) {
+    CLI::App& lock = add_request(app, "lock", "run a program under a lock that holds for the whole cluster", line);
+    add_operand(lock, "NAME", "the name of the lock; it is not a path");
+    add_operand(lock, "PROGRAM", "after --: a program and its arguments. It sees the edits of all earlier holders");
+    add_text(lock, "--timeout", line.timeout, "stop waiting for the lock after this time (default: no limit)");
+    lock.add_flag("--no-wait", line.lock.no_wait, "do not wait if the lock is held");
+    add_text(lock, "--ttl", line.lock.ttl,
+             "how long the lock outlasts a holder that is cut off: 2s to 1h (default: 15s)");
+    lock.footer("LOCKSTEP_FENCE is a number that rises with each holder.\n"
+                "Exit status: that of the program; 2 wrong usage; 75 the program did not run;\n"
+                "76 it ran, but the lock was lost, or an edit was unreadable or met a conflict.");
+}
+
 void add_changes(CLI::App& member, command_line& line) {
     const auto add_change = [&](const std::string& name, const std::string& help) -> CLI::App& {
         CLI::App& command = add_port_request(member, name, help, line);
@@ -379,6 +392,7 @@ std::variant<command_line, int> read_command_line(std::vector<std::string> argum
     add_file_commands(app, line);
     add_history_commands(app, line);
     add_watch(app, line);
+    add_lock(app, line);
     add_member_commands(app, line);
 
     if (!arguments.empty() && arguments.front() == "help") {  // "help barrier" means "barrier --help"

@@ -20,6 +20,11 @@ struct history_arguments {
     bool follows = false, deletes = false, is_dry = false, counts_own = false;
 };
 
+struct lock_arguments {
+    std::optional<std::string> ttl;
+    bool no_wait = false;
+};
+
 struct command_line {
     std::string command;                   ///< such as "status" or "member remove"
     std::vector<std::string> operands;     ///< all but a DIR
@@ -28,6 +33,7 @@ struct command_line {
     bool json = false, verbose = false, all = false, force = false, readers = false;
     std::vector<lockstep::newcomer_role> roles;  ///< of `invite`
     history_arguments history;
+    lock_arguments lock;
     run_arguments run;  ///< without its `directory` and `admin`
     options_file file;  ///< of --config; its settings are in the members above
 };

@@ -3,6 +3,7 @@
 #include "command_line.hpp"
 #include "commands.hpp"
 #include "history/history_commands.hpp"
+#include "lock/lock.hpp"
 #include "recover.hpp"
 #include "state_place.hpp"
 
@@ -109,6 +110,7 @@ int request_command(const command_line& line, const node_target& node) {
                                                  : status_form::summary);
     if (command == "page") return print_page_address(node);
     if (command == "barrier") return barrier_command(line, node);
+    if (command == "lock") return lock_command(line, node);
     if (command == "accept-removals") return removals_command(line, node, lockstep::removal_choice::accept);
     if (command == "restore-removals") return removals_command(line, node, lockstep::removal_choice::restore);
     if (command == "invite") return invite_command(line, node);

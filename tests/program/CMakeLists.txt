@@ -25,6 +25,11 @@ set_tests_properties(web_page web_metrics PROPERTIES TIMEOUT 600 LABELS program
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
 add_to_suites(long web_page web_metrics NEEDS lockstep_main)
 
+add_test(NAME program_locks COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/web/locks_test.py)
+set_tests_properties(program_locks PROPERTIES TIMEOUT 600 LABELS program COST 1900
+    ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
+add_to_suites(long program_locks NEEDS lockstep_main)
+
 # Several users on one machine, the rights of the system's unit, and unusual settings of a machine.
 foreach(name users system)
     add_test(NAME rights_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/${name}_test.py)

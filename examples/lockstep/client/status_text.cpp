@@ -88,6 +88,15 @@ void add_conflicts(std::string& text, const object& status, wall_time now) {
     if (all > paths_shown_max) add_line(text, "conflict", "and " + std::to_string(all - paths_shown_max) + " more");
 }
 
+void add_locks(std::string& text, const object& status, std::size_t max) {
+    const auto locks = list_of(status, "locks");
+    for (std::size_t i = 0; i < std::min(locks.size(), max); ++i)
+        add_line(text, "lock",
+                 text_of(*locks[i], "name") + ": held on node " + text_of(*locks[i], "node") + ", fence " +
+                     text_of(*locks[i], "fence") + ", " + text_of(*locks[i], "waiters") + " waiting");
+    if (locks.size() > max) add_line(text, "lock", "and " + std::to_string(locks.size() - max) + " more");
+}
+
 // --- one line per node -----------------------------------------------------------------------------------------------
 
 /// Returns a text such as " (learner, joining)". Empty for an ordinary voter.
@@ -182,6 +191,7 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
     add_conflicts(problems, status, now);
     add_ignore_notes(problems, status);
     add_warnings(problems, status);
+    add_locks(problems, status, with_details ? SIZE_MAX : paths_shown_max);
     if (with_details)
         return text + (problems.empty() ? "" : "\n" + problems) + "\n" + node_lines(all, now) + "\n" +
                details_of(status);

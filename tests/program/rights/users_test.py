@@ -191,4 +191,20 @@ class Team(Host):
         until("the group finds the node again", lambda: admin.tries("lockstep status shared").returncode == 0)
 
 
+class Locks(Host):
+    def test_a_holder_hears_of_its_edits_that_the_node_cannot_read(self) -> None:
+        self.start(ann, "anns")
+        for _ in range(2):
+            root.is_refused("lockstep lock -C anns job -- sh -c 'umask 77; echo x >>anns/secret'", "secret", 76)
+        self.assertEqual(root.does("lockstep lock -C anns job -- id -u"), "0\n")
+
+    def test_no_holder_starts_on_a_disk_that_lacks_a_committed_path(self) -> None:
+        self.start(root, f"shared {self.listen()}")
+        root.does("mkdir -m 755 shared/plans")
+        self.start(ann, f"anns {self.listen()} {self.join('shared')}")
+        root.does("lockstep barrier anns; chown root anns/plans; lockstep lock -C shared job -- touch shared/plans/new")
+        ann.is_refused("lockstep lock -C anns job -- true", "plans/new", 75)
+        root.does(f"chown {ann.id} anns/plans; lockstep lock -C anns job -- test -e anns/plans/new")
+
+
 main()

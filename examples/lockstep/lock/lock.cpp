@@ -1,0 +1,200 @@
+#include "lock.hpp"
+
+#include "../client/admin_client.hpp"
+#include "lock_keeper.hpp"
+
+#include <lockstep/folder/locks.hpp>
+#include <lockstep/http/wording/json_fields.hpp>
+
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+
+#include <system_error>
+
+namespace program {
+namespace {
+
+/// Returns what is wrong, or nothing.
+std::string read_lock_options(const command_line& line, lockstep::lock_options& wanted) {
+    if (line.operands.empty() || !line.history.program || line.history.program->empty())
+        return "a name and a program are required: lockstep lock NAME -- PROGRAM";
+    wanted.name = line.operands.front();
+    if (!lockstep::folder::valid_lock_name(wanted.name))
+        return "NAME must have 1 to 255 bytes, and no control characters";
+    if (line.timeout && line.lock.no_wait) return "--timeout and --no-wait exclude each other";
+    std::chrono::milliseconds time{};
+    if (line.timeout && !parse_duration(*line.timeout, time))
+        return "--timeout " + *line.timeout + ": expected a time such as 30s, at most 24h";
+    if (line.timeout || line.lock.no_wait) wanted.timeout = time;
+    if (!line.lock.ttl) return {};
+    if (!parse_duration(*line.lock.ttl, time) || !lockstep::folder::valid_lock_ttl(time))
+        return "--ttl " + *line.lock.ttl + ": expected a time from 2s to 1h";
+    wanted.ttl = time;
+    return {};
+}
+
+/// The process that the user has started. It stands for the program in the caller's job.
+class lock_front {
+    using note = keeper_note::what;
+
+public:
+    explicit lock_front(lock_job job) : job_(std::move(job)) {}
+
+    int run() {
+        if (!start_keeper())
+            return complain("lock: cannot start a process: " + std::generic_category().message(errno), lock_not_taken);
+        while (channel_) {
+            ::pollfd ready[] = {{channel_.get(), POLLIN, 0}, {signals_.get(), POLLIN, 0}};
+            if (::poll(ready, std::size(ready), -1) <= 0) continue;
+            if (ready[1].revents != 0) take_signal();
+            if (ready[0].revents != 0) take_note();
+        }
+        int how = 0;
+        ::waitpid(keeper_, &how, 0);
+        const int status = WIFEXITED(how) ? WEXITSTATUS(how) : keeper_died();
+        ::sigprocmask(SIG_SETMASK, &job_.callers_mask, nullptr);
+        if (interrupted_by_ != 0) ::raise(interrupted_by_);
+        return status;
+    }
+
+    bool is_released() const noexcept { return is_released_; }
+
+private:
+    /// The kernel does not suspend an orphaned job. This pause keeps its program from asking for the terminal in a loop.
+    static constexpr std::chrono::milliseconds terminal_retry{50};
+
+    /// A signal that the caller ignores, as under nohup, stays ignored.
+    void block_signals() {
+        std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, exit statuses are lost
+        ::sigset_t taken;
+        ::sigemptyset(&taken);
+        for (const int number :
+             {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH, SIGTSTP, SIGCONT, SIGCHLD}) {
+            struct ::sigaction present {};
+            if (::sigaction(number, nullptr, &present) == 0 && present.sa_handler != SIG_IGN)
+                ::sigaddset(&taken, number);
+        }
+        signals_.reset(::signalfd(-1, &taken, SFD_CLOEXEC | SFD_NONBLOCK));
+        ::sigaddset(&taken, SIGTTOU);
+        ::sigprocmask(SIG_BLOCK, &taken, &job_.callers_mask);
+    }
+
+    bool start_keeper() {
+        block_signals();
+        int ends[2];
+        if (!signals_ || ::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) return false;
+        channel_.reset(ends[0]);
+        const lockstep::os::descriptor keepers_end(ends[1]);
+        ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+        keeper_ = ::fork();
+        if (keeper_ != 0) return keeper_ > 0;
+        channel_.reset();
+        ::_exit(keep_lock(job_, keepers_end.get()));
+    }
+
+    void pass_on(int number) const { keeper_note{note::signal, number}.send(channel_.get()); }
+
+    void take_signal() {
+        ::signalfd_siginfo got{};
+        if (::read(signals_.get(), &got, sizeof got) < 0) return;
+        const auto number = static_cast<int>(got.ssi_signo);
+        if (number == SIGTSTP) suspend(::getpid());
+        else if (number == SIGCONT) resume();
+        else if (number != SIGCHLD) pass_on(number);
+        else if (group_ != 0) ::kill(keeper_, SIGCONT);  // a suspended keeper could not stop the program
+    }
+
+    void take_note() {
+        const auto got = keeper_note::receive(channel_.get());
+        if (!got) return channel_.reset();
+        switch (got->kind) {
+            case note::awake: got->send(channel_.get()); break;
+            case note::started: group_ = got->value; break;
+            case note::stopped: program_stopped(got->value); break;
+            case note::interrupted: interrupted_by_ = got->value; break;
+            case note::released: is_released_ = true; break;
+            case note::signal: break;
+        }
+    }
+
+    void program_stopped(int number) {
+        constexpr ::pid_t whole_job = 0;
+        if (number == SIGTTIN || number == SIGTTOU) {
+            if (job_.terminal.lend_to(group_)) return pass_on(SIGCONT);
+            wait_for(terminal_retry);
+            suspend(whole_job);
+        } else if (job_.terminal.take_from(group_)) {
+            suspend(whole_job);
+        }
+    }
+
+    /// Returns once the shell has continued the job. The keeper goes on renewing meanwhile.
+    void suspend(::pid_t target) {
+        if (target != 0) pass_on(SIGTSTP);
+        ::sigset_t only, before;
+        ::sigemptyset(&only);
+        ::sigaddset(&only, SIGTSTP);
+        ::kill(target, SIGTSTP);
+        ::sigprocmask(SIG_UNBLOCK, &only, &before);
+        ::sigprocmask(SIG_SETMASK, &before, nullptr);
+        drop_old_stops();
+        resume();
+    }
+
+    /// The keeper has reported the suspension that has just ended.
+    void drop_old_stops() const {
+        keeper_note next;
+        while (::recv(channel_.get(), &next, sizeof next, MSG_PEEK | MSG_DONTWAIT) > 0 && next.kind == note::stopped)
+            keeper_note::receive(channel_.get());
+    }
+
+    void resume() const {
+        if (group_ != 0 && job_.terminal.is_lent_at_once()) job_.terminal.lend_to(group_);
+        pass_on(SIGCONT);
+    }
+
+    int keeper_died() const {
+        const std::string about = "lock " + job_.wanted.name + ": ";
+        if (group_ == 0) return complain(about + "its keeper process has died", lock_not_taken);
+        ::kill(-group_, SIGKILL);
+        job_.terminal.take_from(group_);
+        while (::waitpid(-group_, nullptr, 0) > 0) {
+        }
+        return complain(about + "the lock was lost: its keeper process has died", lock_not_kept);
+    }
+
+    lock_job job_;
+    lockstep::os::descriptor signals_;
+    lockstep::os::descriptor channel_;  ///< closed once the keeper has ended
+    ::pid_t keeper_ = 0;
+    ::pid_t group_ = 0;  ///< of the program; 0 until it has started
+    int interrupted_by_ = 0;
+    bool is_released_ = false;
+};
+
+/// The next holder does not depend on this barrier. So its failure is only a message.
+void spread_edits(const local_node& node) {
+    const answer got = post({std::nullopt, node.directory}, "/barrier?timeout_ms=30000", std::chrono::seconds(31));
+    if (got.status == 200) return;
+    const char* const key = got.body.contains("missing") ? "missing" : "error";
+    complain("the edits are committed, but the barrier failed: " +
+                 (got.problem.empty() ? lockstep::wording::text_of(got.body, key) : got.problem),
+             0);
+}
+
+}  // namespace
+
+int lock_command(const command_line& line, const node_target& node) {
+    lockstep::lock_options wanted;
+    if (const std::string wrong = read_lock_options(line, wanted); !wrong.empty()) return complain(wrong, wrong_usage);
+    const auto found = find_local_node(node);
+    if (!found) return lock_not_taken;
+    lock_front front({*found, std::move(wanted), *line.history.program});
+    const int status = front.run();
+    if (front.is_released()) spread_edits(*found);
+    return status;
+}
+
+}  // namespace program

@@ -1,0 +1,45 @@
+// The connection to a node for one request for a lock. It never blocks, so a frozen node delays no timer.
+#pragma once
+
+#include "../client/local_node.hpp"
+
+#include <lockstep/node/locks/lock_service.hpp>
+#include <lockstep/os/descriptor.hpp>
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace program {
+
+class lock_link {
+public:
+    lock_link() = default;
+    /// Connects, and asks for the lock.
+    lock_link(const local_node& node, const lockstep::lock_options& wanted);
+
+    /// For poll(). Negative once the connection has ended.
+    int descriptor() const noexcept { return socket_.get(); }
+    /// Why the connection has ended. Empty until then.
+    const std::string& problem() const noexcept { return problem_; }
+    /// Whether the node has taken the request.
+    bool is_accepted() const noexcept { return is_accepted_; }
+
+    /// Does nothing unless is_accepted().
+    void send(std::string_view line);
+    std::vector<lockstep::lock_event> receive();
+
+private:
+    static constexpr std::size_t unread_bytes_max = 64 << 10;
+
+    void write(const std::string& text);
+    void read_header();
+    void end(std::string problem);
+
+    lockstep::os::descriptor socket_;
+    std::string unread_;
+    std::string problem_;
+    bool is_accepted_ = false;
+};
+
+}  // namespace program

@@ -1,0 +1,55 @@
+#include "program_group.hpp"
+
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <system_error>
+
+namespace program {
+
+bool program_group::start(const lock_job& job, std::uint64_t fence, int channel) {
+    const ::pid_t child = ::fork();
+    if (child < 0) return false;
+    ::setpgid(child, child);  // in both processes, since either may run first
+    id_ = child;
+    if (child != 0) return true;
+
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    // The program sends this itself, so that it never runs unknown to `lock`, whenever the keeper dies.
+    keeper_note{keeper_note::what::started, ::getpid()}.send(channel);
+    if (job.terminal.is_lent_at_once()) job.terminal.lend_to(::getpid());
+    ::setenv("LOCKSTEP_FENCE", std::to_string(fence).c_str(), 1);
+    std::vector<std::string> words = job.words;
+    std::vector<char*> pointers;
+    for (std::string& word : words) pointers.push_back(word.data());
+    pointers.push_back(nullptr);
+    ::sigprocmask(SIG_SETMASK, &job.callers_mask, nullptr);
+    ::execvp(pointers.front(), pointers.data());
+    const int error = errno;
+    ::_exit(complain(words.front() + ": " + std::generic_category().message(error), error == ENOENT ? 127 : 126));
+}
+
+int program_group::reap() {
+    int suspended_by = 0;
+    for (;;) {
+        int how = 0;
+        const ::pid_t child = ::waitpid(-1, &how, WNOHANG | WUNTRACED);
+        if (child <= 0) return suspended_by;
+        if (child != id_) continue;
+        died_of_signal_ = WIFSIGNALED(how);
+        if (WIFSTOPPED(how)) suspended_by = WSTOPSIG(how);
+        else status_ = died_of_signal_ ? 128 + WTERMSIG(how) : WEXITSTATUS(how);
+    }
+}
+
+void program_group::signal(int number) const noexcept {
+    if (id_ == 0) return;
+    ::kill(-id_, number);
+    if (!status_ && ::getpgid(id_) != id_) ::kill(id_, number);
+}
+
+bool program_group::is_empty() const noexcept { return status_ && ::kill(-id_, 0) != 0 && errno == ESRCH; }
+
+}  // namespace program
