@@ -80,7 +80,8 @@ def build_libraft_node(directory: Path) -> Path:
     return program
 
 
-def etcd(processes: Processes, in_flight: int, seconds: float, reads: bool = False) -> Commits:
+def start_etcd(processes: Processes) -> list[str]:
+    """Returns the addresses for clients."""
     addresses = free_addresses(2 * NODES)
     for_clients, for_peers = addresses[:NODES], addresses[NODES:]
     members = ",".join(f"node{node + 1}=http://{address}" for node, address in enumerate(for_peers))
@@ -90,6 +91,11 @@ def etcd(processes: Processes, in_flight: int, seconds: float, reads: bool = Fal
         command += [f"--{option}-client-urls=http://{for_clients[node]}" for option in ("listen", "advertise")]
         command += [f"--{option}-peer-urls=http://{for_peers[node]}" for option in ("listen", "initial-advertise")]
         processes.start(command)
+    return for_clients
+
+
+def etcd(processes: Processes, in_flight: int, seconds: float, reads: bool = False) -> Commits:
+    for_clients = start_etcd(processes)
 
     def run_on(node: int) -> Commits | None:
         if not is_leader(for_clients[node]):
