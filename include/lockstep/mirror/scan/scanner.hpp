@@ -510,6 +510,7 @@ private:
     void note_unread(finding::kind what, const std::string& path, entry_id id, const file_status& disk) {
         note(what, path, id);
         if (request_.is_reader) out_.findings.back().disk = disk;
+        else out_.findings.back().disk.ctime_ns = disk.ctime_ns;
     }
 
     void note(finding::kind what, const std::string& path, entry_id id) {
