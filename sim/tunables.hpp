@@ -309,6 +309,7 @@ inline clock_options first_clock(const world& w, const tunables& t, node_id node
 
 /// Adjusts tunables that depend on each other, so that their combination is valid.
 inline void make_legal(tunables& t) {
+    if (t.readers != 0) t.messages = false;  // that model sends only to nodes that it can dial
     auto& raft = t.node.raft;
     raft.election_timeout_min = std::max(raft.election_timeout_min, 3 * raft.heartbeat_interval);
     raft.election_timeout_max = std::max(raft.election_timeout_max, raft.election_timeout_min * 3 / 2);

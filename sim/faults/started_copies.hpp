@@ -80,12 +80,18 @@ private:
             return false;
         bool has_peer = false;
         for (const auto& m : site_.machines()) {
-            if (m->id() == id || !m->running()) continue;
+            if (m->id() == id || !m->running() || !can_refuse(m->id(), id)) continue;
             const node_type* const peer = site_.node_at(m->id());
             if (!peer || !peer->transport().is_connected(id, channel::control)) return false;
             has_peer = true;
         }
         return has_peer;
+    }
+
+    /// Nobody dials a reader, and only data members dial the witness.
+    bool can_refuse(node_id peer, node_id copied) const {
+        const census& members = site_.members();
+        return members.has_data(peer) || (members.kind_of(peer) == member_kind::witness && members.has_data(copied));
     }
 
     void end() {
