@@ -14,9 +14,9 @@ struct command {
 };
 
 constexpr command all[] = {
-    {"run", &commands::run},   {"consensus", &commands::run_consensus}, {"check-history", &commands::check_history},
-    {"view", &commands::view}, {"explore", &commands::explore},         {"machine", &commands::run_machine},
-    {"demo", &commands::demo},
+    {"run", &commands::run},   {"consensus", &commands::run_consensus},   {"check-history", &commands::check_history},
+    {"view", &commands::view}, {"explore", &commands::explore},           {"machine", &commands::run_machine},
+    {"demo", &commands::demo}, {"rendezvous", &commands::run_rendezvous},
 };
 
 }  // namespace

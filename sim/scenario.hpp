@@ -15,9 +15,10 @@
 namespace lockstep::sim {
 
 enum class workload_kind : std::uint8_t {
-    folder,     ///< users edit replicated directories
-    consensus,  ///< clients propose to replicated state machines, and read
-    machine,    ///< clients use a `cluster` of a plain struct, with snapshots, sessions and changes of members
+    folder,      ///< users edit replicated directories
+    consensus,   ///< clients propose to replicated state machines, and read
+    machine,     ///< clients use a `cluster` of a plain struct, with snapshots, sessions and changes of members
+    rendezvous,  ///< machines with one list of names and one secret form a cluster, and lose their volumes
 };
 
 struct scenario {

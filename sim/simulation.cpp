@@ -21,6 +21,7 @@
 #include <sim/folder_status.hpp>
 #include <sim/members/administrator.hpp>
 #include <sim/members/lying_readers.hpp>
+#include <sim/rendezvous/rendezvous_run.hpp>
 #include <sim/replicated/consensus.hpp>
 #include <sim/user_machine/word_lists.hpp>
 #include <sim/workload/lost_state.hpp>
@@ -623,6 +624,7 @@ private:
 run_result simulate(const scenario& what, const run_hooks& hooks) {
     if (what.workload == workload_kind::consensus) return simulate_consensus(what, hooks);
     if (what.workload == workload_kind::machine) return simulate_word_lists(what, hooks);
+    if (what.workload == workload_kind::rendezvous) return rendezvous_run(what, hooks).run();
     return folder_cluster(what, hooks).run();
 }
 

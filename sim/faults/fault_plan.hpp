@@ -55,6 +55,8 @@ public:
     void set_copies(std::function<bool(machine&, bool is_clone)> start_copy) { start_copy_ = std::move(start_copy); }
     /// Enables changes of members. `carry_out` gets the target or no_node, and returns whether to count the fault.
     void set_members(std::function<bool(const fault&, node_id)> carry_out) { members_ = std::move(carry_out); }
+    /// Lets `wipe` carry out every wipe, however few undamaged disks remain.
+    void set_wipes(std::function<void(machine&, duration down)> wipe) { wipe_ = std::move(wipe); }
     /// Sets the test for whether a node has an undecided proposal.
     void set_proposing(std::function<bool(const machine&)> proposing) { proposing_ = std::move(proposing); }
     /// Sets the function that returns the time until a node's election timeout, or nullopt if it leads or is down.
@@ -119,7 +121,7 @@ private:
         if (is_of_members(f.kind) && f.who == some_nodes{}) count += members_ && members_(f, no_node);
         for (const node_id id : resolve(f.who, f.from_whom)) {
             const cause_scope own(world_, world_.cause());  // one node's trace records do not cause the next node's
-            if (is_of_disks(f.kind)) disks_.befall(f, at(id), count, end_);
+            if (is_of_disks(f.kind) && !(wipe_ && f.kind == fault_kind::wipe)) disks_.befall(f, at(id), count, end_);
             else if (is_of_members(f.kind)) count += members_ && members_(f, id);
             else count += befall(f, at(id));
         }
@@ -141,6 +143,7 @@ private:
         const auto amount = static_cast<std::uint64_t>(std::max<std::int64_t>(f.by, 0));
         switch (f.kind) {
             case fault_kind::crash: return crash(f, m);
+            case fault_kind::wipe: wipe_(m, f.lasts); return true;
             case fault_kind::crash_loop:
                 if (m.running()) m.crash_loop(std::max<std::uint64_t>(amount, 1), f.lasts, f.how);
                 return true;
@@ -360,6 +363,7 @@ private:
     const std::vector<fault> faults_;
     time_point end_{};
     std::function<node_id()> leader_;
+    std::function<void(machine&, duration)> wipe_;
     std::function<std::optional<duration>(const machine&)> timer_left_;
     std::function<std::set<node_id>()> leave_out_;
     bool left_out_down_ = false;

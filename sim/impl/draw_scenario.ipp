@@ -3,6 +3,7 @@
 #include <sim/faults/draw_changes.hpp>
 #include <sim/faults/draw_roles.hpp>
 #include <sim/faults/slow_links.hpp>
+#include <sim/rendezvous/draw_rendezvous.hpp>
 #include <sim/scenario.hpp>
 #include <sim/user_machine/draw_machine_changes.hpp>
 
@@ -414,6 +415,11 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     s.nodes = detail::draw_nodes(w, how);
     s.faulty = how.faulty;
     s.calm = how.calm;
+    if (how.workload == workload_kind::rendezvous) {
+        if (how.faults) s.faults = draw_rendezvous_faults(w, s.nodes, how.faulty);
+        else make_quiet(s.tuned);
+        return s;
+    }
     const auto changes = detail::draw_members(w, how, s);
     fault_rates rates;
     detail::draw_sizes(random, s.tuned);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <sim/impl/scenario.ipp>
+#include <sim/rendezvous/draw_rendezvous.hpp>
 
 #include <algorithm>
 #include <charconv>
@@ -101,6 +102,7 @@ private:
             const auto kind = place_of(next(), workload_names);
             ok = kind.has_value();
             s.workload = static_cast<workload_kind>(kind.value_or(0));
+            check_later([this] { return is_rendezvous() ? beyond_rendezvous() : ""; });
         } else if (what == "seed") {
             ok = parse_whole(next(), s.seed);
         } else if (what == "seeds") {
@@ -415,6 +417,8 @@ private:
                 return std::ranges::all_of(whom.ids, [&](node_id id) { return is_node(id); });
             };
             if (!there(f.who) || !there(f.from_whom)) return no_such_node;
+            if (is_rendezvous() && !is_of_rendezvous(f.kind)) return unavailable("this fault is");
+            if (is_rendezvous()) return f.at < out_.what.faulty ? "" : after_the_end;
             if (is_consensus() ? is_of_folders(f.kind) : has_clients() && !is_of_machines(f.kind))
                 return unavailable("this fault is");
             if ((f.kind == fault_kind::readdress || f.kind == fault_kind::lose_store) && !has_clients())
@@ -437,6 +441,13 @@ private:
         later_.emplace_back(line_number_, std::move(wrong));
     }
     bool is_consensus() const { return out_.what.workload == workload_kind::consensus; }
+    bool is_rendezvous() const { return out_.what.workload == workload_kind::rendezvous; }
+    std::string beyond_rendezvous() const {
+        for (const char* word : {"founders", "without", "idle", "set messages"})
+            if (said_.contains(word)) return unavailable(word + std::string(":"));
+        const bool has_only_faults = out_.what.operations.empty() && out_.what.expected.empty();
+        return has_only_faults ? "" : unavailable("operations and expectations are");
+    }
     bool has_clients() const { return out_.what.workload != workload_kind::folder; }
     std::string unavailable(const std::string& what) const {
         return what + " not available with \"workload " + std::string(name_of(out_.what.workload)) + "\"";
