@@ -121,7 +121,9 @@ answer ask(const node_target& node, exchange& request) {
 /// Recognises a status by keys that every release sends. Headers do not help, since a proxy may replace them.
 bool is_status(const boost::json::object& body) {
     using boost::json::kind;
-    return number_of(body, "id") != 0 && has(body, "role", kind::string) && has(body, "state", kind::string) &&
+    // A node that waits for the names of its --cluster has no id yet.
+    const bool is_node = number_of(body, "id") != 0 || text_of(body, "state") == "waiting";
+    return is_node && has(body, "role", kind::string) && has(body, "state", kind::string) &&
            has(body, "peers", kind::array) && has(body, "queue_depths", kind::object);
 }
 

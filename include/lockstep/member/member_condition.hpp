@@ -18,6 +18,7 @@ public:
     explicit member_condition(Member& member) : member_(member) {}
 
     std::string waiting_for() const {
+        if (member_.id() == no_node && member_.options().has_names) return "the listed nodes";
         if (!member_.members().is_open()) return "its state directory to be opened";
         if (member_.disk().hangs()) return "the disk of " + directory() + ", which hangs";
         if (member_.waits_for_room()) return "free space on the disk of " + directory();

@@ -94,9 +94,16 @@ private:
         newcomer_.emplace(rt_, streams_, own_, streams_.set_key(*files_->held().key),
                           [this](const report& r) { member_.observe(r.severity, r.text); });
         const result<> up = newcomer_->begin(options_.listen, [this](const auto& members) { met(members); });
-        if (up) return;
+        if (up) return turn_while_waiting();
         member_.refuse_start(
             {up.error(), "cannot listen on " + options_.listen + ": " + up.error().message(), start_option::listen});
+    }
+
+    /// The member's own turns begin with its start. Without turns, no barrier would time out.
+    void turn_while_waiting() {
+        if (!newcomer_) return;
+        member_.turn_soon();
+        rt_.schedule(rt_.now() + options_.formation_interval, alive_.guard([this] { turn_while_waiting(); }));
     }
 
     void met(const std::optional<raft::configuration_at>& members) {
