@@ -48,14 +48,15 @@ public:
             m->disk().ignore_rename_flags(m->id().value <= what.tuned.unsafe_disks);
             upgrades_[m->id()] = w_.now() + time_to_upgrade(m->id());
             m->disk().enforce_modes(what.tuned.user.closes_directories);
+            const bool is_reader = members().kind_of(m->id()) == member_kind::reader;
             users_.push_back(std::make_unique<machine_users>(
-                w_, *m, history_, what.tuned, root_path,
+                w_, *m, is_reader ? folders_.add_reader(*m) : history_, what.tuned, root_path,
                 [this, id = m->id()](duration timeout, auto done) { ask_barrier(id, timeout, std::move(done)); }));
             m->set_state(state_path());
             if (what.tuned.state_apart) make_state_directory(m->disk());
-            if (!has_users(m->id())) users_.back()->leave();
-            if (has_users(m->id()) && what.tuned.ignores) add_private_user(*m, *users_.back());
-            if (has_users(m->id()) && what.tuned.feed && what.tuned.node.history.enabled)
+            if (!has_files(m->id())) users_.back()->leave();
+            if (members().has_data(m->id()) && what.tuned.ignores) add_private_user(*m, *users_.back());
+            if (members().has_data(m->id()) && what.tuned.feed && what.tuned.node.history.enabled)
                 add_feed_client(m->id(), *users_.back());
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
         }
@@ -88,6 +89,7 @@ public:
             if (const folder_program* p = program_of(id)) denials_named_ += names_path(p->node.status(), path);
         };
         directories_.on_remove_control = [this](machine& m, const std::string& path) {
+            folders_.destroying(m.id(), path);
             return is_known_without_marker(m) && may_wipe_state(m.disk(), path, history_);
         };
         directories_.on_return = [this](node_id id) {
@@ -110,7 +112,6 @@ public:
     }
 
 private:
-    bool has_users(node_id id) const { return members().has_data(id); }
     bool has_files(node_id id) const { return members().kind_of(id) != member_kind::witness; }
     std::string state_path() const {
         return what_.tuned.state_apart ? "/state" : std::string(root_path) + "/.lockstep";
@@ -170,7 +171,9 @@ private:
         const sim_disk& disk = machines()[id.value - 1]->disk();
         p->node.barrier(
             timeout, [this, id, &disk, asked = promises_.asked(disk), done = std::move(done)](const barrier_result& r) {
-                if (r.ok && told_of_edits(id, asked.at))
+                const bool promises = r.ok && told_of_edits(id, asked.at);
+                if (promises && folders_.reader(id)) folders_.reader(id)->barrier_passed(asked.at);
+                else if (promises)
                     promises_.passed(id, asked, disk, reaches_all() ? all_disks() : std::vector<const sim_disk*>{});
                 done(r.ok || (what_.tuned.disks_without_case != 0 && r.why == barrier_failure::unwritable));
             });
@@ -239,7 +242,7 @@ private:
         if (what_.tuned.lies) liars_.start();
         std::vector<machine_users*> active;
         for (const auto& m : machines())
-            if (has_users(m->id())) active.push_back(users_[m->id().value - 1].get());
+            if (has_files(m->id())) active.push_back(users_[m->id().value - 1].get());
         for (auto* u : active) u->asker.start();
         for (auto* u : active) u->user.start(what_.edits);
         for (auto* u : active)
@@ -265,7 +268,7 @@ private:
             const node_id id = machines()[i]->id();
             planned_edit last{{}, id, ~std::uint64_t{0}, 0, {}};
             last.what = {edit_verb::write, "last of " + std::to_string(id.value), {}, 100};
-            if (takes_part(id) && has_users(id)) users_[i]->user.start({last});
+            if (takes_part(id) && has_files(id)) users_[i]->user.start({last});
         }
     }
 
@@ -344,6 +347,7 @@ private:
     bool wiping(machine& m) {
         if (directories_.lacked_root(m.id(), w_.now())) return false;
         if (!may_wipe_state(m.disk(), std::string(root_path) + "/.lockstep", history_)) return false;
+        folders_.destroying(m.id(), std::string(root_path) + "/.lockstep");
         folders_.wiped(m.id());
         return true;
     }
@@ -360,6 +364,7 @@ private:
             return false;
         if (what != restored::files && !wiping(m)) return false;
         mistakes_.restored(m.id());
+        if (what != restored::state) folders_.destroying(m.id(), root_path);
         for (const disk_inode* file : files) {
             // Restoring only the files discards the newer contents on purpose. If the state is restored too, committed
             // contents must survive.
@@ -372,6 +377,8 @@ private:
     void before_end() override {
         for (auto& m : machines()) {
             if (!members().is_present(m->id())) trees_->leave_out(m->id());
+            if (local_versions* const reader = folders_.reader(m->id()))
+                reader->ended(members().is_present(m->id()) && !faults_->atlas().is_damaged(m->id()));
         }
     }
 
@@ -501,7 +508,7 @@ private:
             return "a transfer is in progress";
         for (std::size_t i = 0; i < machines().size(); ++i) {
             const node_id id = machines()[i]->id();
-            if (!takes_part(id) || !has_users(id)) continue;
+            if (!takes_part(id) || !has_files(id)) continue;
             if (!users_[i]->user.idle()) return "a user is not done";
             if (!users_[i]->racer.idle()) return "a racing user is not done";
             // The nodes have settled with the rule. Without it, their directories must become equal.

@@ -5,6 +5,7 @@
 #include <sim/checkers/bounds.hpp>
 #include <sim/checkers/confinement.hpp>
 #include <sim/checkers/exactly_once.hpp>
+#include <sim/checkers/local_versions.hpp>
 #include <sim/checkers/node_invariants.hpp>
 #include <sim/checkers/node_sizes.hpp>
 #include <sim/checkers/pull_window.hpp>
@@ -56,6 +57,20 @@ public:
         w.add_checker(invariants_);
     }
 
+    /// Call before watch(). Returns the history for the reader's users.
+    edit_history& add_reader(machine& m) {
+        auto& versions = machines_[m.id()].versions;
+        versions = std::make_unique<local_versions>(world_, m.disk(), m.id(), root_,
+                                                    [this](std::uint64_t key) { return is_committed(key); });
+        return versions->history();
+    }
+    /// Null unless the machine is a reader.
+    local_versions* reader(node_id id) const { return machines_.at(id).versions.get(); }
+    /// Call before a fault destroys the directory at this absolute path.
+    void destroying(node_id id, const std::string& path) {
+        if (reader(id)) reader(id)->destroying(path);
+    }
+
     /// `changed` is called with each user-visible path that the node changes.
     void watch(machine& m, std::function<void(const std::string& path)> changed) {
         const node_id id = m.id();
@@ -65,6 +80,7 @@ public:
         w.inside = std::make_unique<confinement>(world_, m.disk(), id, root_, state);
         w.visible = std::make_unique<visible_files>(world_, m.disk(), id, root_, history_, decisions_of(id));
         w.visible->on_change = std::move(changed);
+        w.visible->sets_back = w.versions != nullptr;
     }
 
     void applied(node_id id, const raft::entry& e, const folder::tree& tree) {
@@ -126,6 +142,7 @@ private:
         machine* box = nullptr;
         std::unique_ptr<confinement> inside;
         std::unique_ptr<visible_files> visible;
+        std::unique_ptr<local_versions> versions;
         std::uint64_t state = 0;  ///< digest of the tree after the last applied entry; 0 if unknown
     };
 

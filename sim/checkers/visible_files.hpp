@@ -43,6 +43,8 @@ public:
     }
     /// Optional. Called with each user-visible path whose name, content or attributes the node changes.
     std::function<void(const std::string& path)> on_change;
+    /// Set for a reader. It must not leave a path empty even if a user has written to the file.
+    bool sets_back = false;
 
 private:
     void node_changed(const disk_inode& directory, event_kind kind, bool is_directory, std::string_view name) override {
@@ -78,6 +80,7 @@ private:
         const auto found = directory.entries.find(name);
         const bool writes = kind == event_kind::created || kind == event_kind::modified;
         if (writes && found != directory.entries.end()) of_users_.insert(found->second->serial);
+        if (sets_back && kind == event_kind::modified) return;
         if (const auto where = path_on(disk_, directory)) forget(*where + "/" + std::string(name));
     }
     /// Stops tracking a path that a user changed, and everything below it.

@@ -26,9 +26,12 @@ public:
                   barrier_asker::ask_function ask)
         : user(w, m.disk(), m.id(), history, tuned.user), racer(w, m, history, tuned.user, tuned.races_one_in),
           asker(w, m.id(), tuned.barrier_pause_max, std::move(ask)) {
-        if (m.id().value <= tuned.user.logs)
+        // The checkers of logs and savers expect their files on all nodes.
+        const bool sends = role_of(tuned, m.id()) != newcomer_role::reader;
+        if (sends && m.id().value <= tuned.user.logs)
             log = std::make_unique<log_writer>(w, m.disk(), m.id(), history, root_path);
-        if (m.id().value <= tuned.savers) saves = std::make_unique<saver>(w, m.disk(), m.id(), history, root_path);
+        if (sends && m.id().value <= tuned.savers)
+            saves = std::make_unique<saver>(w, m.disk(), m.id(), history, root_path);
         m.set_power_lost([this, &m, &history] {
             user.power_lost();
             racer.power_lost();
