@@ -15,8 +15,9 @@ inline log_index stands_since(const folder::tree& committed, const sync::local_t
     const auto found = committed.resolve(path);
     const folder::entry* e = found ? committed.find(*found) : nullptr;
     if (!e || e->type != folder::entry_type::file) return {};
-    // An earlier batch put an older entry with the same content at this path.
-    if (const auto known = local.resolve(path); known && *known != e->id) return {};
+    // An earlier batch put an older entry with the same content at this path. A reader's edit is no such entry.
+    const sync::known_record known = local.find_path(path);
+    if (known && known->id != e->id && !sync::is_local_version(*known)) return {};
     // The local parent directory is not the committed one. The file can return only after that directory is replaced.
     const sync::known_record here = local.find(e->id);
     if (here && here->where.parent != e->where.parent) return {};
