@@ -41,6 +41,7 @@ void for_each_feature(const tunables& t, F f) {
     f("logs", t.user.logs);
     f("mounts", t.mounts);
     f("savers", t.savers);
+    f("lock-users", t.lock_users);
     f("leases-refused", t.leases_refused_one_in);
     f("closed-directories", on(t.user.closes_directories));
     f("coarse-stamps", t.coarse_disks);

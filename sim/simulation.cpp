@@ -24,6 +24,7 @@
 #include <sim/rendezvous/rendezvous_run.hpp>
 #include <sim/replicated/consensus.hpp>
 #include <sim/user_machine/word_lists.hpp>
+#include <sim/workload/lock_users.hpp>
 #include <sim/workload/lost_state.hpp>
 #include <sim/workload/machine_users.hpp>
 #include <sim/workload/mount_points.hpp>
@@ -238,6 +239,7 @@ private:
     void begin_workload() override {
         if (what_.tuned.witnesses != 0) keep_asking_peers();
         begin_upgrades();
+        locks_.start(machines(), history_, root_path);
         look_after_held();
         if (what_.tuned.node.history.enabled) past_.start();
         if (what_.tuned.lies) liars_.start();
@@ -257,6 +259,7 @@ private:
     void end_workload() override {
         workload_ended_ = w_.now();
         admin_.calm();
+        locks_.calm();
         past_.stop();
         for (auto& u : users_) u->asker.stop();
         for (auto& u : users_) u->stop_editing();
@@ -376,6 +379,8 @@ private:
     }
 
     void before_end() override {
+        for (const node_id id : members().present())
+            if (members().has_data(id)) locks_.check_counter(id);
         for (auto& m : machines()) {
             if (!members().is_present(m->id())) trees_->leave_out(m->id());
             if (local_versions* const reader = folders_.reader(m->id()))
@@ -511,11 +516,13 @@ private:
             const node_id id = machines()[i]->id();
             if (!takes_part(id) || !has_files(id)) continue;
             if (!users_[i]->user.idle()) return "a user is not done";
+            if (!locks_.is_done(id)) return "a waiter for the lock has not had its turn";
             if (!users_[i]->racer.idle()) return "a racing user is not done";
             // The nodes have settled with the rule. Without it, their directories must become equal.
             if (users_[i]->privately && !users_[i]->privately->remove_rules()) return "ignore rules remain";
             if (!users_[i]->asker.idle() && !faults_->atlas().is_wiped(id)) return "no barrier passes";
         }
+        if (some([](const node_status& s) { return !s.locks.empty(); })) return "a lock is held";
         if (some([&](const node_status& s) { return looks_on(s); })) return "a node is still scanning";
         if (!difference().empty()) return "trees differ";
         for (auto& m : machines()) {
@@ -611,6 +618,11 @@ private:
     restore_faults restores_{w_, root_path};
     wrong_options mistakes_;
     std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine
+    lock_users locks_{w_,
+                      what_,
+                      faults_->atlas(),
+                      {[this](node_id id) { return history_of(id) ? &program_of(id)->node.locks() : nullptr; },
+                       [this](node_id id, time_point since) { return told_of_edits(id, since); }}};
     final_tree final_{machines(), users_, members(), faults_->atlas(), root_path, history_};
     site site_{w_, members(), machines(), [this](node_id id) { return node_of(*machines()[id.value - 1]); }};
     lying_readers liars_{site_, [this](const shared_bytes& frame) { overlook(frame); }};

@@ -70,7 +70,8 @@ struct tunables {
     bool machine_on_disk = false;    ///< the built-in machine is on disk, and takes no flaw
     /// With keys: the machines that are invited with these roles. Each decimal digit is the number of one.
     std::uint64_t learners = 0, readers = 0, witnesses = 0;
-    bool lies = false;  ///< readers send every kind of message
+    std::uint64_t lock_users = 0;  ///< scripts that update a counter under a lock, on the machines in turn
+    bool lies = false;             ///< readers send every kind of message
 };
 
 inline newcomer_role role_of(const tunables& t, node_id machine) {
@@ -267,6 +268,7 @@ void for_each_tunable(T& t, F f) {
     number("readers", t.readers, 0, 98'765'432);
     number("witnesses", t.witnesses, 0, 98'765'432);
     flag("lies", t.lies);
+    number("lock-users", t.lock_users, 0, 18);
 }
 
 /// Disables random faults.

@@ -69,6 +69,7 @@ inline void draw_users(const world& w, const drawing& how, std::uint64_t nodes, 
         t.barrier_pause_max = duration(random.between(200'000'000, 10'000'000'000));
     if (!how.swarm) return;
     t.user.closes_directories = w.fork("closed directories").one_in(3);
+    if (random_generator random = w.fork("lock users"); random.one_in(4)) t.lock_users = random.between(2, nodes + 2);
     t.ignores = w.fork("ignore rules").one_in(4);
     random_generator random = w.fork("users");
     if (random.one_in(3)) t.user.logs = random.between(1, nodes);
@@ -85,6 +86,7 @@ inline void draw_passes(const world& w, const drawing& how, tunables& t) {
 inline bool is_drawn_apart(std::string_view name) {
     constexpr std::string_view apart[] = {"mounts",
                                           "savers",
+                                          "lock-users",
                                           "coarse-disks",
                                           "disks-without-exchange",
                                           "stamp-grain",

@@ -1,0 +1,66 @@
+// Checks the promises of a lock: holds never overlap in true time, fences rise, and each holder finds the updates of all
+// earlier holders that ended well.
+// Source: docs/operating/locks.md.
+#pragma once
+
+#include <sim/world.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace lockstep::sim {
+
+/// A holder counts by appending this to the counter. Unlike a sum, the marks show whose update is missing.
+inline std::string tally_mark(std::uint64_t fence) { return "<" + std::to_string(fence) + ">"; }
+
+class lock_holds {
+public:
+    /// `excused` tells whether a fault may have changed the counter without the lock, as a restored backup does.
+    lock_holds(world& w, std::function<bool()> excused) : world_(w), excused_(std::move(excused)) {}
+
+    void began(node_id node, std::uint64_t fence) {
+        const std::string who = "node " + std::to_string(node.value) + " begins with fence " + std::to_string(fence);
+        if (is_held_)
+            world_.fail(exit_class::correctness, who + " while " + std::to_string(fence_) + " holds", "two holders");
+        if (fence <= fence_)
+            world_.fail(exit_class::correctness, who + " after " + std::to_string(fence_), "a fence does not rise");
+        is_held_ = true;
+        fence_ = fence;
+    }
+    void ended() noexcept { is_held_ = false; }
+
+    /// Call with the counter that a holder reads, and with the final one.
+    void found(std::string_view counter) {
+        last_found_ = counter;
+        found_by_ = fence_;
+        for (const std::uint64_t fence : updates_) require(fence);
+    }
+    /// A holder may hear of its success after the next one has begun.
+    void ended_well(std::uint64_t fence) {
+        updates_.push_back(fence);
+        if (found_by_ > fence) require(fence);
+    }
+
+private:
+    void require(std::uint64_t fence) {
+        if (last_found_.find(tally_mark(fence)) != last_found_.npos || excused_()) return;
+        world_.fail(exit_class::correctness,
+                    "at fence " + std::to_string(found_by_) + ", the counter lacks the update of " +
+                        std::to_string(fence),
+                    "an update under a lock is lost");
+    }
+
+    world& world_;
+    std::function<bool()> excused_;
+    bool is_held_ = false;
+    std::uint64_t fence_ = 0;             ///< of the last holder
+    std::vector<std::uint64_t> updates_;  ///< the fences of the holders that ended well
+    std::string last_found_;
+    std::uint64_t found_by_ = 0;
+};
+
+}  // namespace lockstep::sim
