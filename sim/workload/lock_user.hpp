@@ -64,7 +64,7 @@ private:
         if (!link_->unread.empty() && deaf_until_ <= now_) read();
         if (stage_ == stage::confirming) confirm();
         if (stage_ == stage::working) work();
-        if (stage_ == stage::releasing && lease_.expires_at() <= now_) hang_up();
+        if (stage_ == stage::releasing && lease_.give_up_at() <= now_) hang_up();
         if (stage_ >= stage::confirming && !is_lost_ && lease_.renew_at() <= now_) renew();
     }
 

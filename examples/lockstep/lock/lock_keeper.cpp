@@ -133,8 +133,8 @@ private:
 
     time_point await_release() {
         if (!link_.problem().empty()) return end(lock_not_kept, loss_text(link_.problem()));
-        if (lease_.expires_at() <= now()) return end(lock_not_kept, loss_text("the edits were not committed in time"));
-        return std::min(renew(), lease_.expires_at());
+        if (lease_.give_up_at() <= now()) return end(lock_not_kept, loss_text("the edits were not committed in time"));
+        return std::min(renew(), lease_.give_up_at());
     }
 
     time_point await_death() {

@@ -129,7 +129,7 @@ private:
     }
 
     static bool has_lapsed(const kept& lock, time_point now) {
-        return !lock.taker && now >= (lock.is_releasing ? lock.lease.expires_at() : lock.lease.stop_at());
+        return !lock.taker && now >= (lock.is_releasing ? lock.lease.give_up_at() : lock.lease.stop_at());
     }
 
     void turn(kept& lock) {

@@ -295,7 +295,9 @@ private:
             const call& c = each.second;
             return c.at <= stage::queued && c.wanted.name == holder.name && c.request != holder.id;
         };
-        if (!member_.is_leader() && std::ranges::none_of(calls_, waits)) return;
+        const duration grace = std::max(lock_lease::release_patience - holder.ttl(), duration::zero());
+        const bool tidies_up = member_.is_leader() && expiry_.is_due(holder, now - grace);
+        if (!tidies_up && std::ranges::none_of(calls_, waits)) return;
         sometimes(probe::lock_expiry_proposed);
         const node_id node = holder.id.session.node;
         const bool is_away =

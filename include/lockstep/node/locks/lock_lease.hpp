@@ -12,6 +12,8 @@ class lock_lease {
 public:
     static constexpr int renewals_per_ttl = 6;
     static constexpr int late_answers_max = 8;
+    /// Renewals queue behind the edits of a release. With a short ttl, a release that nobody waits for may take this long.
+    static constexpr duration release_patience = std::chrono::seconds(6);
 
     /// `now` is a time before lock_service::take(). So a lock that is granted quickly needs no renewal to begin.
     lock_lease(duration ttl, time_point now) noexcept : ttl_(ttl), confirmed_(now) {}
@@ -35,7 +37,7 @@ public:
     time_point stop_at() const noexcept { return confirmed_ + ttl_ / 2; }
     time_point kill_at() const noexcept { return confirmed_ + ttl_ * 3 / 4; }
     /// When a client stops waiting for the answer to its release.
-    time_point expires_at() const noexcept { return confirmed_ + ttl_; }
+    time_point give_up_at() const noexcept { return confirmed_ + std::max(ttl_, release_patience); }
 
 private:
     duration ttl_;
