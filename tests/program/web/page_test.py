@@ -350,6 +350,13 @@ with cluster() as nodes:
     port, session = open_page(receiver)
     assert request(port, "/page-restore?path=a&at=1&seen=1", "POST", Authorization=session)[0] == 403
 
+    print("the page lists a lock while it is held")
+    holder = [os.environ["LOCKSTEP"], "lock", "<b>backup", "--", "cat"]
+    with subprocess.Popen(holder, cwd=sender.directory, stdin=subprocess.PIPE):
+        shows("#locks", "<b>backup")
+        inspect("lock")
+    until("the lock is gone", lambda: browser.value("document.getElementById('locks-section').hidden"))
+
     print("both ends of a transfer show what has arrived, the rate and the time left")
     (sender.directory / "film.mkv").write_bytes(os.urandom(40 << 20))
     for end in (receiver, sender):
