@@ -55,8 +55,8 @@ public:
     /// Completes once this node holds the lock, and this disk has the edits of all earlier holders that unlocked without
     /// an error. See docs/operating/locks.md.
     ///
-    /// Signature: `void(error_code, folder_lock)`. Errors: busy, timed_out, needs_person, refused, read_only,
-    /// would_block, invalid_argument. The result's failure() gives the reason.
+    /// Signature: `void(error_code, folder_lock)`. Errors: busy, timed_out, needs_person, refused, would_block,
+    /// invalid_argument. The result's failure() gives the reason.
     template <class Token>
     auto async_lock(lock_options wanted, Token&& token) {
         return ask<folder_lock>(&hosted::lock, std::forward<Token>(token), std::move(wanted));

@@ -170,7 +170,7 @@ private:
 
     void begin(call& c, time_point now) {
         if (const std::string refusal(refusal_of(member_.kind())); !refusal.empty())
-            return end(c, {event::barred, 0, errc::read_only, refusal});
+            return end(c, {event::barred, 0, errc::refused, refusal});
         if (!disk_.mirror() || member_.leader() == no_node) return;
         if (has_format()) return flush(c, stage::flushing);
         if (c.deadline <= now) return;
