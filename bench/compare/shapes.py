@@ -19,6 +19,7 @@ from processes import Failure, Processes, cpu_seconds_of, free_addresses
 
 PATIENCE_SECONDS = 120
 ROUNDS = 5
+IDLE_SECONDS = 3
 MIB = 1 << 20
 # A leader drops a silent connection after 5 s. Frozen readers are measured before and after that.
 DROPPED_AFTER_SECONDS = 7
@@ -108,22 +109,26 @@ def print_ratios(what: str, cluster: Cluster, plain: Cluster, edits: int) -> Non
     print(f"{what}: an edit takes {statistics.median(ratios):.2f} x ({min(ratios):.2f} to {max(ratios):.2f})")
 
 
+def print_leaders_time(cluster: Cluster, edits: int) -> None:
+    """The time for an edit includes the heartbeats and queries that the leader handles until the last copy is there."""
+    before = cpu_seconds_of(cluster.pids[0])
+    time.sleep(IDLE_SECONDS)
+    idle = cpu_seconds_of(cluster.pids[0])
+    seconds = cluster.edit_seconds(edits, cluster.directories[1:])
+    each = (cpu_seconds_of(cluster.pids[0]) - idle) / edits
+    print(
+        f"{len(cluster.pids) - 3} readers: an edit takes {1000 * seconds:.0f} ms, and {1000 * each:.1f} ms of the",
+        f"leader's processor; idle, the leader takes {(idle - before) / IDLE_SECONDS:.1%} of a core",
+    )
+
+
 def measure_readers(options: argparse.Namespace) -> None:
     with three_nodes(options) as cluster, three_nodes(options) as plain:
         for readers in [0, *sorted(options.readers)]:
             while len(cluster.pids) < 3 + readers:
                 cluster.add("--reader")
             cluster.barrier()
-            began, before = time.monotonic(), cpu_seconds_of(cluster.pids[0])
-            cluster.edit_seconds(ROUNDS * options.edits, cluster.directories[1:])
-            seconds, after = time.monotonic() - began, cpu_seconds_of(cluster.pids[0])
-            time.sleep(seconds)
-            idle = cpu_seconds_of(cluster.pids[0]) - after
-            each_ms = 1000 * (after - before - idle) / (ROUNDS * options.edits)
-            print(
-                f"{readers} readers: the leader takes {idle / seconds:.1%} of a core when idle,",
-                f"{each_ms:.2f} ms more for an edit, and {cluster.leader_mib():.1f} MiB",
-            )
+            print_leaders_time(cluster, options.edits)
         for pid in cluster.pids[3:]:
             os.kill(pid, signal.SIGSTOP)
         print_ratios("readers just frozen", cluster, plain, options.edits)

@@ -24,6 +24,9 @@ struct progress {
     /// A `window` so large that only options::inflight_messages_max limits the number of appends in flight.
     static constexpr std::size_t window_max = std::numeric_limits<std::size_t>::max() / 2;
 
+    /// Unacknowledged appends for a reader. One that has frozen costs the leader no more sends than these.
+    static constexpr std::size_t reader_appends_max = 2;
+
     explicit progress(node_id id_) noexcept : id(id_) {}
 
     node_id id;
@@ -63,7 +66,9 @@ struct progress {
 
     bool may_send(const options& o) const noexcept {
         if (state != progress_state::replicate) return !paused;
-        if (kind == member_kind::reader && inflight.bytes() >= o.reader_bytes_max) return false;
+        if (kind == member_kind::reader &&
+            (inflight.count() >= reader_appends_max || inflight.bytes() >= o.reader_bytes_max))
+            return false;
         return inflight.count() < std::min(window, o.inflight_messages_max) && inflight.bytes() < o.inflight_bytes_max;
     }
 
