@@ -274,7 +274,7 @@ TEST_CASE("a role or a flag for readers adds one byte to a message, and gives it
         {barrier_query{}, barrier_query{0, {}, true}},
         {member_message{join_request{}}, member_message{join_request{{}, {}, false, true}}},
         {member_message{change_request{}}, member_message{change_request{.role = newcomer_role::learner}}},
-        {member_message{standing_report{}}, member_message{standing_report{{.need = witness_need::disk_full}}}}};
+        {member_message{standing_report{}}, member_message{standing_report{{.need = witness_need::cannot_store}}}}};
     for (const auto& [without, with] : pairs) {
         const shared_bytes older = encode_envelope(group_id(1), without), newer = encode_envelope(group_id(1), with);
         CHECK(older.view().front() < std::byte{5});

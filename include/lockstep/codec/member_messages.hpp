@@ -130,8 +130,8 @@ struct founding_wish {
 /// What a member says about the need for the witness. Always `none` in a cluster without one.
 enum class witness_need : std::uint8_t {
     none = 0,
-    disk_full = 1,  ///< this member stores no contents
-    relied_on = 2,  ///< this member leads, and the witness takes the place of a data voter
+    cannot_store = 1,  ///< this member's disk is full, or a write stalls
+    relied_on = 2,     ///< this member leads, and the witness takes the place of a data voter
 };
 
 /// How a member stands, in its own view.

@@ -21,6 +21,7 @@ namespace lockstep {
 class hanging_disk {
 public:
     static constexpr duration hang_after = std::chrono::seconds(10);
+    static constexpr duration stall_after = std::chrono::seconds(3);
 
     /// The jobs of these lanes wait for nothing but disks.
     explicit hanging_disk(const std::vector<lane>& lanes) {
@@ -43,6 +44,12 @@ public:
     }
 
     bool hangs() const { return std::ranges::any_of(lanes_, &watched::hangs); }
+    /// An earlier sign, for a cluster whose every commit waits for this disk.
+    bool stalls_commits() const {
+        return std::ranges::any_of(lanes_, [](const watched& w) {
+            return (w.which == lane::log || w.which == lane::chunks) && w.still_for >= stall_after;
+        });
+    }
     /// Whether a message to or from this node must be dropped, because it would make the node stand for election.
     bool bars_sending(const envelope_body& message) const {
         const auto* const m = std::get_if<raft::message>(&message);

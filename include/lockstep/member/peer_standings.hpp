@@ -82,7 +82,7 @@ private:
     witness_need own_need() const {
         if (member_.peers_of(member_kind::witness).empty()) return witness_need::none;
         if (member_.core() && member_.core()->relies_on_witness()) return witness_need::relied_on;
-        return member_.is_full() ? witness_need::disk_full : witness_need::none;
+        return member_.is_full() || member_.disk().stalls_commits() ? witness_need::cannot_store : witness_need::none;
     }
 
     stored_promises promises_of(node_id peer) const {

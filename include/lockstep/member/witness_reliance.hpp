@@ -30,7 +30,7 @@ public:
         for (const raft::progress& peer : core.peers()) {
             if (peer.kind != member_kind::data || !reachable.contains(peer.id) || peer.match < expected_) continue;
             const member_standing said = member.standing_of(peer.id).value_or(member_standing{});
-            if (!said.disk_hangs && said.need != witness_need::disk_full) able.insert(peer.id);
+            if (!said.disk_hangs && said.need != witness_need::cannot_store) able.insert(peer.id);
         }
         return !member.is_quorum(able);
     }
