@@ -272,7 +272,7 @@ TEST_CASE("a text for the operator that is too long is cut, and the message stil
 TEST_CASE("a role or a flag for readers adds one byte to a message, and gives it version 5") {
     const std::pair<envelope_body, envelope_body> pairs[] = {
         {barrier_query{}, barrier_query{0, {}, true}},
-        {member_message{join_request{}}, member_message{join_request{{}, {}, false, true}}},
+        {member_message{join_request{}}, member_message{join_request{{}, {}, false, join_request::sender::reader}}},
         {member_message{change_request{}}, member_message{change_request{.role = newcomer_role::learner}}},
         {member_message{standing_report{}}, member_message{standing_report{{.need = witness_need::cannot_store}}}}};
     for (const auto& [without, with] : pairs) {

@@ -83,6 +83,13 @@ TEST_CASE("the first invitation with a role waits for the upgrade of each reacha
         reader.barrier();
         CHECK(text_of(reader.dir / "saved on three") == "text");
 
+        machine late(c.s, "late");
+        const std::string invitation = c.one.invitation();
+        late.program = from.program();
+        check_refused(late.command({"run", late.dir, "--listen", late.listen, "--join", invitation}), {"upgrade"});
+        late.program = LOCKSTEP_PROGRAM;
+        late.join(invitation);
+
         c.two.stop();
         c.two.program = from.program();
         CHECK(c.two.command({"run", c.two.dir, "--listen", c.two.listen}).code == 3);

@@ -84,10 +84,15 @@ struct readiness_report {
 };
 
 struct join_request {
+    enum class sender : std::uint8_t {
+        untold = 0,    ///< perhaps an older program. Only this request can be read by an older inviter
+        reader = 1,    ///< it takes no other role, and needs no address
+        upgraded = 2,  ///< it reads shapes_log_format
+    };
     invitation_secret secret;
     std::string address;
     bool has_cluster = false;  ///< the sender's state already belongs to a cluster
-    bool is_reader = false;    ///< the sender takes no other role, and needs no address
+    sender from = sender::untold;
     friend bool operator==(const join_request&, const join_request&) = default;
 };
 
@@ -100,6 +105,10 @@ enum class join_verdict : std::uint8_t {
     refused = 5,      ///< by the leader
     waiting = 6,      ///< the leader has not added the key yet, and may still do so
 };
+
+/// With the verdict `refused`, asks the sender of a request to tell that it is upgraded. It is a fixed text, and no verdict
+/// of its own, so that an older program can print it.
+inline constexpr const char* older_newcomer_text = "upgrade it to version 0.3 or later";
 
 struct join_answer {
     join_verdict verdict = join_verdict::unknown;

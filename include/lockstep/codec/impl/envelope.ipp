@@ -102,7 +102,8 @@ inline std::uint8_t version_of(const raft::message& m) {
 inline std::uint8_t version_of(const member_message& m) {
     if (const auto* notice = std::get_if<members_notice>(&m.body)) return version_of(notice->committed);
     if (const auto* answer = std::get_if<join_answer>(&m.body)) return version_of(answer->committed);
-    if (const auto* join = std::get_if<join_request>(&m.body)) return join->is_reader ? 5 : 4;
+    if (const auto* join = std::get_if<join_request>(&m.body))
+        return join->from != join_request::sender::untold ? 5 : 4;
     if (const auto* change = std::get_if<change_request>(&m.body)) return change->raises_format() ? 5 : 4;
     const auto* const standing = std::get_if<standing_report>(&m.body);
     return standing && standing->sender.need != witness_need::none ? 5 : 4;

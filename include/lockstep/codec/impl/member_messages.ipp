@@ -40,7 +40,8 @@ void serialize(Archive& ar, readiness_report& r) {
 }
 template <class Archive>
 void serialize(Archive& ar, join_request& r) {
-    ar(r.secret, codec::text_field{r.address}, r.has_cluster, codec::trailing_byte<bool>{r.is_reader, true});
+    ar(r.secret, codec::text_field{r.address}, r.has_cluster,
+       codec::trailing_byte<join_request::sender>{r.from, join_request::sender::upgraded});
 }
 template <class Archive>
 void serialize(Archive& ar, join_answer& a) {

@@ -96,7 +96,8 @@ public:
         if (found->used || (!found->key.empty() && found->key != key)) return {join_verdict::used};
         if (found->ends <= now) return {join_verdict::expired};
         if (request.has_cluster) return {join_verdict::has_cluster};
-        if (request.is_reader && found->role != newcomer_role::reader) return {join_verdict::refused};
+        if (request.from == join_request::sender::reader && found->role != newcomer_role::reader)
+            return {join_verdict::refused};
         found->key = key;
         return {join_verdict::waiting, found->replaces, found->role};
     }

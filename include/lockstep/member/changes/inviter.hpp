@@ -60,6 +60,9 @@ public:
             given_.admitted(key);
             return answer({join_verdict::admitted, {}, known().committed()});
         }
+        // An older program could not read its admission, and would stay behind as a member that never answers.
+        if (request.from == join_request::sender::untold && member_.changes().has_raised_format())
+            return answer({join_verdict::refused, older_newcomer_text});
         const invitations::shown shown = given_.show(request, key, now);
         if (shown.verdict == join_verdict::refused)
             return answer({shown.verdict, "the invitation is not for a reader"});

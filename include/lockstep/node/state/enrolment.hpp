@@ -168,9 +168,19 @@ private:
         });
     }
 
+    /// First asks in the form that every inviter reads. A cluster with a raised log format refuses that one.
     void ask(unique_function<void(result<join_answer>)> answered) {
-        const join_request request{invitation_->secret, member_.own_address(), files_->identity().has_value(),
-                                   member_.options().reader};
+        using sender = join_request::sender;
+        if (member_.options().reader) return ask_as(sender::reader, std::move(answered));
+        ask_as(sender::untold, [this, answered = std::move(answered)](result<join_answer> first) mutable {
+            if (!first || first->text != older_newcomer_text || member_.options().log_format < shapes_log_format)
+                return answered(std::move(first));
+            ask_as(sender::upgraded, std::move(answered));
+        });
+    }
+
+    void ask_as(join_request::sender from, unique_function<void(result<join_answer>)> answered) {
+        const join_request request{invitation_->secret, member_.own_address(), files_->identity().has_value(), from};
         member_.ask_to_join(*invitation_, request,
                             alive_.guard([this, answered = std::move(answered)](result<join_answer> answer) {
                                 const bool lacks_key = answer && answer->verdict == join_verdict::admitted &&
