@@ -5,7 +5,7 @@
 #include "members_text.hpp"
 
 #include <lockstep/http/query.hpp>
-#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/http/wording/cluster_view.hpp>
 
 #include <algorithm>
 #include <cstdio>
@@ -88,10 +88,17 @@ answer ask_for_invitation(const node_target& node, lockstep::node_id replaces, l
     }
 }
 
+bool has_kind(const node_target& node, lockstep::node_id member, lockstep::member_kind kind) {
+    if (member == lockstep::no_node) return false;
+    const answer got = ask_status(node);
+    return view::is_a(kind, view::cluster(got.body).member(member.value));
+}
+
 void warn_of_few_voters(const node_target& node) {
     const answer got = ask_status(node);
     const auto voters =
         std::ranges::count_if(list_of(got.body, "members"), [](const auto* one) { return is_true(*one, "voter"); });
+    if (voters == 1) complain("one voter is left: edits stop if it fails");
     if (voters == 2) complain("two voters are left: edits stop if either of them fails");
 }
 
@@ -108,6 +115,8 @@ int report_change(const node_target& node, const lockstep::member_change& change
     if (change.kind == change_kind::secure) return report_keys(node);
     const std::uint64_t id = change.node == lockstep::no_node ? known_leader(node) : change.node.value;
     std::string line = (id == 0 ? "another node" : "node " + std::to_string(id)) + " " + words_for(change.kind).result;
+    if (change.kind == change_kind::demote && has_kind(node, change.node, lockstep::member_kind::witness))
+        line = "node " + std::to_string(id) + " is a witness without a vote";
     if (change.kind == change_kind::replace) line += " node " + std::to_string(change.replaces.value);
     std::printf("%s\n", line.c_str());
     if (change.kind == change_kind::demote) warn_of_few_voters(node);
@@ -138,7 +147,8 @@ int invite(const node_target& node, lockstep::node_id replaces, lockstep::newcom
     if (got.status == 400 && role != lockstep::newcomer_role::member)
         return complain("the node runs an earlier release, which has no roles: upgrade it");
     if (got.status != 200) return complain(unexpected_answer_text(node, got));
-    const bool is_reader = role == lockstep::newcomer_role::reader;
+    const bool is_reader =
+        role == lockstep::newcomer_role::reader || has_kind(node, replaces, lockstep::member_kind::reader);
     // Standard output has only the command, so that a file with it serves as --join @FILE.
     std::fprintf(stderr,
                  "Run this on the %s, with its own directory%s. It works once, within an hour, while "

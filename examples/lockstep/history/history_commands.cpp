@@ -56,8 +56,12 @@ std::string check_history_options(const command_line& line) {
     return {};
 }
 
-bool is_reader(const node_target& target) {
-    return lockstep::wording::view::is_a(lockstep::member_kind::reader, ask_status(target).body);
+/// Empty if the node takes edits.
+std::string why_no_edits(const node_target& target) {
+    const answer got = ask_status(target);
+    for (const auto kind : {lockstep::member_kind::reader, lockstep::member_kind::witness})
+        if (lockstep::wording::view::is_a(kind, got.body)) return refusal_of(kind);
+    return {};
 }
 
 }  // namespace
@@ -74,8 +78,8 @@ std::optional<int> run_history_command(const command_line& line, const node_targ
 
     const auto place = find_local_node(target);
     if (!place) return 1;
-    if ((line.command == "resolve" || (line.command == "restore" && !given.to)) && is_reader(target))
-        return complain(refusal_of(lockstep::member_kind::reader));
+    if (line.command == "resolve" || (line.command == "restore" && !given.to))
+        if (const std::string why = why_no_edits(target); !why.empty()) return complain(why);
     const auto path = line.operands.empty() ? std::string() : tree_path(*place, line.operands.front());
     if (!path) return wrong_usage;
     const history_request asked{.path = *path,

@@ -82,6 +82,8 @@ private:
         if (!reply || former_.known.kind_of(from) == member_kind::reader) return;
         answering_.insert(from);
         if (reply->granted) objections_.erase(from);
+        else if (former_.known.kind_of(from) == member_kind::witness)
+            objections_[from] = "is the witness, and knows a leader, or of edits that only another server has";
         else objections_[from] = "has a newer log than this node, or knows a leader";
     }
 

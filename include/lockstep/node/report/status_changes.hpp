@@ -51,7 +51,7 @@ private:
     };
 
     void see_peer(const peer_status& peer, time_point now) {
-        if (is_reachable(peer)) return;
+        if (is_reachable(peer) || peer.kind == member_kind::reader) return;
         const std::string name = "node " + std::to_string(peer.id.value);
         const std::string why = peer.why_unreachable.empty() ? "" : ": " + peer.why_unreachable;
         see(name, now, {report::level::warning, name + " (" + peer.address + ") is unreachable" + why},

@@ -183,7 +183,7 @@ inline granted_request grant_role(const raft::configuration& c, const change_req
     const raft::member_record& member = c.members.at(request.node);
     if (member.kind == member_kind::reader) return refuse_request(who + " is a reader");
     if (member.kind == member_kind::witness && request.kind == change_request::what::promote &&
-        c.count(member_kind::data, c.members) < 2)
+        c.count(member_kind::data, c.voters) < 2)
         return refuse_request(who + " is a witness, and votes only beside two voters with data");
     if (member.goal == raft::member_goal::gone) return refuse_request(who + " is being removed");
     if (member.replaces != no_node) return refuse_request(who + " is still replacing " + node_text(member.replaces));
