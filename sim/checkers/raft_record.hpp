@@ -97,7 +97,9 @@ public:
     /// acknowledgements for them.
     void wiped(node_id node) {
         member& m = members_.at(node);
-        m = {{}, std::move(m.own), {}, m.intact && m.log.term().value == 0};
+        // The founding lists the disk of each founder, even of one that has stored no term yet.
+        const bool has_founded = committed_.index != log_index{} && history_.at({}).value.is_voter(node);
+        m = {{}, std::move(m.own), {}, m.intact && m.log.term().value == 0 && !has_founded};
     }
     void snapshot_kept(node_id node, log_position at) { members_.at(node).snapshot = at; }
 
