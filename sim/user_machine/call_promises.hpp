@@ -12,13 +12,13 @@
 #include <sim/machine/machine.hpp>
 #include <sim/user_machine/machine_history.hpp>
 
+#include <lockstep/base/thin_deque.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/node/cluster_options.hpp>
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -46,7 +46,7 @@ public:
         commands_.push_back({std::move(command), {}, {}});
         return commands_.size() - 1;
     }
-    const drawn_command& command(std::uint64_t number) const { return commands_.at(number).drawn; }
+    const drawn_command& command(std::uint64_t number) const { return commands_[number].drawn; }
     /// The size of the largest command so far.
     std::size_t command_bytes_max() const noexcept { return bytes_max_; }
 
@@ -225,11 +225,11 @@ private:
     const machine_history& history_;
     const cluster_options options_;
     const bool is_stored_;
-    std::deque<call> calls_;
-    std::deque<sent_command> commands_;
-    std::map<node_id, process> processes_;
-    std::map<node_id, std::uint64_t> settled_;  ///< the node's calls with lower numbers can have no further effect
-    std::map<client_id, session> sessions_;
+    thin::deque<call> calls_;
+    thin::deque<sent_command> commands_;
+    thin::map<node_id, process> processes_;
+    thin::map<node_id, std::uint64_t> settled_;  ///< the node's calls with lower numbers can have no further effect
+    thin::map<client_id, session> sessions_;
     std::size_t seen_ = 0;  ///< the longest history that an answer or a linearizable read has shown
     std::size_t bytes_max_ = 0;
     std::uint64_t openings_ = 0;

@@ -9,6 +9,8 @@
 #include <sim/user_machine/machine_history.hpp>
 #include <sim/user_machine/machine_program.hpp>
 
+#include <lockstep/base/thin_map.hpp>
+
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -147,7 +149,7 @@ private:
     const machine_site& site_;
     const machine_history& history_;
     random_generator random_;
-    std::map<node_id, process> processes_;
+    thin::map<node_id, process> processes_;
 };
 
 }  // namespace lockstep::sim

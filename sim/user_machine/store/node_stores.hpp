@@ -13,12 +13,13 @@
 #include <sim/user_machine/store/stand_in_files.hpp>
 #include <sim/user_machine/watched_machine.hpp>
 
+#include <lockstep/base/thin_deque.hpp>
+#include <lockstep/base/thin_map.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/machine/store_directory.hpp>
 
 #include <chrono>
 #include <cstdint>
-#include <deque>
-#include <map>
 #include <memory>
 #include <set>
 #include <stdexcept>
@@ -31,7 +32,9 @@ namespace lockstep::sim {
 class node_stores final : public onlooker {
 public:
     node_stores(world& w, same_machine& same, call_promises& promises)
-        : onlooker(w), same_(same), promises_(promises), stores_(same), random_(w.fork("stores")) {}
+        : onlooker(w), same_(same), promises_(promises), stores_(same), random_(w.fork("stores")) {
+        images_.push_back({});  // that of a new machine
+    }
 
     /// Throws if the run has failed, or the process has ended.
     std::unique_ptr<any_machine> open(machine& m, const machine_kind& kind, const std::string& directory) {
@@ -40,7 +43,7 @@ public:
         const stand_in_files stand_in(m.system()->file_system, directory);
         real_store& real = real_stores_[{m.id(), inode->serial}];
         const bool is_left = real.files && real.power_losses == m.disk().power_losses();
-        if (!is_left) real = {std::make_shared<store_files>(image_in(m, stand_in)), m.disk().power_losses()};
+        if (!is_left) real = {thin::make_shared<store_files>(image_in(m, stand_in)), m.disk().power_losses()};
         machine_copy copy = stores_.open("node " + std::to_string(m.id().value), kind, real.files,
                                          is_left ? causes::after_crash : causes::from_checkpoint);
         if (world_.failed()) throw std::runtime_error("the run has failed");
@@ -136,8 +139,8 @@ private:
     call_promises& promises_;
     same_store stores_;
     random_generator random_;
-    std::deque<store_image> images_{1};                                    ///< by number
-    std::map<std::pair<node_id, std::uint64_t>, real_store> real_stores_;  ///< by the inode of the simulated directory
+    thin::deque<store_image> images_;                                       ///< by number
+    thin::map<std::pair<node_id, std::uint64_t>, real_store> real_stores_;  ///< by the inode of the simulated directory
     std::set<node_id> robbed_;
 };
 
