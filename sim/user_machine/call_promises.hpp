@@ -54,8 +54,8 @@ public:
     std::uint64_t begin(const machine& m, call_kind kind, duration timeout, continuation then,
                         std::uint64_t command = 0) {
         process& p = processes_[m.id()];
-        const auto alike = static_cast<std::size_t>(std::ranges::count_if(
-            p.pending, [&](std::uint64_t other) { return queue_of(calls_[other].kind) == queue_of(kind); }));
+        std::set<std::uint64_t>& queue = p.queues[queue_of(kind)];
+        const std::size_t alike = queue.size();
         const bool is_read = queue_of(kind) == call_kind::read;
         const std::size_t limit = is_read ? options_.reads_max : options_.proposals_max;
         if (alike > limit && kind != call_kind::snapshot) wrong(m.id(), "keeps more pending calls than its limit");
@@ -65,6 +65,7 @@ public:
                           deadline_after(m.clock().now(), timeout), may_block, std::move(then)});
         const std::uint64_t number = calls_.size() - 1;
         p.pending.insert(number);
+        queue.insert(number);
         if (kind == call_kind::command) commands_.at(command).calls.push_back(number);
         if (kind == call_kind::opening) ++openings_;
         return number;
@@ -102,9 +103,9 @@ public:
             return wrong(node, "ends the call of an applied command with \"" + error.message() + "\"");
         if (error) return;
         settled_[node] = std::max(settled_[node], number);
-        for (const std::uint64_t other : processes_[node].pending)
-            if (other < number && queue_of(calls_[other].kind) == call_kind::command)
-                return wrong(node, "answers a command while the call of an earlier one goes on");
+        if (const auto& others = processes_[node].queues[call_kind::command];
+            !others.empty() && *others.begin() < number)
+            return wrong(node, "answers a command while the call of an earlier one goes on");
         if (!sent) return;
         if (!sent->position) return wrong(node, "answers a command that is not applied");
         const history_step& step = history_[*sent->position];
@@ -165,6 +166,7 @@ private:
     };
     struct process {
         std::set<std::uint64_t> pending;
+        thin::map<call_kind, std::set<std::uint64_t>> queues;  ///< the same calls, by queue_of()
         bool has_changed_command = false;
         std::size_t seen = 0;  ///< the longest history that it has shown to a caller
         bool is_stopping = false;
@@ -189,6 +191,7 @@ private:
     call& end(std::uint64_t number, error_code error) {
         call& c = calls_[number];
         if (processes_[c.at->id()].pending.erase(number) == 0) wrong(c.at->id(), "ends a call twice");
+        processes_[c.at->id()].queues[queue_of(c.kind)].erase(number);
         if (error && !has_reason(c, error))
             wrong(c.at->id(), "ends a call with \"" + error.message() + "\" for no reason");
         go_on(number, error);
