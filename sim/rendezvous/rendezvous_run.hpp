@@ -180,7 +180,7 @@ private:
     fleet fleet_{w_, links_, network_, what_, hooks_};
     fault_plan plan_{w_, links_, network_, nullptr, fleet_.listed(), what_.faults};
     log_index committed_;
-    std::set<term> terms_;  ///< of the applied entries
+    std::set<term> terms_;      ///< of the applied entries
     bool has_applied_ = false;  ///< in the present event
 };
 

@@ -200,6 +200,7 @@ public:
         s.behind = peer_disks_.behind(options_.id, rt_.now());
         s.blocked = peer_disks_.blocked(options_.id, rt_.now());
         s.on_one_disk = single_disk_.holds_edits();
+        if (s.on_one_disk) s.members.may_fail = std::min(s.members.may_fail, 0);
         s.commands = commands_;
         s.conflicts = conflicts_;
         s.leader_changes = leader_changes_;

@@ -185,7 +185,7 @@ inline std::map<std::uint64_t, node_line> progress_of_nodes(const cluster& all, 
 inline std::vector<std::string> shape_notes(const cluster& all) {
     std::vector<std::string> notes;
     if (is_true(all.status, "on_one_disk"))
-        notes.emplace_back("Edits are on one disk only, until both voters with data are in sync");
+        notes.emplace_back("Edits are on one disk only, until both servers vote and are in sync");
     if (all.readers.empty()) return notes;
     const auto count = [&](standing how) {
         return std::ranges::count(all.readers, how, [](const object* reader) { return standing_of(*reader); });
