@@ -21,6 +21,7 @@ inline log_index stands_since(const folder::tree& committed, const sync::local_t
     // The local parent directory is not the committed one. The file can return only after that directory is replaced.
     const sync::known_record here = local.find(e->id);
     if (here && here->where.parent != e->where.parent) return {};
+    if (known && known->where.parent != e->where.parent) return {};
     // The path dates from the latest placement of the file or of any of its ancestors.
     log_index since = e->placement_version;
     while ((e = committed.find(e->where.parent))) since = std::max(since, e->placement_version);
