@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <string>
+#include <vector>
 
 namespace lockstep::sim {
 
@@ -14,6 +15,19 @@ inline bool names_path(const node_status& s, const std::string& path) {
         return named.path == path || named.path.starts_with(path + "/");
     };
     return std::ranges::any_of(s.skipped.first, says) || std::ranges::any_of(s.unwritable.first, says);
+}
+
+/// Empty once each of these nodes has written all committed edits.
+inline std::string why_not_in_step(const std::vector<node_status>& all) {
+    const auto some = [&](auto is) { return std::ranges::any_of(all, is); };
+    if (some([&](const node_status& s) { return s.commit != all.front().commit; })) return "commit indexes differ";
+    if (some([](const node_status& s) { return s.applied != s.commit; })) return "committed entries are not applied";
+    if (some([](const node_status& s) { return s.synced != s.commit && !s.unwritable.first.empty(); }))
+        return "a directory is out of date: a path cannot be written";
+    if (some([](const node_status& s) { return s.synced != s.commit; })) return "a directory is out of date";
+    if (some([](const node_status& s) { return s.to_write != 0; })) return "writes are pending";
+    if (some([](const node_status& s) { return s.displaced != 0; })) return "displaced files remain";
+    return {};
 }
 
 inline std::string status_in_words(const node_status& s, const std::string& out_of_reach) {

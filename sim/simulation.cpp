@@ -16,6 +16,7 @@
 #include <sim/faults/mount_keeper.hpp>
 #include <sim/faults/rollback_guard.hpp>
 #include <sim/faults/started_copies.hpp>
+#include <sim/faults/upgrade_plan.hpp>
 #include <sim/faults/wrong_options.hpp>
 #include <sim/folder_program.hpp>
 #include <sim/folder_status.hpp>
@@ -47,7 +48,6 @@ public:
             if (has_files(m->id())) disks.emplace(m->id(), &m->disk());
             if (m->id().value <= what.tuned.mounts) add_mounts(*m);
             m->disk().ignore_rename_flags(m->id().value <= what.tuned.unsafe_disks);
-            upgrades_[m->id()] = w_.now() + time_to_upgrade(m->id());
             m->disk().enforce_modes(what.tuned.user.closes_directories);
             const bool is_reader = members().kind_of(m->id()) == member_kind::reader;
             users_.push_back(std::make_unique<machine_users>(
@@ -159,14 +159,6 @@ private:
         return nullptr;
     }
 
-    duration time_to_upgrade(node_id id) const {
-        const duration last = std::min(what_.tuned.upgraded_max, what_.faulty);
-        for (node_id earlier(1); earlier <= id; ++earlier)  // no older program joins once the format is raised
-            if (members().role_of(earlier) != newcomer_role::member) return {};
-        random_generator random = w_.fork("upgrade", id.value);
-        return last == duration::zero() ? last : draw(random, duration(1), last);
-    }
-
     void ask_barrier(node_id id, duration timeout, std::function<void(bool)> done) {
         folder_program* p = program_of(id);
         if (!p) return;
@@ -207,17 +199,6 @@ private:
                program_of(id)->node.status().skipped.first.empty();
     }
 
-    /// Schedules the restart that upgrades each node. A node that is down then is upgraded at its next start. An old
-    /// version that receives a format it cannot read stops, which fails the run.
-    void begin_upgrades() {
-        for (auto& m : machines()) {
-            if (upgrades_.at(m->id()) <= w_.now()) continue;
-            w_.schedule(upgrades_.at(m->id()), trace_kind::fault, nullptr, m->id().value, [&m] {
-                if (m->running()) m->crash_loop(1, duration(1), crash_kind::process);
-            });
-        }
-    }
-
     void look_after_held() {
         for (auto& m : machines()) {
             node_type* const node = node_of(*m);
@@ -238,7 +219,7 @@ private:
 
     void begin_workload() override {
         if (what_.tuned.witnesses != 0) keep_asking_peers();
-        begin_upgrades();
+        upgrades_.begin(machines());
         locks_.start(machines(), history_, root_path);
         look_after_held();
         if (what_.tuned.node.history.enabled) past_.start();
@@ -286,7 +267,7 @@ private:
         }
         if (what_.tuned.history_bytes_max != 0) o.history.bytes_max = what_.tuned.history_bytes_max;
         if (what_.tuned.polling) o.watcher = watcher_choice::polling;
-        if (w_.now() < upgrades_.at(id)) o.log_format = what_.keys ? members_log_format : first_log_format;
+        o.log_format = std::min(o.log_format, upgrades_.log_format_of(id));
         o.listen = address_of(id.value);
         o.peers = peers_of(id.value);
         admin_.configure(o);
@@ -496,16 +477,9 @@ private:
         }
         if (!state.empty()) return "a node is " + state;
         const auto some = [&](auto is) { return std::ranges::any_of(all, is); };
-        if (some([&](const node_status& s) { return s.commit != all.front().commit; })) return "commit indexes differ";
-        if (some([](const node_status& s) { return s.applied != s.commit; }))
-            return "committed entries are not applied";
-        if (some([](const node_status& s) { return s.synced != s.commit && !s.unwritable.first.empty(); }))
-            return "a directory is out of date: a path cannot be written";
-        if (some([](const node_status& s) { return s.synced != s.commit; })) return "a directory is out of date";
+        if (std::string why = why_not_in_step(all); !why.empty()) return why;
         if (!are_some_left_out() && faults_->atlas().damaged() == 0 && some(std::mem_fn(&node_status::on_one_disk)))
             return "edits stay on one disk";
-        if (some([](const node_status& s) { return s.to_write != 0; })) return "writes are pending";
-        if (some([](const node_status& s) { return s.displaced != 0; })) return "displaced files remain";
         // A node notices a recent write to a kept file only at its next check of that file.
         if (some([](const node_status& s) { return s.kept_files != 0; }) && w_.now() - workload_ended_ < kept_look_max)
             return "kept files await their next check";
@@ -587,8 +561,7 @@ private:
 
     time_point workload_ended_;
 
-    /// Upgrade time of each node; a process started earlier reads only an older log format.
-    std::map<node_id, time_point> upgrades_;
+    upgrade_plan upgrades_{w_, what_};
     std::map<node_id, time_point> looked_;  ///< when each node was last seen without pending hints
     edit_history history_;
     content_checker contents_;
