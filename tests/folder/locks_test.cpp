@@ -142,7 +142,7 @@ TEST_CASE("only a tree with requests has version 3, and no damage to it passes")
     for (std::size_t at = 0; at < bytes.size(); ++at) {
         byte_buffer damaged = bytes;
         damaged[at] ^= std::byte{1};
-        CHECK_FALSE(decode(damaged));
+        CHECK_FALSE(decode(damaged).has_value());
     }
     log.unlock(1, holder);
     log.unlock(2, waiter);
@@ -159,7 +159,7 @@ TEST_CASE("a command about a lock has version 5 and no chunks") {
     CHECK(log.encoded.size() == 62);
     CHECK_FALSE(is_chunked_command(log.encoded.view()));
     for (std::size_t size = 0; size < log.encoded.size(); ++size)
-        CHECK_FALSE(decode_command(log.encoded.slice(0, size)));
+        CHECK_FALSE(decode_command(log.encoded.slice(0, size)).has_value());
 }
 
 }  // namespace locks_test
