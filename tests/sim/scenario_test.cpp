@@ -134,7 +134,7 @@ TEST_CASE("every tunable can be set to its default value") {
         else if constexpr (std::is_same_v<type, bool>) return std::string(value ? "yes" : "no");
         else return std::to_string(value);
     };
-    const std::string nothing = "scenario 1\n", all_of_it = to_text(parse_scenario(nothing).what);
+    const std::string nothing = "scenario 1\nkeys\n", all_of_it = to_text(parse_scenario(nothing).what);
     const tunables usual;
     for_each_tunable(usual, [&](std::string_view name, const auto& value, auto, auto) {
         const parsed_scenario read = parse_scenario(nothing + "set " + std::string(name) + " " + text(value));

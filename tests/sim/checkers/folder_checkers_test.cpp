@@ -6,6 +6,8 @@
 #include <sim/checkers/chunks_before_apply.hpp>
 #include <sim/checkers/confinement.hpp>
 #include <sim/checkers/content_checker.hpp>
+#include <sim/checkers/local_versions.hpp>
+#include <sim/checkers/lock_holds.hpp>
 #include <sim/checkers/nothing_lost.hpp>
 #include <sim/checkers/stands_since.hpp>
 #include <sim/checkers/stood_somewhere.hpp>
@@ -638,4 +640,38 @@ TEST_CASE("an undamaged node may apply a chunked command only if it has all chun
             CHECK(w.failed().value().checker == "chunks_before_apply");
         }
     }
+}
+
+TEST_CASE("what a user closed on a reader must end up aside") {
+    disk_bench b;
+    b.make("/data/.lockstep", "aside");
+    local_versions checker(b.w, b.disk, node_id(2), "/data", [](std::uint64_t) { return false; });
+    b.write("/data/.lockstep/aside", "f.~1~", "kept");
+    checker.history().closed(node_id(2), "f", as_bytes("kept"), {}, false);
+    checker.ended(true);
+    CHECK(b.verdict().empty());
+
+    b.write("/data", "g", "not set back");
+    checker.history().closed(node_id(2), "g", as_bytes("not set back"), {}, false);
+    checker.ended(true);
+    CHECK(b.failed_checker() == "local_versions");
+}
+
+TEST_CASE("the holders of a lock take turns, with rising fences and all earlier updates") {
+    disk_bench b;
+    lock_holds checker(b.w, [] { return false; });
+    checker.began(node_id(1), 5);
+    checker.ended();
+    checker.ended_well(5);
+    checker.began(node_id(2), 8);
+    checker.found(tally_mark(5));
+    CHECK(b.verdict().empty());
+
+    SECTION("two holders") { checker.began(node_id(3), 9); }
+    SECTION("a lost update") { checker.found(""); }
+    SECTION("a repeated fence") {
+        checker.ended();
+        checker.began(node_id(3), 8);
+    }
+    CHECK(b.failed_checker() == "lock_holds");
 }
