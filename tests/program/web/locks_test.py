@@ -150,6 +150,7 @@ def frozen_node(one: Node, three: Node) -> None:
     child = number_from(holder)
     stranded = lock(three, "true", "--ttl", "1h")
     await_waiters(one, 1)
+    time.sleep(0.4)  # the node is still heard well after its last renewal
     three.process.send_signal(signal.SIGSTOP)
     unheard = lock(three, "true", "--timeout", "1s")
     ends(lock(one, f"! kill -0 {child}"), 0)

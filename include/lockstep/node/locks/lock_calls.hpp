@@ -300,8 +300,9 @@ private:
         if (!tidies_up && std::ranges::none_of(calls_, waits)) return;
         sometimes(probe::lock_expiry_proposed);
         const node_id node = holder.id.session.node;
+        // A node falls silent after its last renewal, so it has not been silent for the whole ttl.
         const bool is_away =
-            node != member_.id() && (!member_.is_connected(node) || member_.silence_of(node) >= holder.ttl());
+            node != member_.id() && (!member_.is_connected(node) || member_.silence_of(node) >= holder.ttl() / 2);
         for (folder::command& command : expiry_.expire(queue, is_away)) session_.submit(numbered(std::move(command)));
     }
 
