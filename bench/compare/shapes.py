@@ -19,7 +19,8 @@ from processes import Failure, Processes, cpu_seconds_of, free_addresses
 
 PATIENCE_SECONDS = 120
 ROUNDS = 5
-IDLE_SECONDS = 3
+IDLE_SECONDS = 5
+PACE_SECONDS = 0.5
 MIB = 1 << 20
 # A leader drops a silent connection after 5 s. Frozen readers are measured before and after that.
 DROPPED_AFTER_SECONDS = 7
@@ -110,15 +111,19 @@ def print_ratios(what: str, cluster: Cluster, plain: Cluster, edits: int) -> Non
 
 
 def print_leaders_time(cluster: Cluster, edits: int) -> None:
-    """The time for an edit includes the heartbeats and queries that the leader handles until the last copy is there."""
+    """Edits come at a fixed pace. Otherwise an edit that takes longer would be charged with more heartbeats."""
     before = cpu_seconds_of(cluster.pids[0])
     time.sleep(IDLE_SECONDS)
-    idle = cpu_seconds_of(cluster.pids[0])
-    seconds = cluster.edit_seconds(edits, cluster.directories[1:])
+    idle, began = cpu_seconds_of(cluster.pids[0]), time.monotonic()
+    times = []
+    for number in range(1, edits + 1):
+        times.append(cluster.edit_seconds(1, cluster.directories[1:]))
+        time.sleep(max(0.0, began + number * PACE_SECONDS - time.monotonic()))
     each = (cpu_seconds_of(cluster.pids[0]) - idle) / edits
     print(
-        f"{len(cluster.pids) - 3} readers: an edit takes {1000 * seconds:.0f} ms, and {1000 * each:.1f} ms of the",
-        f"leader's processor; idle, the leader takes {(idle - before) / IDLE_SECONDS:.1%} of a core",
+        f"{len(cluster.pids) - 3} readers: an edit takes {1000 * statistics.median(times):.0f} ms;",
+        f"the leader computes {1000 * each:.1f} ms from one edit to the next,",
+        f"and {1000 * PACE_SECONDS * (idle - before) / IDLE_SECONDS:.1f} ms in {PACE_SECONDS} s without edits",
     )
 
 
