@@ -78,6 +78,10 @@ void add_run(CLI::App& app, command_line& line) {
     command.add_option("--kept-max", given.kept_max,
                        "disk space for old versions of files, which are kept while a program may have them open; "
                        "at this limit, unchanged ones are deleted unless /proc shows them open (default: 1G)");
+    add_text(command, "--spare-max", given.spare_max,
+             "disk space for spare copies of the newest files: a size, 0 or all. Other large files are stored once, "
+             "and their undo needs another node (default: 8G, and at most a quarter of the free space; all for a state "
+             "of version 0.2 or older)");
     command.add_option("--history-age", given.history_age,
                        "how long replaced and removed files can be restored, such as 12h or 7d; with 0, only the "
                        "records of the last hour stay (default: 30d)");
@@ -164,7 +168,7 @@ void add_moment(CLI::App& command, command_line& line) {
              "an index, a local time such as 15:04 or '2030-01-02 15:04', 2030-01-02T15:04:05Z, or an age such as 10m");
     command.get_option("--at")->type_name("WHEN");
     command.footer("Exit status: 0 done; 1 an error, or no such path; 2 wrong usage;\n"
-                   "3 this node does not have that version.");
+                   "3 this node does not have that version, and cannot get it.");
 }
 
 void add_history_commands(CLI::App& app, command_line& line) {
@@ -191,7 +195,7 @@ void add_history_commands(CLI::App& app, command_line& line) {
     restore.add_flag("--dry-run", given.is_dry, "list what would be restored and removed, and change nothing");
 
     CLI::App& history = add_listing(app, "history", "show the range, gaps and size of the node's history", line);
-    add_listing(history, "trim", "apply the limits of the history now, and give the space back", line);
+    add_listing(history, "trim", "apply the limits of history and spares now, and give the space back", line);
     CLI::App& purge = add_listing(history, "purge", "destroy the former contents of a path on every node", line);
     add_operand(purge, "PATH", "a file, or a directory with all below it");
     purge.footer("There is no way back. Backups and free blocks of the disks may still hold a secret: change it.");

@@ -92,6 +92,7 @@ int recover(const std::string& directory, bool force) {
     std::printf(
         "The node of %s is the only member of a new cluster, and keeps its files and its history.\n"
         "Committed edits that had not reached this node may be missing.\n"
+        "Alone, it stores each file twice. Until it has made those spares, a change to a large file has no undo.\n"
         "If its disk was full, it may go on lacking files: `lockstep leave DIR` gives these up.\n"
         "Start it as usual. Former members are refused: run `lockstep leave DIR` there, and let them join again.\n",
         printable(directory).c_str());

@@ -56,6 +56,7 @@
 #include <lockstep/raft/impl/replication.ipp>
 #include <lockstep/raft/impl/snapshots.ipp>
 #include <lockstep/raft/impl/transfer.ipp>
+#include <lockstep/spares/impl/service.ipp>
 #include <lockstep/storage/impl/journal_format.ipp>
 #include <lockstep/storage/impl/pack_format.ipp>
 #include <lockstep/storage/impl/wal_format.ipp>

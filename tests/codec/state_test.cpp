@@ -70,6 +70,7 @@ TEST_CASE("every identity is decoded unchanged") {
         if (round % 2 == 0) identity.written_to = {static_cast<std::uint64_t>(round), 7 - round};
         if (round % 3 == 0) identity.written_to.subvolume = static_cast<std::uint64_t>(round) << 32;
         identity.configured = round % 5 == 0;
+        identity.has_budget = round % 7 == 0;
         const auto decoded = decode_identity(encode_identity(identity));
         REQUIRE(decoded.has_value());
         REQUIRE(*decoded == identity);
@@ -77,15 +78,15 @@ TEST_CASE("every identity is decoded unchanged") {
 }
 
 TEST_CASE("truncated, damaged and newer identities are rejected") {
-    torture(encode_identity(example()), decode_identity, encode_identity, 4);
-    torture(encode_identity(node_identity{}), decode_identity, encode_identity, 4);
+    torture(encode_identity(example()), decode_identity, encode_identity, 5);
+    torture(encode_identity(node_identity{}), decode_identity, encode_identity, 5);
     auto located = example();
     located.written_to = {5, 6};
-    torture(encode_identity(located), decode_identity, encode_identity, 4);
+    torture(encode_identity(located), decode_identity, encode_identity, 5);
     located.written_to.subvolume = 7;
-    torture(encode_identity(located), decode_identity, encode_identity, 4);
+    torture(encode_identity(located), decode_identity, encode_identity, 5);
     located.configured = true;
-    torture(encode_identity(located), decode_identity, encode_identity, 4);
+    torture(encode_identity(located), decode_identity, encode_identity, 5);
     values v(22);
     for (int round = 0; round < 20; ++round)
         fuzz(v.random(), encode_identity(v.identity()), 2000, decode_identity, encode_identity);

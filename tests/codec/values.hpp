@@ -181,6 +181,8 @@ public:
             case 13: return snapshot_answer{position(), bytes(40)};
             case 14: return barrier_verdict{number(), static_cast<barrier_state>(random_.below(3)), text(30)};
             case 16: return machine_digest{strong<log_index>(), number(), strong<log_index>()};
+            case 17: return holdings_query{number(), flag(), {hash(), hash()}};
+            case 18: return holdings_answer{number(), {hash()}};
             default: return member_message{member_body()};
         }
     }

@@ -147,7 +147,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
     static const names mirror =
         with(barrier, {"mirror/scan", "mirror/write", "mirror/displaced", "mirror/large", "mirror/recovery"});
     static const names below_node = with(mirror, {"raft", "storage", "transport", "watch", "member", "transfer",
-                                                  "history", "snapshot", "machine", "mirror", "rendezvous"});
+                                                  "history", "snapshot", "machine", "mirror", "rendezvous", "spares"});
     static const names simulated = with(below_node, {"node", "testing", ""});
     static const std::map<std::string, area_rule, std::less<>> table = {
         {"base", {{}, {"boost/intrusive", "boost/smart_ptr", "boost/system", "xxhash.h"}}},
@@ -163,7 +163,8 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"rendezvous", {{"base", "concepts", "raft", "codec", "transport", "member"}, {}}},
         {"transfer", {with(below_mirror, {"raft", "storage", "member"}), {}}},
         {"history", {with(below_mirror, {"raft", "storage", "member", "transfer"}), {}}},
-        {"snapshot", {with(local, {"raft", "storage", "member", "transfer", "history"}), {}}},
+        {"spares", {with(local, {"raft", "storage", "mirror/large"}), {}}},
+        {"snapshot", {with(local, {"raft", "storage", "member", "transfer", "history", "spares"}), {}}},
         {"machine",
          {{"base", "concepts", "raft", "content", "codec", "storage", "member", "transfer", "snapshot"}, {"cereal/"}}},
         {"mirror/local", {below_mirror, {}}},

@@ -171,7 +171,7 @@ TEST_CASE("a peer that sends only malformed frames does not count as reachable, 
 }
 
 TEST_CASE("a real node stops at an entry of a newer format, names it, and continues after an upgrade") {
-    real_cluster cluster(3);
+    real_cluster cluster(3, /*older=*/0, lockstep::all_spares);  // a raised format would refuse the start
     cluster.write(1, "f", "1");
     require_barrier(cluster, 1);
     cluster.kill(3);

@@ -30,6 +30,11 @@ set_tests_properties(program_locks PROPERTIES TIMEOUT 600 LABELS program COST 19
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
 add_to_suites(long program_locks NEEDS lockstep_main)
 
+add_test(NAME program_spares COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/web/spares_test.py)
+set_tests_properties(program_spares PROPERTIES TIMEOUT 600 LABELS program
+    ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
+add_to_suites(long program_spares NEEDS lockstep_main)
+
 # Several users on one machine, the rights of the system's unit, and unusual settings of a machine.
 foreach(name users system)
     add_test(NAME rights_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/${name}_test.py)

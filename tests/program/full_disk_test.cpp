@@ -196,6 +196,7 @@ TEST_CASE("a node without space for its log stops cleanly, and catches up once t
 
 TEST_CASE("a node whose chunk store is full reports it, delays large files, and resumes by itself") {
     cluster nodes;
+    nodes.options.fill({"--spare-max", "all"});
     nodes.state[3] = nodes.host.path / "small" / "state";
     small_disk disk(nodes.host.path / "small", 28);
     if (!disk) return;
@@ -208,6 +209,7 @@ TEST_CASE("a node whose chunk store is full reports it, delays large files, and 
     CHECK(within(seconds(10), full));
     check_refused(nodes.barrier(3, "1s"), {nodes.state[3].string(), "no space left on device"});
     CHECK(health(nodes, 3).find(" 503 ") != std::string::npos);
+    CHECK(nodes.status(3).find("--spare-max") != std::string::npos);
     nodes.write(3, "small", "small");
     nodes.write(2, "other", "other");
     CHECK(within(seconds(10), [&] { return text_of(nodes.dir[1] / "small") == "small"; }));
@@ -243,6 +245,7 @@ TEST_CASE("a node whose chunk store is full reports it, delays large files, and 
 
 TEST_CASE("a file that a majority has no space for stops blocking barriers once it is removed") {
     cluster nodes;
+    nodes.options.fill({"--spare-max", "all"});
     std::vector<std::unique_ptr<small_disk>> disks;
     for (std::size_t id : {2u, 3u}) {
         const fs::path at = nodes.host.path / ("small" + std::to_string(id));
@@ -262,6 +265,7 @@ TEST_CASE("a file that a majority has no space for stops blocking barriers once 
 
 TEST_CASE("a full chunk store frees the chunks of a removed file that the log still refers to") {
     cluster nodes;
+    nodes.options.fill({"--spare-max", "all"});
     nodes.state[3] = nodes.host.path / "small" / "state";
     small_disk disk(nodes.host.path / "small", 110);
     if (!disk) return;

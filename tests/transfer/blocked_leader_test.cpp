@@ -27,6 +27,7 @@ struct log_host {
         wishes.emplace(++last, std::move(done));
         return last;
     }
+    void expect(const content_hash&, const content::file_label&) {}
     void cancel(int wish) { REQUIRE(wishes.erase(wish) == 1); }
     void yield_leadership() {
         ++yielded;

@@ -35,6 +35,7 @@ struct contents {
         return last;
     }
     void cancel(int w) { REQUIRE(wishes.erase(w) == 1); }
+    void excuse(int, log_position at) { excused.insert(at.index.value); }
     void hint(const shared_bytes& manifest, node_id source) { hints.emplace_back(sha256(manifest.view()), source); }
 
     /// Marks a content as stored, and completes all requests for it.
@@ -65,6 +66,7 @@ struct contents {
 
     std::vector<raft::message> through;
     std::set<content_hash> here;
+    std::set<std::uint64_t> excused;
     std::map<int, wish> wishes;
     std::vector<std::pair<content_hash, node_id>> hints;
     int last = 0;

@@ -93,7 +93,9 @@ int print_tree(node_connection& node, const history_request& asked) {
 
 int print_file(node_connection& node, const history_request& asked) {
     const auto print = [](std::string_view piece) { std::fwrite(piece.data(), 1, piece.size(), stdout); };
-    return status_of_answer(read_content(node, path_at(node, asked.path, asked.at), asked.at, print));
+    const answer got = read_content(node, path_at(node, asked.path, asked.at), asked.at, print);
+    if (got.status == 410) return complain(shown_path(asked.path) + ": " + text_of(got.body, "error"), version_gone);
+    return status_of_answer(got);
 }
 
 int print_conflicts(node_connection& node, const history_request& asked) {

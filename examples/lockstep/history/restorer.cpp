@@ -4,6 +4,8 @@
 
 #include <lockstep/folder/path.hpp>
 #include <lockstep/http/history_json.hpp>
+#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/member/node_names.hpp>
 
 #include <csignal>
 #include <filesystem>
@@ -20,6 +22,15 @@ volatile std::sig_atomic_t is_interrupted = 0;
 void handle_stopping_signals(void (*handler)(int)) {
     for (const int number : stopping_signals)
         if (std::signal(number, SIG_IGN) != SIG_IGN) std::signal(number, handler);
+}
+
+/// Names the members that may still have a refused content.
+std::string silence_text(const answer& got) {
+    if (!has(got.body, "silent", boost::json::kind::array)) return {};
+    std::vector<lockstep::node_id> silent;
+    for (const boost::json::value& id : got.body.at("silent").get_array())
+        if (id.is_int64()) silent.emplace_back(static_cast<std::uint64_t>(id.get_int64()));
+    return ", and " + lockstep::nodes_text(silent) + " did not answer";
 }
 
 }  // namespace
@@ -117,7 +128,7 @@ bool restorer::fetch(const std::string& path, const wanted_item& wanted) {
                                            if (written) written = disk_.append(piece);
                                        });
     if (got.status == 410) {
-        complain(shown_path(path) + ": this node no longer keeps its content of index " + at);
+        complain(shown_path(path) + ": this node no longer keeps its content of index " + at + silence_text(got));
         ++tally_.gone;
         return false;
     }

@@ -56,7 +56,9 @@ std::string room_warning(const std::string& state, std::uint64_t needed) {
     const std::uint64_t room = disk.available;
     if (error || disk.capacity == 0 || room >= needed) return {};
     return "the state in " + state + " needs room for a second copy of the files: " + size_text(needed) +
-           " more, but its disk has " + size_text(room) + " free. Make room, or move the state to another disk";
+           " more, but its disk has " + size_text(room) +
+           " free. Make room, or move the state to another disk. With a second node, --spare-max limits the copies of "
+           "large files";
 }
 
 std::vector<lockstep::report> first_copy::update(const lockstep::node_status& status, lockstep::time_point now) {
@@ -69,7 +71,8 @@ std::vector<lockstep::report> first_copy::update(const lockstep::node_status& st
         return lines;
     }
     if (!next_line_) begin(now);
-    if (std::string warning = warned_ ? "" : room_warning(state_, status.fetching); !warning.empty()) {
+    const std::uint64_t for_state = std::min(status.fetching, status.spare_max.value_or(UINT64_MAX));
+    if (std::string warning = warned_ ? "" : room_warning(state_, for_state); !warning.empty()) {
         lines.push_back({level::warning, std::move(warning)});
         warned_ = true;
     }

@@ -204,7 +204,7 @@ private:
     void tell_state_place() {
         if (node_->kind() == lockstep::member_kind::witness)
             return write(level::info, "this witness keeps its key and its log in " + state_);
-        write(level::info, "this node keeps its key, its log and a second copy of the files in " + state_);
+        write(level::info, "this node keeps its key, its log and spare copies of files in " + state_);
         if (auto warning = room_warning(state_, *first_size_); !warning.empty()) write(level::warning, warning);
     }
 

@@ -165,6 +165,19 @@ std::string check_history(const run_arguments& given, run_settings& out) {
     return {};
 }
 
+/// A forgotten unit would drop all spares at once.
+std::string check_spares(const run_arguments& given, run_settings& out) {
+    if (!given.spare_max) return {};
+    const std::string& text = *given.spare_max;
+    std::uint64_t& bytes = out.node.spare_max.emplace(lockstep::all_spares);
+    if (text == "all") return {};
+    if (!parse_size(text, bytes)) return "--spare-max " + text + ": expected a size such as 500M or 8G, 0 or all";
+    if (bytes == 0 || bytes >= out.node.spares.thin_bytes_min ||
+        text.find_first_not_of("0123456789") != std::string::npos)
+        return {};
+    return "--spare-max " + text + ": no spare fits into " + text + " bytes. Add a unit, or write 0";
+}
+
 std::string check_tuning(const run_arguments& given, run_settings& out) {
     const std::map<std::string, lockstep::watcher_choice> watchers{{"auto", lockstep::watcher_choice::automatic},
                                                                    {"inotify", lockstep::watcher_choice::inotify},
@@ -194,7 +207,7 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     if (given.id && !parse_id(*given.id, out.node.id))
         return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
     for (const auto check : {check_addresses, check_peers, check_group, check_election_timeout, check_history,
-                             check_tuning, read_cluster_arguments})
+                             check_spares, check_tuning, read_cluster_arguments})
         if (auto wrong = check(given, out); !wrong.empty()) return wrong;
     out.node.directory = *given.directory;
     out.node.state_directory = given.state.value_or("");

@@ -26,7 +26,8 @@ lockstep::option_names names_of_options() {
             .advertise = "--advertise",
             .state_directory = "--state",
             .state_moved = "--state-moved",
-            .kept_bytes_max = "--kept-max"};
+            .kept_bytes_max = "--kept-max",
+            .spare_max = "--spare-max"};
 }
 
 std::string advice_for(lockstep::report_kind kind, const std::string& directory) {

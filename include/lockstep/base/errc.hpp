@@ -75,6 +75,8 @@ enum class errc {
     foreign_link,   ///< the path contains a symlink that another user could have placed
     // locks
     lock_lost,  ///< the lock was not renewed in time, and another holder may have it
+    // files that are stored once
+    no_content,  ///< no reachable node has the bytes of a file
 };
 
 /// The error category of `errc`. message() returns a short lower-case phrase without a full stop.
@@ -153,6 +155,7 @@ public:
             case errc::rolled_back: return "the state of this node was rolled back";
             case errc::foreign_owner: return "the node's state or .lockstep belongs to another user";
             case errc::lock_lost: return "the lock was lost";
+            case errc::no_content: return "no reachable node has its content";
             case errc::foreign_link:
                 return "the path contains a symbolic link that another user could have placed: name its target instead";
             case errc::other: break;

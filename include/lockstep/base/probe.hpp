@@ -89,6 +89,8 @@ namespace lockstep {
     X(unrecorded_file_recognised)                                                                                      \
     X(large_file_lost_its_chunks)                                                                                      \
     /* sync: writing */                                                                                                \
+    X(twin_extended)                                                                                                   \
+    X(twin_in_use)                                                                                                     \
     X(draft_continued)                                                                                                 \
     X(block_of_old_version_reused)                                                                                     \
     X(edit_before_exchange)                                                                                            \
@@ -150,6 +152,19 @@ namespace lockstep {
     X(collection_waited_for_disk)                                                                                      \
     X(collection_kept_list_in_pieces)                                                                                  \
     X(store_failed_in_collection)                                                                                      \
+    /* spares */                                                                                                       \
+    X(committed_content_passed)                                                                                        \
+    X(draft_resumed)                                                                                                   \
+    X(earlier_draft_taken)                                                                                             \
+    X(draft_returned)                                                                                                  \
+    X(source_file_failed)                                                                                              \
+    X(retired_file_shelved)                                                                                            \
+    X(content_file_packed)                                                                                             \
+    X(displaced_file_is_source)                                                                                        \
+    X(spare_dropped)                                                                                                   \
+    X(spare_made)                                                                                                      \
+    X(spare_cloned)                                                                                                    \
+    X(users_file_lent)                                                                                                 \
     /* node */                                                                                                         \
     X(election_while_change_undecided)                                                                                 \
     X(commands_said_again)                                                                                             \

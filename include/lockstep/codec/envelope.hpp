@@ -13,10 +13,10 @@
 namespace lockstep {
 
 /// The position of a type in this list is its number on the wire. Only append to the list.
-using envelope_body =
-    std::variant<raft::message, founding_query, founding_state, synced_query, synced_report, barrier_query,
-                 barrier_answer, digest_report, problem_report, chunk_query, chunk_answer, prepare_query,
-                 prepare_answer, snapshot_query, snapshot_answer, barrier_verdict, member_message, machine_digest>;
+using envelope_body = std::variant<raft::message, founding_query, founding_state, synced_query, synced_report,
+                                   barrier_query, barrier_answer, digest_report, problem_report, chunk_query,
+                                   chunk_answer, prepare_query, prepare_answer, snapshot_query, snapshot_answer,
+                                   barrier_verdict, member_message, machine_digest, holdings_query, holdings_answer>;
 
 struct envelope {
     group_id group;

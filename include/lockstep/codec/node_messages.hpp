@@ -4,6 +4,7 @@
 #include <lockstep/base/bytes.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/content/chunk.hpp>
+#include <lockstep/content/plain_files.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -40,6 +41,8 @@ struct node_identity {
     bool unmatched = false;  ///< the records of synced files may describe another copy of the replicated directory
     /// The state may hold configurations, or a key. Programs that would ignore them cannot read this identity.
     bool configured = false;
+    /// The state may lack spares. False if an earlier release made it, until its user sets a budget.
+    bool has_budget = false;
     friend bool operator==(const node_identity&, const node_identity&) = default;
 };
 
@@ -127,6 +130,21 @@ struct chunk_answer {
     friend bool operator==(const chunk_answer&, const chunk_answer&) = default;
 };
 
+/// Asks which of some chunks a node could send.
+struct holdings_query {
+    static constexpr std::size_t chunks_max = 64;
+
+    std::uint64_t id = 0;
+    bool reads = false;  ///< a chunk outside the packs counts only if its bytes are read and right
+    std::vector<content_hash> chunks;
+    friend bool operator==(const holdings_query&, const holdings_query&) = default;
+};
+struct holdings_answer {
+    std::uint64_t id = 0;
+    std::vector<content_hash> held;
+    friend bool operator==(const holdings_answer&, const holdings_answer&) = default;
+};
+
 /// Before a node proposes a large content, it asks others to fetch the chunks. They answer once the chunks are durable.
 struct prepare_query {
     /// The id of a query that lists only a part of a content, and needs no answer. Earlier releases answer it.
@@ -136,6 +154,9 @@ struct prepare_query {
 
     std::uint64_t id = 0;
     shared_bytes manifest;
+    content::file_label file{};  ///< only once the log format is raised
+
+    bool is_ahead() const noexcept { return id == ahead || id >= ahead_in_order; }
     friend bool operator==(const prepare_query&, const prepare_query&) = default;
 };
 struct prepare_answer {

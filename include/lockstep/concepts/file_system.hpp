@@ -243,6 +243,31 @@ concept clones_files = requires(F& fs, typename F::file& from, typename F::file&
     { fs.clone(from, to) } -> std::same_as<result<>>;
 };
 
+/// Optional: a `file_system` may say whether any other handle or mapping of an open file exists, also one for reading
+/// and also in this process. Fails with `unsupported` if the kernel cannot tell.
+template <class F>
+concept tells_other_handles = requires(F& fs, typename F::file& file) {
+    { fs.is_open_elsewhere(file) } -> std::same_as<result<bool>>;
+};
+
+/// Optional: a `file_system` may take the hint that a range of a file will not be read soon. It starts to write the
+/// range to the disk, and frees the memory of what is written already. This makes nothing durable.
+template <class F>
+concept releases_cache = requires(F& fs, typename F::file& file, std::uint64_t at, std::uint64_t bytes) {
+    fs.release_cache(file, at, bytes);
+};
+
+/// Optional: a `file_system` may prove that no program has written to a file, where timestamps are too recent for that.
+template <class F>
+concept watches_writes = requires(F& fs, const typename F::directory& dir, std::string_view name,
+                                  const typename F::write_watch& watch) {
+    // The watch follows the file through renames.
+    { fs.watch_writes(dir, name) } -> std::same_as<result<typename F::write_watch>>;
+    // Waits for a tick of the clock, and returns a status whose ctime any later write changes. Fails if a program may
+    // have written to the file since the watch began, or has it open for writing.
+    { fs.unwritten_status(watch) } -> std::same_as<result<file_status>>;
+};
+
 /// A file that a program has open, by the numbers of its file_status.
 struct open_inode {
     static constexpr std::uint64_t any_device = ~std::uint64_t{0};  ///< the device is not known

@@ -29,6 +29,7 @@ struct option_names {
     std::string state_directory = "the option state_directory";
     std::string state_moved = "the option state_moved";
     std::string kept_bytes_max = "the option kept_bytes_max";
+    std::string spare_max = "the option spare_max";
 };
 
 /// observe() runs on the event loop and must not call the node. After a `fatal` report the node has stopped for good.

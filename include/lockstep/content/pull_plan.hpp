@@ -4,6 +4,7 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
+#include <lockstep/base/sha256.hpp>
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/content/chunk.hpp>
@@ -25,6 +26,16 @@ struct pull_query {
     std::vector<chunk_ref> chunks;
     friend bool operator==(const pull_query&, const pull_query&) = default;
 };
+
+using chunks_by_hash = thin::map<content_hash, shared_bytes>;
+
+/// Hashes the chunks of an answer, and leaves out the empty ones. Slow: call it in a job.
+inline chunks_by_hash by_hash(const std::vector<shared_bytes>& chunks) {
+    chunks_by_hash named;
+    for (const auto& chunk : chunks)
+        if (!chunk.empty()) named.emplace(sha256(chunk.view()), chunk);
+    return named;
+}
 
 /// Several callers may want the same chunk; it is requested only once. A chunk is wanted until stored() is called, so
 /// it is requested again if it could not be written.
@@ -67,6 +78,15 @@ public:
         not_stored(hash);
     }
     bool wants(const content_hash& hash) const { return wanted_.contains(hash); }
+    /// Whether each reachable peer is silent, or has lacked the chunk twice. Once may be a file that was being renamed.
+    bool is_absent(const content_hash& hash) const {
+        const auto at = wanted_.find(hash);
+        if (at == wanted_.end() || at->second.state == progress::arrived || peers_.empty()) return false;
+        return std::ranges::all_of(peers_, [&lacking = at->second.absent_at](const auto& peer) {
+            const auto answers = lacking.find(peer.first);
+            return answers != lacking.end() && (peer.second.is_silent || answers->second.times >= 2);
+        });
+    }
 
     void reachable(node_id peer) { peers_[peer]; }
     /// Forgets the peer. The chunks in its unanswered queries will be requested from other peers.

@@ -27,6 +27,8 @@ inline std::string check_limits(const node_options& o) {
     if (o.log_format < first_log_format || o.log_format > newest_log_format)
         return "log_format: must be from " + std::to_string(first_log_format) + " to " +
                std::to_string(newest_log_format);
+    if (o.spare_max.value_or(all_spares) != all_spares && o.log_format < shapes_log_format)
+        return "spare_max: needs log_format " + std::to_string(shapes_log_format);
     return check_above_zero({{"piece_bytes", o.piece_bytes > 0},
                              {"open_file_rate", o.open_file_rate > 0},
                              {"resend_after", o.resend_after > duration::zero()},
@@ -38,6 +40,7 @@ inline std::string check_limits(const node_options& o) {
                              {"batch_bytes_max", o.batch_bytes_max > 0},
                              {"log_bytes_max", o.log_bytes_max > 0},
                              {"pack_bytes", o.pack_bytes > 0},
+                             {"spares.check_every", o.spares.check_every > duration::zero()},
                              {"digest_interval", o.digest_interval > 0},
                              {"large_files_at_once", o.large_files_at_once > 0}});
 }

@@ -14,23 +14,27 @@ namespace lockstep::history {
 struct chunk_list {
     std::vector<content_hash> lists;         ///< the manifest, and the chunks that hold its list
     std::vector<content::chunk_ref> data{};  ///< in the order of the file
+    bool may_be_thin = false;
 };
 
-/// `done` gets nothing unless the store has the whole content.
+/// `done` gets nothing unless the store has the whole content. If that may be thin, its lists are enough.
 inline void list_chunks(host& node, const content_hash& manifest,
                         unique_function<void(std::optional<chunk_list>)> done) {
     auto finish = [&node, then = std::move(done)](std::optional<chunk_list> list) {
         const auto is_missing = [&node](const content::chunk_ref& c) { return node.bytes_of(c.hash) == 0; };
-        then(list && std::ranges::none_of(list->data, is_missing) ? std::move(list) : std::nullopt);
+        then(list && (list->may_be_thin || std::ranges::none_of(list->data, is_missing)) ? std::move(list)
+                                                                                         : std::nullopt);
     };
     node.peek({manifest}, [&node, manifest, end = std::move(finish)](const auto& read) mutable {
         const auto top = read.front() ? content::decode_manifest(read.front()->view())
                                       : result<content::manifest>(make_error_code(errc::not_found));
         if (!top) return end(std::nullopt);
-        if (top->level == 1) return end(chunk_list{{manifest}, top->refs});
+        const bool may_be_thin = node.may_be_thin(top->bytes);
+        if (top->level == 1) return end(chunk_list{{manifest}, top->refs, may_be_thin});
         std::vector<content_hash> pieces;
         for (const content::chunk_ref& piece : top->refs) pieces.push_back(piece.hash);
-        node.peek(pieces, [list = chunk_list{pieces}, manifest, last = std::move(end)](const auto& parts) mutable {
+        node.peek(pieces, [list = chunk_list{pieces, {}, may_be_thin}, manifest,
+                           last = std::move(end)](const auto& parts) mutable {
             list.lists.push_back(manifest);
             for (const auto& part : parts) {
                 if (!part) return last(std::nullopt);

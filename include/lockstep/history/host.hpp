@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/tree.hpp>
@@ -30,6 +31,7 @@ struct kept_file {
 class host {
 public:
     using chunks_handler = unique_function<void(std::vector<std::optional<shared_bytes>>)>;
+    using all_chunks_handler = unique_function<void(std::optional<std::vector<shared_bytes>>)>;
     using scrubbed_handler = unique_function<void(std::optional<storage::collection_report>)>;
 
     // --- the runtime ---
@@ -80,6 +82,19 @@ public:
     virtual void propose(shared_bytes command) = 0;
     /// The answer comes to service::peer_purged().
     virtual void ask_purged(node_id peer) = 0;
+
+    // --- contents that may be stored once ---
+    virtual bool may_be_thin(std::uint64_t size) const = 0;
+    /// What it costs to keep a chunk of such a content. 0 if the node lacks it, or a thin file of the tree has it.
+    virtual std::uint64_t old_bytes_of(const content_hash& chunk) const = 0;
+    virtual std::set<node_id> data_peers() const = 0;
+    virtual bool is_connected(node_id peer) const = 0;
+    virtual void find_holdings(const holdings_query& query, unique_function<void(holdings_answer)> done) = 0;
+    /// The answer comes to service::peer_holds().
+    virtual void ask_holdings(node_id peer, const holdings_query& query) = 0;
+    /// See chunk_gatherer. Returns a ticket.
+    virtual std::uint64_t gather(std::vector<content::chunk_ref> chunks, node_id source, all_chunks_handler done) = 0;
+    virtual void cancel_gather(std::uint64_t ticket) = 0;
 
 protected:
     ~host() = default;

@@ -83,6 +83,7 @@ using content_pieces = unique_function<void(unique_function<void(std::optional<s
 struct past_content {
     refusal refused = refusal::none;
     content_pieces next{};
+    std::vector<node_id> silent{};  ///< with `not_kept`: the members that may have the content, and did not answer
 };
 
 struct purge_result {
@@ -109,6 +110,7 @@ public:
     virtual void tree_at(moment at, unique_function<void(past_tree)> done) = 0;
 
     /// Opens the bytes of a file, or the target of a link, from a tree of tree_at(). Refuses unless all of it is kept.
+    /// For a file that may be thin, the chunks that other members keep count too.
     virtual void open(const folder::entry& file, unique_function<void(past_content)> done) = 0;
 
     /// Applies the limits now, and gives the space back.

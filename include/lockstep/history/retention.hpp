@@ -52,7 +52,7 @@ private:
     LOCKSTEP_DECL void weigh_needed(const std::shared_ptr<choice>& c);
     LOCKSTEP_DECL void drop_records(const std::shared_ptr<choice>& c);
     LOCKSTEP_DECL void choose_on(const std::shared_ptr<choice>& c);
-    LOCKSTEP_DECL void keep_if_it_fits(choice& c, const std::vector<content_hash>& chunks) const;
+    LOCKSTEP_DECL void keep_if_it_fits(choice& c, const chunk_list& chunks) const;
 
     host& host_;
     recorder& records_;

@@ -10,6 +10,7 @@
 #include <lockstep/history/purge_calls.hpp>
 #include <lockstep/history/record_pages.hpp>
 #include <lockstep/history/retention.hpp>
+#include <lockstep/history/thin_contents.hpp>
 
 #include <memory>
 #include <string>
@@ -42,6 +43,7 @@ public:
     /// Up to which index this node has carried out the purges.
     log_index purged() const noexcept { return eraser_.purged(); }
     void peer_purged(node_id peer, log_index index) { purges_.purged(peer, index); }
+    LOCKSTEP_DECL void peer_holds(node_id peer, const holdings_answer& answer);
 
     LOCKSTEP_DECL extent range() const override;
     LOCKSTEP_DECL void records(record_query query, unique_function<void(record_page)> done) override;
@@ -69,6 +71,7 @@ private:
     retention retention_;
     past_trees trees_;
     past_contents contents_;
+    thin_contents thin_{host_, records_};
     record_pages pages_;
     eraser eraser_;
     purge_calls purges_;

@@ -4,6 +4,7 @@
 #include <lockstep/history/reader.hpp>
 #include <lockstep/http/admin_answer.hpp>
 #include <lockstep/http/time_text.hpp>
+#include <lockstep/member/node_names.hpp>
 
 #include <boost/json/serialize.hpp>
 
@@ -23,7 +24,8 @@ struct history_source {
     std::string directory{};
     std::size_t event_streams = 0;
 
-    admin_answer refusal(history::refusal why) const {
+    /// `silent` is that of a past_content.
+    admin_answer refusal(history::refusal why, const std::vector<node_id>& silent = {}) const {
         using history::refusal;
         if (!reader || why == refusal::busy)
             return admin_answer::failure(http_status::service_unavailable, "the node is busy: try again");
@@ -36,8 +38,13 @@ struct history_source {
                                                                rfc3339_text(range.oldest_time_ms)
                                  : why == refusal::in_gap ? "the history of this node has a gap there: ask another node"
                                                           : "this node no longer keeps that content";
-        return {http_status::gone,
-                boost::json::serialize(boost::json::object{{"error", text}, {"oldest", range.oldest.value}})};
+        boost::json::object body{{"error", text}, {"oldest", range.oldest.value}};
+        if (!silent.empty()) {
+            body["error"] = text + ", and " + nodes_text(silent) + " did not answer";
+            boost::json::array& ids = body["silent"].emplace_array();
+            for (const node_id node : silent) ids.emplace_back(node.value);
+        }
+        return {http_status::gone, boost::json::serialize(body)};
     }
 };
 using shared_history = std::shared_ptr<history_source>;

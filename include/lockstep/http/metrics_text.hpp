@@ -63,6 +63,10 @@ inline void write_files(metrics_writer& out, const node_status& s) {
     out.gauge("tree_bytes", "Size of the files in the committed tree.", s.tree_bytes);
     out.gauge("log_bytes", "Disk use of the Raft log.", s.log_bytes);
     out.gauge("chunk_bytes", "Disk use of the chunk store.", s.chunk_bytes);
+    out.gauge("spare_bytes", "Size of the spare copies that count against the budget.", s.spare_bytes);
+    if (s.spare_max) out.gauge("spare_max", "The budget for spare copies, in bytes.", *s.spare_max);
+    out.gauge("thin_files", "Files that this node stores once.", s.thin_files);
+    out.gauge("thin_bytes", "Size of the files that this node stores once.", s.thin_bytes);
     out.gauge("kept_bytes", "Disk use of replaced files that programs may have open.", s.kept_bytes);
     out.gauge("history_bytes", "Disk use of the history.", s.history_bytes);
     out.gauge("history_oldest_timestamp_seconds", "Unix time at which the history begins.",

@@ -133,6 +133,10 @@ inline std::string to_json(const node_status& s) {
         {"chunk_bytes", s.chunk_bytes},
         {"history_bytes", s.history_bytes},
         {"tree_bytes", s.tree_bytes},
+        {"spare_bytes", s.spare_bytes},
+        {"spare_max", nullptr},
+        {"thin_files", s.thin_files},
+        {"thin_bytes", s.thin_bytes},
         {"kept_files", s.kept_files},
         {"kept_bytes", s.kept_bytes},
         {"fetching_bytes", s.fetching},
@@ -180,6 +184,7 @@ inline std::string to_json(const node_status& s) {
         {"may_fail", s.members.may_fail},
         {"machine", detail::json_text(s.machine)},
     };
+    if (s.spare_max) out["spare_max"] = *s.spare_max;
     return boost::json::serialize(out);
 }
 

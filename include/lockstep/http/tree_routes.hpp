@@ -135,7 +135,7 @@ inline void send_content(const shared_history& source, past_entry file, answer_t
             admin_answer::failure(http_status::bad_request, (file.path.empty() ? "." : file.path) + " is a directory"));
     const folder::entry& entry = *file.tree.find(file.id);
     auto opened = [source, size = entry.size, taker = std::move(answer)](history::past_content content) mutable {
-        if (content.refused != history::refusal::none) return taker(source->refusal(content.refused));
+        if (content.refused != history::refusal::none) return taker(source->refusal(content.refused, content.silent));
         const auto stream = std::make_shared<content_stream>();
         stream->next = std::move(content.next);
         stream->left = size;

@@ -33,7 +33,7 @@ inline bool reader_may_send(node_id reader, const envelope_body& body, term know
         if (const auto* readiness = std::get_if<readiness_report>(&m->body)) return readiness->leader_address.empty();
         return removes_itself(reader, *m);
     }
-    return is_one_of<founding_query, synced_query, synced_report, chunk_query, snapshot_query>(body);
+    return is_one_of<founding_query, synced_query, synced_report, chunk_query, holdings_query, snapshot_query>(body);
 }
 
 inline bool reader_may_get(const envelope_body& body) {
@@ -41,7 +41,7 @@ inline bool reader_may_get(const envelope_body& body) {
         return is_one_of<raft::append_request, raft::heartbeat, raft::read_reply, raft::snapshot_offer>(m->body);
     if (const auto* m = std::get_if<member_message>(&body))
         return is_one_of<members_notice, change_answer, readiness_query, standing_report>(m->body);
-    return is_one_of<founding_state, synced_query, synced_report, chunk_answer, snapshot_answer>(body);
+    return is_one_of<founding_state, synced_query, synced_report, chunk_answer, holdings_answer, snapshot_answer>(body);
 }
 
 inline bool witness_may_send(node_id witness, const envelope_body& body) {

@@ -471,7 +471,7 @@ private:
         if (known.committed().value.is_voter(options_.id, identity().disk)) records_.forget_copy();
         if (!committed) return;
         if (known.is_keyed() && !files().is_keyed()) observe(report::level::info, "links are encrypted from now on");
-        records_.write(known.committed());
+        records_.write(known.committed_to_store());
         if (!changes_.requests().empty()) changes_.turn_soon();
         for (const node_id peer : membership_.peers()) membership_.notify(peer);
         changes_.invitations().reconfigured();

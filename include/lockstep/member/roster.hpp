@@ -32,6 +32,14 @@ inline raft::configuration founding_configuration(const founding_record& record)
     return c;
 }
 
+/// Whether a logged configuration has only raised the format of founders that list each other in their options. Those
+/// options still supply the addresses, and must still name all founders.
+inline bool only_raises_format(const raft::configuration& c) {
+    const auto has_address = [](const auto& member) { return !member.second.address.empty(); };
+    return c.log_format > raft::unraised_log_format && !c.keyed && c.members.size() > 1 &&
+           std::ranges::none_of(c.members, has_address);
+}
+
 /// The founders of a node that starts with the option `listed`. Once it has a cluster, its stored state decides.
 inline std::vector<peer_address> founders_at_start(const std::vector<peer_address>& listed,
                                                    const node_identity& identity, const member_files& files) {
@@ -94,6 +102,17 @@ public:
         raft::configuration c = founding_configuration(record);
         c.members = committed_.value.members;
         return raft::configuration_at{{}, std::move(c)};
+    }
+
+    /// Fills in the addresses that a configuration leaves to the options: see only_raises_format().
+    raft::configuration with_addresses(raft::configuration c) const {
+        if (only_raises_format(c))
+            for (auto& [node, member] : c.members) member.address = address_of(node);
+        return c;
+    }
+    /// The committed configuration for the file `members`. A later start need not list the founders.
+    raft::configuration_at committed_to_store() const {
+        return {committed_.index, has_founders() ? with_addresses(committed_.value) : committed_.value};
     }
 
     /// Takes a configuration that is known to be committed. Returns whether it is newer than the last one.
@@ -194,7 +213,7 @@ public:
     peer_list links() const {
         peer_list list{peers(), is_keyed(), no_node, first_log_format, admits_guests(), !own_.key.empty()};
         if (has_changed()) {
-            list.highest = committed_.value.highest;
+            if (!only_raises_format(committed_.value)) list.highest = committed_.value.highest;
             list.log_format_min = committed_.value.log_format;
         }
         list.readers = peers_of(member_kind::reader);

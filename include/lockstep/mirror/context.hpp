@@ -64,6 +64,12 @@ struct mirror_context {
     mirror_reports reports{root.native_path, node};
 
     time_point now() const { return rt.now(); }
+    bool may_be_thin(std::uint64_t size) const { return node.thin && node.thin->concerns(size); }
+
+    /// Call after disk work that may have moved a file of this size within staging, or into or out of it.
+    void staged(std::uint64_t size) const {
+        if (node.thin && size >= root.thin_bytes_min && size != sync::local_version_size) node.thin->staging_changed();
+    }
 
     /// The number of edits that may be proposed now.
     std::size_t room_for_proposals() const {

@@ -73,6 +73,7 @@ public:
         context_.proposals.start(std::move(proposals), std::move(recovered.unsynced));
         reader_.hold_removals(recovered.emptied);
         builder_.begin_drafts();
+        if (recovered.has_retired) context_.staged(context_.root.thin_bytes_min);
         started_ = true;
         reader_.scan_everything();
         turn();
@@ -150,6 +151,16 @@ public:
         large_reader_.damaged();
         doubtful_.add_all();
         set_timer();
+    }
+
+    bool may_be_unread(const std::string& path) const { return !context_.scanned_once || large_reader_.is_read(path); }
+
+    // For spares::directory.
+    std::vector<sync::retired_file> large_displaced() const { return displaced_.large_files(); }
+    large_file_builder<context_type>& builder() noexcept { return builder_; }
+    void distrust(const sync::local_record& record) {
+        distrusted_.push_back(record);
+        turn_soon();
     }
 
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
@@ -309,6 +320,11 @@ private:
                 stop();
                 return context_.node.fatal(std::move(*why));
             }
+        }
+        for (const sync::local_record& record : std::exchange(distrusted_, {})) {
+            tracker_.distrust(record);
+            if (auto path = tracker_.local().path_of(record.id))
+                context_.scans.add({.path = *path}, context_.generation);
         }
         reader_.prepare();
         plan_set_back();
@@ -554,13 +570,14 @@ private:
 
     ignore_keeper ignore_{committed_, tracker_, context_.node, context_.options.is_reader};
     temporary_names names_;
-    doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_};
+    doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_, context_.node.thin};
     large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};
     displaced_edits<context_type> displaced_{context_, large_reader_};
     folder_reader<context_type> reader_{context_, large_reader_, ignore_};
     folder_writer<context_type> writer_{context_, large_reader_, builder_, displaced_};
     large_file_builder<context_type> builder_{context_, [this](entry_id id, error_code e) { large_file_built(id, e); }};
 
+    std::vector<sync::local_record> distrusted_;  ///< until the next turn
     bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet
     bool started_ = false;
     bool stopped_ = false;

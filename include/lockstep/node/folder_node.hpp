@@ -15,6 +15,8 @@
 #include <lockstep/node/parts/folder_recovery.hpp>
 #include <lockstep/node/parts/folder_rendezvous.hpp>
 #include <lockstep/node/parts/folder_session.hpp>
+#include <lockstep/node/parts/spare_budget.hpp>
+#include <lockstep/node/parts/spared_directory.hpp>
 #include <lockstep/node/report/conflict_copies.hpp>
 #include <lockstep/node/report/folder_change_feed.hpp>
 #include <lockstep/node/report/node_condition.hpp>
@@ -58,7 +60,7 @@ public:
                 typename P::kernel_events& kernel, typename P::observer& observer)
         : options_(std::move(options)), rt_(rt), fs_(fs), streams_(streams), observer_(observer),
           member_(member_options_of(options_), rt, fs, streams, observer, callbacks_for_member()),
-          tree_(member_, rt, fs, tree_options_of(options_), callbacks_for_tree()),
+          tree_(member_, rt, fs, tree_options_of(options_), spared_, callbacks_for_tree()),
           watcher_(rt, fs, kernel, options_.watcher), session_(member_, rt, fs, tree_.committed(),
                                                                {.resend_after = options_.resend_after,
                                                                 .resend_lost_after = options_.formation_interval,
@@ -206,6 +208,7 @@ public:
         s.leader_changes = leader_changes_;
         s.commit_durations = session_.commit_durations();
         fill_status(s, tree_);
+        budget_.fill(s, tree_.spares().status());
         fill_status(s, watcher_.counters());
         conflict_copies_.fill(s, committed(), fs_.clock_ns());
         barriers_.fill(s);
@@ -223,6 +226,7 @@ public:
     const raft::core* core() const noexcept { return member_.core(); }
     const mirror_type* sync() const noexcept { return mirror_.get(); }
     const auto& chunks() const noexcept { return tree_.chunks(); }
+    const lockstep::spares::service& spares() const noexcept { return tree_.spares(); }
     bool failed() const noexcept { return member_.failed(); }
     /// Test hook: called after each log entry is applied, with the resulting committed tree.
     std::function<void(const raft::entry&, const folder::tree&)> on_applied;
@@ -306,6 +310,7 @@ private:
         callbacks.damaged = [this] {
             if (has_mirror()) mirror_->content_damaged();
         };
+        callbacks.may_have_unread = [this](const auto& path) { return !replicates() || mirror_->may_be_unread(path); };
         callbacks.history.arrived = [this] { return condition_.arrived(); };
         callbacks.history.kept_files = [this] { return condition_.kept_files(); };
         return callbacks;
@@ -320,6 +325,7 @@ private:
         callbacks.observe = [this](const report& r) { observer_.observe(r); };
         callbacks.fatal = [this](std::string why) { member_.fail(std::move(why)); };
         callbacks.progress = [this] { member_.turn_soon(); };
+        callbacks.thin = &tree_.spares();
         callbacks.is_in_touch = [this] { return contact_.is_in_touch(); };
         callbacks.store_ignore_rules = [this](std::string rules) {
             // The lane is that of the writes. Errors are ignored, since only the next start needs this file.
@@ -353,6 +359,7 @@ private:
     void state_opened(typename state_type::opened opened) {
         LOCKSTEP_ASSERT(phase_ == folder_phase::starting && !directory_);
         directory_ = opened.state;
+        tree_.spares().set_budget(budget_.open(directory_->identity().has_budget));
         recovery_.open(directory_, std::move(opened.disk), std::move(opened.proposed));
         for (std::string& text : opened.warnings) observe(report::level::warning, std::move(text));
         member_start with = opened.start();
@@ -363,7 +370,18 @@ private:
                 former_members_.emplace(member_.options(), std::move(former), rt_, streams_).ask(std::move(done));
             };
         tree_.open(opened.snapshot, opened.writer(),
-                   [this, with = std::move(with)]() mutable { join_cluster(std::move(with)); });
+                   [this, with = std::move(with)]() mutable { recall_commits(std::move(with)); });
+    }
+
+    void recall_commits(member_start with) {
+        const bool is_raised = with.files.members && with.files.members->value.log_format >= shapes_log_format;
+        if (!with.identity.founding || (!is_raised && options_.spare_max == all_spares))
+            return join_cluster(std::move(with));
+        const cluster_id cluster = with.identity.founding->cluster;
+        tree_.recall(cluster, [this, start = std::move(with)](log_position last) mutable {
+            start.committed = last;
+            join_cluster(std::move(start));
+        });
     }
 
     void join_cluster(member_start with) {
@@ -389,7 +407,7 @@ private:
 
     /// The marker has the disk id of the start. A member that lost its log has taken a new one since.
     sync::root_location root_location() const {
-        return {options_.directory, sync::marker_text(directory_->identity().disk)};
+        return {options_.directory, sync::marker_text(directory_->identity().disk), options_.spares.thin_bytes_min};
     }
 
     /// Starts recovery. Called once the command that opens this run's session is committed and applied.
@@ -493,10 +511,10 @@ private:
 
     void handle(node_id from, const synced_report& r) {
         if (board_.heard(from, r, rt_.now())) return;
-        if (!tree_.handle_purge(from, r) && !peer_disks_.answered(from, r, rt_.now())) barriers_.handle(from, r);
+        if (!tree_.takes(from, r) && !peer_disks_.answered(from, r, rt_.now())) barriers_.handle(from, r);
     }
     void handle(node_id from, const synced_query& q) {
-        if (!tree_.handle_purge(from, q)) barriers_.handle(from, q);
+        if (!tree_.takes(from, q)) barriers_.handle(from, q);
     }
     /// Passes a message to the part that can handle it.
     template <class Message>
@@ -526,6 +544,8 @@ private:
         locks_.turn();
         if (!member_.core()) return barriers_.expire();
         renewal_.turn(now);
+        budget_.turn();
+        budget_.watch_disk(condition_.disk_trouble() == errc::no_space, tree_.spares());
         single_disk_.turn(member_, peer_disks_);
         if (replicates() && contact_.turn(mirror_->has_ignore_rules())) mirror_->in_touch();
         tree_.history().turn(replicates() && mirror_->disk_trouble() == errc::no_space);
@@ -546,6 +566,7 @@ private:
     typename P::byte_streams& streams_;
     typename P::observer& observer_;
     member_type member_;
+    spared_directory<condition_type> spared_{&condition_};
     tree_type tree_;
     typename P::watcher watcher_;
     std::shared_ptr<state_type> directory_;  ///< the state directory; null until it is open
@@ -557,6 +578,7 @@ private:
     folder_rendezvous<P> rendezvous_{member_, rt_, fs_, streams_, options_};
     std::optional<former_members<P>> former_members_;
     folder_readiness readiness_;
+    spare_budget<member_type> budget_{member_, options_};
     cluster_contact<member_type, runtime_type, file_system_type> contact_{member_, rt_, fs_};
     keeper_type keeper_{rt_, options_.state_check_interval, callbacks_for_keeper()};
     state_guard<member_type, tree_type, runtime_type, file_system_type> guard_{member_, tree_, rt_, fs_, options_};

@@ -9,7 +9,9 @@
 #include <lockstep/content/pull_options.hpp>
 #include <lockstep/history/options.hpp>
 #include <lockstep/raft/options.hpp>
+#include <lockstep/spares/options.hpp>
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -124,6 +126,10 @@ struct node_options {
     std::vector<std::string> cluster{};
     std::string secret{};         ///< with `cluster`: 32 to 4,096 bytes that admit a newcomer
     std::string reader_secret{};  ///< admits only readers, which give it as their `secret`
+    /// The budget for spare copies of the newest files, in bytes, or `all_spares`. Other large files are stored once.
+    /// If empty: 8 GiB, and at most a quarter of the free space; `all_spares` for a state of an earlier release.
+    std::optional<std::uint64_t> spare_max{};
+    lockstep::spares::options spares{};
 };
 
 /// The directory in which the node keeps its state.

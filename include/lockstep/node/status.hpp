@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -117,7 +118,11 @@ struct node_status : mirror_status {
     member_kind kind = member_kind::data;
     /// With two data voters and a witness: one of the two may lack committed edits, or takes no new ones.
     bool on_one_disk = false;
-    std::vector<lock_status> locks{};  ///< of the whole cluster, in order of name
+    std::vector<lock_status> locks{};          ///< of the whole cluster, in order of name
+    std::uint64_t spare_bytes = 0;             ///< of the spares that count against the budget
+    std::optional<std::uint64_t> spare_max{};  ///< the budget in force; empty if each file keeps its spare
+    std::uint64_t thin_files = 0;              ///< files that this node stores once
+    std::uint64_t thin_bytes = 0;
 
     void set_state(node_state to) {
         state_kind = to;

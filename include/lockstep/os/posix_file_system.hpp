@@ -78,6 +78,17 @@ public:
     /// Detects writers by requesting a read lease. The file must be open with open_mode::read, and the process must own
     /// it or have CAP_LEASE. Otherwise fails with `unsupported`.
     LOCKSTEP_DECL result<bool> has_writers(const file& f);
+    /// Requests a write lease. Fails with `unsupported` unless the process owns the file or has CAP_LEASE.
+    LOCKSTEP_DECL result<bool> is_open_elsewhere(const file& f);
+    LOCKSTEP_DECL void release_cache(const file& f, std::uint64_t at, std::uint64_t bytes);
+    struct write_watch {
+        file watched;
+        descriptor events;  ///< an inotify instance of its own
+    };
+    /// Needs /proc.
+    LOCKSTEP_DECL result<write_watch> watch_writes(const directory& dir, std::string_view name);
+    /// Fails with `unsupported` where has_writers() does, and if timestamps are no finer than a millisecond.
+    LOCKSTEP_DECL result<file_status> unwritten_status(const write_watch& watch);
     LOCKSTEP_DECL std::uint32_t generation(const file& f) const;
     /// The regular files that /proc shows open or mapped as shared. It hides the processes of other PID namespaces, and
     /// without CAP_SYS_PTRACE those of other users. Empty if /proc is not mounted.
@@ -92,7 +103,9 @@ private:
 };
 
 static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_system> && finds_data<posix_file_system> &&
-              clones_files<posix_file_system> && knows_users<posix_file_system>);
+              clones_files<posix_file_system> && knows_users<posix_file_system> &&
+              tells_other_handles<posix_file_system> && releases_cache<posix_file_system> &&
+              watches_writes<posix_file_system>);
 
 }  // namespace lockstep::os
 

@@ -173,6 +173,7 @@ private:
         for (const auto& manifest : missing.manifests)
             job_->large.push_back(
                 wait_for([&](auto done) { return exchange_.ensure(manifest, from, std::move(done)); }, then));
+        for (const auto ticket : job_->large) exchange_.excuse(ticket);
         exchange_.let_draw(wait_for(
             [&](auto done) { return exchange_.ensure(std::move(missing.chunks), from, std::move(done)); }, then));
     }

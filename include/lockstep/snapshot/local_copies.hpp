@@ -7,11 +7,13 @@
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/command.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/content/plain_files.hpp>
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/mirror/local/local_source.hpp>
 #include <lockstep/raft/message.hpp>
 
 #include <chrono>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -40,10 +42,17 @@ public:
             const auto command = decode_command(e.data);
             if (command && folder::well_formed(*command)) add(*command, committed);
         }
-        if (source_ || waiting_.empty()) return;
-        exchange_.pause_fetching(true);
-        pause_ends_at_ = rt_.now() + pause_max;
-        begin();
+        begin_if_idle();
+    }
+
+    /// The same for a new file that a peer is about to propose, as founders with equal directories do. Calls `then`
+    /// afterwards, perhaps inside the call. Drops it if an earlier call for that path still waits.
+    void look_for(const content::file_label& file, const shared_bytes& manifest, task then) {
+        if (after_waiting_.contains(file.path) || after_reading_.contains(file.path)) return;
+        if (!is_worth_a_look(file, manifest)) return then();
+        waiting_.push_back({file.path, std::nullopt, file.size});
+        after_waiting_.emplace(file.path, std::move(then));
+        begin_if_idle();
     }
     void close() { alive_.end(); }
 
@@ -53,11 +62,16 @@ private:
     /// The files may have other contents, and later entries wait. So after this time, fetching goes on beside reading.
     static constexpr duration pause_max = std::chrono::seconds(20);
 
-    void add(const folder::command& command, const folder::tree& committed) {
-        if (exchange_.is_full() || waiting_.size() == files_max || exchange_.has(sha256(command.content.view())))
-            return;
+    bool is_worth_a_look(const content::file_label& file, const shared_bytes& manifest) {
+        if (exchange_.is_full() || waiting_.size() == files_max || exchange_.has(sha256(manifest.view()))) return false;
         if (seen_.size() == files_max) seen_.clear();
-        if (!seen_.emplace(command.path, command.size).second) return;
+        return seen_.emplace(file.path, file.size).second;
+    }
+
+    /// A file that would be thin is not copied. A scan finds it.
+    void add(const folder::command& command, const folder::tree& committed) {
+        const content::file_label label{command.path, command.size};
+        if (exchange_.would_be_thin(label) || !is_worth_a_look(label, command.content)) return;
         sync::source_file file{command.path, std::nullopt, command.size};
         const auto id = committed.resolve(command.path);
         if (const folder::entry* known = id ? committed.find(*id) : nullptr; known && known->size == command.size)
@@ -65,7 +79,15 @@ private:
         waiting_.push_back(std::move(file));
     }
 
+    void begin_if_idle() {
+        if (source_ || waiting_.empty()) return;
+        exchange_.pause_fetching(true);
+        pause_ends_at_ = rt_.now() + pause_max;
+        begin();
+    }
+
     void begin() {
+        for (const auto& [path, then] : std::exchange(after_reading_, std::exchange(after_waiting_, {}))) then();
         source_ = std::make_shared<sync::local_source<FileSystem>>(fs_, options_.root(), std::exchange(waiting_, {}),
                                                                    options_.cuts, options_.piece_bytes);
         read_on();
@@ -88,6 +110,8 @@ private:
     void end() {
         source_.reset();
         waiting_.clear();
+        after_waiting_.clear();  // peers repeat their queries
+        for (const auto& [path, then] : std::exchange(after_reading_, {})) then();
         exchange_.pause_fetching(false);
     }
 
@@ -98,6 +122,7 @@ private:
     std::shared_ptr<sync::local_source<FileSystem>> source_;  ///< null unless files are being read
     std::vector<sync::source_file> waiting_;
     std::set<std::pair<std::string, std::uint64_t>> seen_;  ///< paths and sizes; a log may have many versions of a file
+    std::map<std::string, task> after_waiting_, after_reading_;  ///< for the paths in waiting_, and in source_
     time_point pause_ends_at_{};
     lifetime alive_;
 };

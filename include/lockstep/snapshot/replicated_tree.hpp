@@ -10,6 +10,7 @@
 #include <lockstep/snapshot/snapshot_keeper.hpp>
 #include <lockstep/snapshot/tree_history.hpp>
 #include <lockstep/snapshot/tree_snapshots.hpp>
+#include <lockstep/snapshot/tree_spares.hpp>
 #include <lockstep/transfer/blocked_leader.hpp>
 #include <lockstep/transfer/committed_contents.hpp>
 #include <lockstep/transfer/content_audit.hpp>
@@ -28,6 +29,7 @@ struct replicated_tree_options : snapshot_keeper_options {
     std::size_t cache_bytes = 64 << 20;
     lockstep::history::options history;
     std::string root;  ///< the replicated directory
+    lockstep::spares::settings spares;
 };
 
 /// `Member` is a lockstep::member. Runs on the event loop.
@@ -43,7 +45,7 @@ public:
     using gate_type = payload_gate<exchange_type>;
 
     struct callbacks_type {
-        /// Returns the replicated directory. Not called before the member has started.
+        /// Returns the replicated directory. Not called before open().
         unique_function<sync::root_location()> root;
         /// Adds the contents of this node's pending edits, so that garbage collection keeps them.
         unique_function<void(content_roots&)> add_roots;
@@ -53,10 +55,12 @@ public:
         /// Called when damaged chunks were found. It is not known which files they belong to.
         unique_function<void()> damaged;
         tree_history_callbacks history;
+        /// Whether the directory may have a file at this path that the node has not read yet.
+        unique_function<bool(const std::string&)> may_have_unread;
     };
 
     replicated_tree(Member& member, Runtime& rt, FileSystem& fs, const replicated_tree_options& options,
-                    callbacks_type callbacks)
+                    lockstep::spares::directory& mirror, callbacks_type callbacks)
         : member_(member), rt_(rt), options_(options), callbacks_(std::move(callbacks)), state_(member, rt),
           keeper_(member, state_, rt, fs, options,
                   {options.cuts, options.piece_bytes, [this] { return callbacks_.root(); },
@@ -68,20 +72,29 @@ public:
           copies_(rt, fs, exchange(), {options.cuts, options.piece_bytes, [this] { return callbacks_.root(); }}),
           blocked_leader_(member, exchange()), audit_(member, exchange()),
           contents_(member, state_, exchange(), options.cache_bytes),
-          history_(member, state_, rt, fs, keeper_, options.history, options.root, std::move(callbacks_.history)) {}
+          spares_(member, state_, rt, fs, keeper_, mirror, options.spares),
+          history_(member, state_, rt, fs, keeper_, spares(), options.history, options.root,
+                   std::move(callbacks_.history)) {}
     replicated_tree(const replicated_tree&) = delete;
     replicated_tree& operator=(const replicated_tree&) = delete;
 
     /// See snapshot_keeper::open().
     void open(const snapshot_record& snapshot, snapshot_record_writer write, unique_function<void()> opened) {
         keeper_.open(snapshot, std::move(write), [this, then = std::move(opened)]() mutable {
+            spares_.open(callbacks_.root());
             history().start(member_.log_end(), std::move(then));
         });
     }
+    /// See tree_spares::recall().
+    void recall(cluster_id cluster, unique_function<void(log_position)> done) {
+        spares_.recall(cluster, std::move(done));
+    }
+
     void keep_no_state() { keeper_.keep_no_state(); }
     void close() {
         alive_.end();
         copies_.close();
+        spares().close();
         history_.close();
         keeper_.close();
     }
@@ -102,6 +115,7 @@ public:
         const std::uint64_t offered = committed().bytes() + (command.content.empty() ? 0 : command.size);
         const folder::outcome outcome = state_.apply(index, command, former_);
         if (!outcome.touched.empty()) history().recording().applied(command, outcome, former_);
+        if (!outcome.touched.empty()) spares_.changed(outcome.touched, former_);
         keeper_.released(offered - std::min(offered, committed().bytes()));
         if (command.chunked) exchange().applied(command.content);
         else if (!command.content.empty()) contents_.put(index, command.content);
@@ -122,7 +136,7 @@ public:
     bool audit(log_index index) {
         if (!audit_.has_passed(index) && !audit_.under_way())
             audit_.begin(state_.applied().index, committed(), state_.newest_snapshot().tree, rt_.now());
-        return audit_.has_passed(index);
+        return spares().may_lose_member() && audit_.has_passed(index);
     }
 
     // --- messages of other members -----------------------------------------------------------------------------------
@@ -133,18 +147,24 @@ public:
             return member_.fail(unreadable_entry_text(*newer, make_error_code(errc::newer_format)), errc::newer_format);
         drop_newer_commands(m, options_.log_format);
         if (const auto* append = std::get_if<raft::append_request>(&m.body)) copies_.look_for(*append, committed());
+        spares_.expect(m);
         gate_.pass(std::move(m));
     }
     void handle(node_id from, const chunk_query& q) {
         keeper_.snapshots().logged().keep_asked_for(q.chunks, [this, from, q] { keeper_.handle(from, q); });
     }
-    /// Returns false if the message is not about purges.
-    template <class Message>
-    bool handle_purge(node_id from, const Message& m) {
-        return history_.handle(from, m);
-    }
+    /// Returns false if the message is neither about purges nor about spares.
+    bool takes(node_id from, const synced_query& q) { return history_.handle(from, q); }
+    bool takes(node_id from, const synced_report& r) { return history_.handle(from, r) || spares_.handle(from, r); }
     void handle(node_id from, const chunk_answer& a) { keeper_.handle(from, a); }
-    void handle(node_id from, const prepare_query& q) { exchange().handle(from, q); }
+    void handle(node_id from, const holdings_query& q) { history_.handle(from, q); }
+    void handle(node_id from, const holdings_answer& a) { history().peer_holds(from, a); }
+    void handle(node_id from, const prepare_query& q) {
+        const std::string& path = q.file.path;
+        if (!folder::valid_path(path) || !callbacks_.may_have_unread(path) || committed().resolve(path))
+            return exchange().handle(from, q);
+        if (!q.is_ahead()) copies_.look_for(q.file, q.manifest, [this, from, q] { exchange().handle(from, q); });
+    }
     void handle(node_id from, const prepare_answer& a) { exchange().handle(from, a); }
     void handle(node_id from, const snapshot_query& q) { keeper_.handle(from, q); }
     void handle(node_id from, const snapshot_answer& a) { keeper_.handle(from, a); }
@@ -161,9 +181,13 @@ public:
             yield_again_at_ = now + yield_pause;
             member_.yield_leadership();
         }
+        spares().turn();
+        if (spares_.allows_thin_files()) blocked_leader_.doubt();
         blocked_leader_.turn(now);
         audit_.turn(now);
-        keeper_.turn(committed().bytes() + committed().size() * entry_bytes + history().chunk_bytes());
+        const std::uint64_t unpacked = std::min(committed().bytes(), spares().unpacked_bytes());
+        keeper_.collector().unused().set_thin(unpacked);
+        keeper_.turn(committed().bytes() - unpacked + committed().size() * entry_bytes + history().chunk_bytes());
     }
 
     // --- status ------------------------------------------------------------------------------------------------------
@@ -180,6 +204,7 @@ public:
     const auto& chunks() const noexcept { return keeper_.chunks(); }
     lockstep::history::service& history() noexcept { return history_.service(); }
     const lockstep::history::service& history() const noexcept { return history_.service(); }
+    lockstep::spares::service& spares() const noexcept { return spares_.service(); }
     const gate_type& gate() const noexcept { return gate_; }
     const content_cache& cache() const noexcept { return contents_.cache(); }
     void check_invariants() const {
@@ -210,6 +235,7 @@ private:
             return keeper_.overtaken(at);
         }
         records.installing(at.index, state_.newest_snapshot().tree);
+        spares_.installing(state_.newest_snapshot().tree);
         std::vector<entry_id> changed = state_.install_newest();
         keeper_.installed(state_.newest_snapshot());
         sometimes(probe::snapshot_installed_while_append_waits, gate_.waiting() != 0);
@@ -255,6 +281,7 @@ private:
     blocked_leader<Member, exchange_type> blocked_leader_;
     content_audit<Member, exchange_type> audit_;
     committed_contents<Member, applied_type, exchange_type> contents_;
+    tree_spares<Member, applied_type, Runtime, FileSystem, keeper_type> spares_;
     tree_history<Member, applied_type, Runtime, FileSystem, keeper_type> history_;
     std::vector<folder::entry> former_;  ///< scratch for apply()
     time_point yield_again_at_{};

@@ -125,7 +125,7 @@ public:
     void overtaken(log_position at) { member_.step(raft::input::snapshot_saved{at.index, {}}); }
 
     void handle(node_id from, const chunk_query& q) {
-        const auto is_here = [this](const content::chunk_ref& c) { return exchange_.has(c.hash); };
+        const auto is_here = [this](const content::chunk_ref& c) { return exchange_.holds(c.hash); };
         if (member_.gives_snapshot_to(from) && !std::ranges::all_of(q.chunks, is_here))
             compaction_.newest_lacks_something();
         exchange_.handle(from, q);

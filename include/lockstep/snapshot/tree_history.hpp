@@ -7,6 +7,8 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/history/service.hpp>
 #include <lockstep/raft/entry.hpp>
+#include <lockstep/spares/service.hpp>
+#include <lockstep/transfer/holdings_server.hpp>
 #include <lockstep/transfer/tree_store.hpp>
 
 #include <memory>
@@ -28,9 +30,10 @@ public:
     /// The id of a synced_query that asks up to which index a node has carried out the purges.
     static constexpr std::uint64_t purged_query = ~std::uint64_t{1};
 
-    tree_history(Member& member, State& state, Runtime& rt, FileSystem& fs, Keeper& keeper,
+    tree_history(Member& member, State& state, Runtime& rt, FileSystem& fs, Keeper& keeper, spares::service& spared,
                  const history::options& limits, const std::string& directory, tree_history_callbacks callbacks)
-        : member_(member), state_(state), rt_(rt), fs_(fs), keeper_(keeper), callbacks_(std::move(callbacks)),
+        : member_(member), state_(state), rt_(rt), fs_(fs), keeper_(keeper), spares_(spared),
+          callbacks_(std::move(callbacks)),
           service_(*this, std::make_unique<history::files_on<FileSystem>>(fs, member.options().directory), limits,
                    directory) {}
     tree_history(const tree_history&) = delete;
@@ -72,6 +75,7 @@ public:
         if (r.id == purged_query) service_.peer_purged(from, r.synced);
         return r.id == purged_query;
     }
+    void handle(node_id from, const holdings_query& q) { holdings_.handle(from, q); }
 
 private:
     /// The history leaves room for two segments of the log, without which the node would stop.
@@ -116,7 +120,7 @@ private:
         else return false;
     }
 
-    std::uint64_t store_bytes() const override { return keeper_.chunks().bytes(); }
+    std::uint64_t store_bytes() const override { return keeper_.chunks().bytes() + spares_.old_bytes(); }
     std::uint64_t bytes_of(const content_hash& chunk) const override { return keeper_.chunks().bytes_of(chunk); }
     void peek(const std::vector<content_hash>& chunks, chunks_handler done) override {
         auto job = [&fs = fs_, where = keeper_.chunks().peek(chunks)] {
@@ -129,7 +133,9 @@ private:
         lockstep::offload(rt_, lane::reads, std::move(job), alive_.guard(std::move(done)));
     }
     void collect_soon() override { keeper_.collector().hurry(); }
-    void scrub(scrubbed_handler done) override { keeper_.collector().scrub(std::move(done)); }
+    void scrub(scrubbed_handler done) override {
+        spares_.apply_budget([this, then = std::move(done)]() mutable { keeper_.collector().scrub(std::move(then)); });
+    }
     bool lacks_room() const override {
         const auto free = keeper_.chunks().status().free_bytes;
         return keeper_.collector().lacks_room() || (free && *free < room_for_log);
@@ -163,12 +169,31 @@ private:
     void propose(shared_bytes command) override { member_.propose({std::move(command)}); }
     void ask_purged(node_id peer) override { member_.send(peer, synced_query{purged_query, {}}, channel::urgent); }
 
+    bool may_be_thin(std::uint64_t size) const override { return spares_.concerns(size); }
+    std::uint64_t old_bytes_of(const content_hash& chunk) const override {
+        return spares_.covers(chunk) ? 0 : std::max(bytes_of(chunk), spares_.bytes_of(chunk));
+    }
+    std::set<node_id> data_peers() const override { return member_.peers(); }
+    bool is_connected(node_id peer) const override { return member_.is_connected(peer); }
+    void find_holdings(const holdings_query& query, unique_function<void(holdings_answer)> done) override {
+        holdings_.find(query, std::move(done));
+    }
+    void ask_holdings(node_id peer, const holdings_query& query) override {
+        member_.send(peer, query, channel::urgent);
+    }
+    std::uint64_t gather(std::vector<content::chunk_ref> chunks, node_id source, all_chunks_handler done) override {
+        return keeper_.exchange().gather(std::move(chunks), source, std::move(done));
+    }
+    void cancel_gather(std::uint64_t ticket) override { keeper_.exchange().cancel(ticket); }
+
     Member& member_;
     State& state_;
     Runtime& rt_;
     FileSystem& fs_;
     Keeper& keeper_;
+    spares::service& spares_;
     tree_history_callbacks callbacks_;
+    holdings_server<Member, typename Keeper::exchange_type> holdings_{member_, keeper_.exchange()};
     history::service service_;
     lifetime alive_;
 };

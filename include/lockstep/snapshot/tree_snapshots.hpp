@@ -34,7 +34,7 @@ struct tree_snapshots_options {
 template <class Member, class State, runtime Runtime, file_system FileSystem, class Exchange>
 class tree_snapshots {
     using source_type = sync::local_source<FileSystem>;
-    using gathered_handler = unique_function<void(missing_contents)>;
+    using missing_handler = unique_function<void(missing_contents)>;
 
 public:
     using state_type = State;
@@ -70,7 +70,7 @@ public:
 
     /// Copies the contents of the snapshot's files from this node's log and directory to the chunk store, to avoid
     /// fetching them.
-    void gather(const tree_snapshot& snapshot, gathered_handler done) {
+    void gather(const tree_snapshot& snapshot, missing_handler done) {
         std::set<content_hash> wanted;
         snapshot.tree.for_each([&](const folder::entry& e) {
             for_each_inline_content(e, [&](const content::chunk_ref& ref) {
@@ -95,7 +95,7 @@ private:
     struct gathering {
         std::shared_ptr<source_type> source;
         missing_contents missing;
-        gathered_handler done;
+        missing_handler done;
     };
 
     void save_contents(tree_snapshot& into, unique_function<void(std::string failure)> done) {
@@ -137,12 +137,17 @@ private:
 
     /// Looks for missing contents in the replicated directory, at the paths that the snapshot gives. Skips large files
     /// that the snapshot leaves unchanged, since their chunks are already in the store.
-    void read_files(const folder::tree& tree, const std::set<content_hash>& small, gathered_handler done) {
+    void read_files(const folder::tree& tree, const std::set<content_hash>& small, missing_handler done) {
         missing_contents missing;
         std::vector<sync::source_file> files;
+        std::uint64_t copied = 0;  // beyond the budget for spares, the first scan finds the files
         diff(state_.committed(), tree, [&](entry_id, const folder::entry*, const folder::entry* e) {
             if (!e || e->manifest == content_hash{} || !missing.manifests.insert(e->manifest).second) return;
-            files.push_back({tree.path_of(e->id).value_or(std::string()), std::nullopt});
+            const content::file_label file{tree.path_of(e->id).value_or(std::string()), e->size};
+            exchange_.expect(e->manifest, file);
+            if (!exchange_.would_be_thin({file.path, copied + file.size}) || !exchange_.may_be_thin(file.size))
+                files.push_back({file.path, std::nullopt});
+            copied += file.size;
         });
         tree.for_each([&](const folder::entry& e) {
             for_each_inline_content(e, [&](const content::chunk_ref& ref) {

@@ -43,6 +43,7 @@ public:
         run("file status", [this] { statuses(); });
         run("locks", [this] { locks(); });
         run("has_writers()", [this] { writers(); });
+        run("is_open_elsewhere()", [this] { other_handles(); });
         run("open_files()", [this] { open_files(); });
         run("special files are not opened", [this] { others(); });
         run("syncing and space", [this] { syncing(); });
@@ -248,6 +249,22 @@ private:
         }
         const auto gone = fs().has_writers(*reader);
         expect(gone && !*gone, "reported a writer that has closed the file");
+    }
+
+    void other_handles() {
+        if constexpr (tells_other_handles<std::remove_reference_t<decltype(fs())>>) {
+            make(root(), "f", "x");
+            auto own = fs().open_file(root(), "f", open_mode::read_write, 0);
+            if (!works(own, "open")) return;
+            for (const open_mode how : {open_mode::read, open_mode::read_write}) {
+                const auto alone = fs().is_open_elsewhere(*own);
+                if (!alone) return fails(alone, errc::unsupported, "is_open_elsewhere");
+                expect(!*alone, "reported another handle although there is none");
+                const auto other = fs().open_file(root(), "f", how, 0);
+                const auto shared = fs().is_open_elsewhere(*own);
+                expect(other && shared && *shared, "did not report another handle");
+            }
+        }
     }
 
     void open_files() {

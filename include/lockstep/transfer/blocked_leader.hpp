@@ -5,6 +5,7 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/content/plain_files.hpp>
 #include <lockstep/raft/entry.hpp>
 #include <lockstep/transfer/named_manifest.hpp>
 
@@ -22,7 +23,7 @@ class blocked_leader {
 public:
     blocked_leader(Member& member, Exchange& exchange) : member_(member), exchange_(exchange) {}
 
-    /// Call when damaged chunks were found. From then on, turn() checks whether a missing content blocks commits.
+    /// Call when chunks may be lost. From then on, turn() checks whether a missing content blocks commits.
     void doubt() noexcept { doubtful_ = true; }
 
     void turn(time_point now) {
@@ -51,6 +52,7 @@ private:
             if (e.kind != raft::entry_kind::command) continue;
             const auto manifest = manifest_named_by(e.data);
             if (!manifest) continue;
+            exchange_.expect(sha256(manifest->view()), {{}, content::decode_manifest(manifest->view())->bytes});
             const auto here = std::make_shared<bool>(false);
             const auto wish = exchange_.ensure(*manifest, no_node, [this, here, index = e.index] {
                 *here = true;

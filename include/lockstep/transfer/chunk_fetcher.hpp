@@ -2,12 +2,14 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/probe.hpp>
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/content/manifest.hpp>
+#include <lockstep/content/plain_files.hpp>
 #include <lockstep/content/pull_plan.hpp>
 
 #include <algorithm>
@@ -81,22 +83,26 @@ public:
     void let_draw(id ticket) {
         if (const auto at = wishes_.find(ticket); at != wishes_.end()) at->second.may_draw = true;
     }
+    /// Lets the fetch of a committed content end without its data, if that would go into a draft or no reachable peer
+    /// has it. A user may have destroyed it. The log entry `at`, if there is one, is first recorded as committed.
+    void excuse(id ticket, log_position at) {
+        if (const auto w = wishes_.find(ticket);
+            w != wishes_.end() && w->second.now != stage::passing && reader_.files())
+            excused_[ticket] = at;
+    }
+
     void cancel(id ticket) {
-        const auto at = wishes_.find(ticket);
-        if (at == wishes_.end()) return;
-        // If ensure() was given the manifest's bytes, the manifest only waits for the local disk. It was never
-        // requested from `plan_`, so it must not be released there.
-        const bool asked = at->second.now != stage::manifest || !at->second.list;
-        for (const auto& [hash, bytes] : at->second.awaited) {
-            if (asked) plan_.release(hash);
-            forget_awaiting(hash, ticket);
-        }
-        wishes_.erase(at);
+        if (!wishes_.contains(ticket)) return;
+        stop_fetching(ticket);
+        wishes_.erase(ticket);
     }
     /// Call with chunks that have become durable here without this fetcher.
     void stored(const std::vector<content_hash>& chunks) {
         for (const auto& hash : chunks) here(hash);
     }
+    bool is_paused() const noexcept { return paused_; }
+    content::plain_files* files() const noexcept { return reader_.files(); }
+
     void pause(bool paused) {
         paused_ = paused;
         member_.turn_soon();
@@ -136,13 +142,7 @@ public:
         for (const auto& chunk : a.chunks) bytes += chunk.size();
         unstored_bytes_ += bytes;
         offload(
-            rt_, lane::reads,
-            [chunks = a.chunks] {
-                chunks_by_hash named;
-                for (const auto& chunk : chunks)
-                    if (!chunk.empty()) named.emplace(sha256(chunk.view()), chunk);
-                return named;
-            },
+            rt_, lane::reads, [chunks = a.chunks] { return content::by_hash(chunks); },
             alive_.guard([this, from, bytes, refs = std::move(arrived)](const chunks_by_hash& named) {
                 unstored_bytes_ -= bytes;
                 verify(from, refs, named);
@@ -154,6 +154,7 @@ public:
     void interrupted(node_id peer) { plan_.interrupted(peer); }
 
     void turn() {
+        let_excused_pass();
         if (rests()) return;
         for (const node_id peer : plan_.peers())
             plan_.measured(peer, member_.round_trip(peer), member_.arriving_at(peer, channel::bulk));
@@ -173,7 +174,8 @@ public:
                 continue;
             const bool is_listed = w.now == stage::chunks && !w.awaited.empty();
             const std::uint64_t missing = is_listed ? std::min(w.awaited_bytes, w.list->bytes) : w.list->bytes;
-            all.push_back({*w.manifest, w.source, w.list->bytes, w.list->bytes - missing});
+            const auto drafted = reader_.files() ? reader_.files()->drafted(ticket) : std::nullopt;
+            all.push_back({*w.manifest, w.source, w.list->bytes, drafted.value_or(w.list->bytes - missing)});
         }
         return all;
     }
@@ -183,10 +185,11 @@ private:
     static constexpr std::size_t complete_max = 1 << 16;
     /// What a manifest counts for in a query. Its size is unknown, and is larger only for files of many gigabytes.
     static constexpr std::uint32_t usual_manifest_bytes = 2 << 10;
-    using chunks_by_hash = thin::map<content_hash, shared_bytes>;
+    static constexpr std::size_t excused_at_once = 64;
+    using chunks_by_hash = content::chunks_by_hash;
 
     /// The steps of a fetch. `pieces` fetches a chunk list that is too long for the manifest, and is itself chunked.
-    enum class stage : std::uint8_t { manifest, pieces, chunks };
+    enum class stage : std::uint8_t { manifest, pieces, chunks, passing };
     struct wish {
         std::optional<content_hash> manifest;   ///< hash of the manifest to fetch; empty when fetching single chunks
         std::optional<content::manifest> list;  ///< the decoded manifest; empty until it is fetched
@@ -233,20 +236,74 @@ private:
         member_.turn_soon();  // turn() sends the queries
     }
 
+    bool may_be_thin(const wish& w) const {
+        return w.manifest && reader_.files() && reader_.files()->concerns(w.list->bytes);
+    }
+
+    /// Only the chunks that no file has or takes go into the packs.
+    void request_data(id ticket, const std::vector<content::chunk_ref>& refs) {
+        const wish& w = wishes_.at(ticket);
+        if (!may_be_thin(w)) return request(ticket, refs);
+        reader_.files()->receive(
+            ticket, *w.manifest, refs, w.source,
+            [this, ticket](const std::vector<content::chunk_ref>& rest) { request(ticket, rest); });
+    }
+
+    void stop_fetching(id ticket) {
+        wish& w = wishes_.at(ticket);
+        // If ensure() was given the manifest's bytes, the manifest only waits for the local disk. It was never
+        // requested from `plan_`, so it must not be released there.
+        const bool asked = w.now != stage::manifest || !w.list;
+        for (const auto& [hash, bytes] : std::exchange(w.awaited, {})) {
+            if (asked) plan_.release(hash);
+            forget_awaiting(hash, ticket);
+        }
+        excused_.erase(ticket);
+        if (reader_.files()) reader_.files()->cancel(ticket);
+    }
+
+    bool may_pass(id ticket) const {
+        const wish& w = wishes_.at(ticket);
+        if (w.now != stage::chunks || !may_be_thin(w)) return false;
+        if (w.awaited.empty()) return reader_.files()->drafted(ticket).has_value();
+        return member_.peers().empty() || plan_.is_absent(w.awaited.begin()->first);
+    }
+
+    void let_excused_pass() {
+        id next = 0;
+        for (std::size_t count = 0; count < excused_at_once && excused_.lower_bound(next) != excused_.end(); ++count) {
+            const auto [ticket, at] = *excused_.lower_bound(next);
+            next = ticket + 1;
+            if (may_pass(ticket)) pass(ticket, at);
+        }
+    }
+
+    void pass(id ticket, log_position at) {
+        sometimes(probe::committed_content_passed);
+        stop_fetching(ticket);
+        wishes_.at(ticket).now = stage::passing;
+        member_.turn_soon();
+        auto end = [this, ticket] {
+            if (const auto ended = wishes_.extract(ticket)) ended.mapped().done();
+        };
+        if (at.index == log_index{}) end();
+        else reader_.files()->record_committed(at, std::move(end));
+    }
+
     /// Continues a request after everything that it waited for has arrived.
     void advance(id ticket) {
         wish& w = wishes_.at(ticket);
         if (w.now == stage::manifest) {
             if (!w.list) return read_manifest(ticket, *w.manifest);
             w.now = w.list->level == 1 ? stage::chunks : stage::pieces;
-            return request(ticket, w.list->refs);
+            return w.now == stage::chunks ? request_data(ticket, w.list->refs) : request(ticket, w.list->refs);
         }
         if (w.now == stage::pieces) {
             w.now = stage::chunks;
             return reader_.read_pieces(w.list->refs, [this, ticket](result<std::vector<content::chunk_ref>> chunks) {
                 const auto at = wishes_.find(ticket);
                 if (at == wishes_.end()) return;
-                if (chunks) return request(ticket, *chunks);
+                if (chunks) return request_data(ticket, *chunks);
                 // The manifest points to a chunk that should contain a chunk list, but does not decode as one. Fetching
                 // it again would return the same bytes, so the request stays incomplete.
                 if (chunks.error() == errc::corrupt) return;
@@ -257,6 +314,7 @@ private:
         auto done = std::move(w.done);
         if (complete_.size() >= complete_max) complete_.clear();
         if (w.manifest) complete_.insert(*w.manifest);
+        excused_.erase(ticket);
         wishes_.erase(ticket);
         done();
     }
@@ -333,6 +391,7 @@ private:
     Writer& writer_;
     content::pull_plan plan_;
     thin::map<id, wish> wishes_;
+    thin::map<id, log_position> excused_;
     thin::map<content_hash, std::set<id>> awaiting_;
     std::set<content_hash> complete_;  ///< cache of manifests whose chunks are all stored; may be cleared at any time
     std::size_t unstored_bytes_ = 0;

@@ -13,12 +13,11 @@
 
 namespace lockstep {
 
-/// `Member` is a lockstep::member, `Store` a storage::chunk_store and `Reader` its content_reader.
-/// Runs on the event loop.
-template <class Member, class Store, class Reader>
+/// `Member` is a lockstep::member and `Reader` a content_reader. Runs on the event loop.
+template <class Member, class Reader>
 class chunk_server {
 public:
-    chunk_server(Member& member, Store& store, Reader& reader) : member_(member), store_(store), reader_(reader) {}
+    chunk_server(Member& member, Reader& reader) : member_(member), reader_(reader) {}
 
     /// Answers a query. Drops it if it exceeds `chunks_max` or `serving_max`; the peer then retries.
     void handle(node_id from, const chunk_query& q) {
@@ -26,12 +25,12 @@ public:
         std::vector<content_hash> here;
         std::vector<std::size_t> places;
         for (std::size_t i = 0; i < q.chunks.size(); ++i) {
-            if (!store_.has(q.chunks[i].hash)) continue;
+            if (!reader_.may_read(q.chunks[i].hash)) continue;
             here.push_back(q.chunks[i].hash);
             places.push_back(i);
         }
         ++serving_[from];
-        reader_.read(std::move(here), [this, from, q, places](std::vector<std::optional<shared_bytes>> read) {
+        reader_.read(here, [this, from, q, places](std::vector<std::optional<shared_bytes>> read) {
             chunk_answer answer{q.id, {}};
             answer.chunks.resize(q.chunks.size());
             for (std::size_t i = 0; i < read.size(); ++i)
@@ -61,7 +60,6 @@ private:
     static constexpr std::size_t serving_max = 16;  ///< pending answers per peer: its queries, and their repetition
 
     Member& member_;
-    Store& store_;
     Reader& reader_;
     thin::map<node_id, std::size_t> serving_;                ///< number of answers being read or queued, per peer
     thin::map<node_id, thin::deque<chunk_answer>> answers_;  ///< answers queued until the bulk channel has room

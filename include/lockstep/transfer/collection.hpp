@@ -19,6 +19,7 @@
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
+#include <lockstep/content/plain_files.hpp>
 #include <lockstep/raft/entry.hpp>
 #include <lockstep/storage/chunk_store_types.hpp>
 #include <lockstep/transfer/content_roots.hpp>
@@ -97,8 +98,7 @@ public:
     /// A node with a full disk accepts committed entries without their manifests, and has no room to fetch them. It
     /// must collect all the same. A majority has stored the chunks of those entries.
     bool lacks_room() const {
-        return (exchange_.is_full() && exchange_.why_full() == errc::no_space) ||
-               unused_.is_disk_nearly_full(store_.status());
+        return (exchange_.is_full() && exchange_.why_full() == errc::no_space) || unused_.is_disk_nearly_full(stored());
     }
 
 private:
@@ -107,17 +107,32 @@ private:
         syncing_log,  ///< waiting for pending log writes, since only durable log entries can be read back
         working
     };
+    struct needed_piece {
+        content::chunk_ref ref;
+        bool for_past = false;
+        content::pack_need need{};
+    };
     static constexpr std::size_t manifests_at_once = 256;
 
+    using pack_need = content::pack_need;
+    content::plain_files* files() const noexcept { return exchange_.files(); }
+
+    /// Content files that the tree does not need count like packs.
+    storage::chunk_store_status stored() const {
+        auto status = store_.status();
+        if (files()) status.bytes += files()->old_bytes();
+        return status;
+    }
+
     bool is_due() const {
-        if (!store_.works()) return false;
+        if (!store_.works() || (files() && !files()->is_ready())) return false;
         if (scrub_next_ || has_much_unused()) return true;
         return rt_.now() >= not_before_ && (hurried_ || (has_grown() && !has_just_started()));
     }
     bool has_just_started() const { return rt_.now() < *first_turn_ + options_.first_after; }
     bool has_much_unused() const {
         if (log_was_cut_) return true;
-        const auto status = store_.status();
+        const auto status = stored();
         return unused_.is_collection_due(status, rt_.now()) && (!has_just_started() || unused_.is_disk_small(status));
     }
 
@@ -131,13 +146,11 @@ private:
         }));
     }
 
-    bool has_grown() const {
-        return store_.status().bytes >= bytes_after_ + std::max(options_.grown_bytes, bytes_after_ / 4);
-    }
+    bool has_grown() const { return stored().bytes >= bytes_after_ + std::max(options_.grown_bytes, bytes_after_ / 4); }
 
     /// The store removes only sealed packs. So the open pack is sealed first, if it is large.
     void seal_and_begin() {
-        const auto status = store_.status();
+        const auto status = stored();
         if (scrub_next_) scrubbed_ = std::exchange(scrub_next_, {});
         else if (!unused_.is_worth_freeing(status.open_pack_bytes, status)) return begin();
         now_ = stage::working;
@@ -151,10 +164,11 @@ private:
     /// Begins a collection. Until it ends, the store keeps every chunk that is stored or looked up.
     void begin() {
         if (!store_.begin_collection()) return;
+        if (files()) files()->begin_collection();
         for_unused_ = has_much_unused();
         log_was_cut_ = false;
         unused_.collection_began(rt_.now());
-        past_ = {};
+        logged_at_.clear();
         if (std::exchange(hurried_, false)) not_before_ = rt_.now() + options_.hurry_pause;
         roots_ = {};
         stop_mending();
@@ -186,7 +200,7 @@ private:
     void add_logged(const content_hash& manifest, log_index index) {
         if (index > roots_.applied) return roots_.manifests.push_back(manifest);
         roots_.past_manifests.push_back(manifest);
-        past_.logged_at[manifest] = index;
+        logged_at_[manifest] = index;
     }
     bool is_past(const content_hash& manifest) const {
         return std::ranges::binary_search(roots_.past_manifests, manifest);
@@ -214,7 +228,7 @@ private:
                                        roots_.manifests.begin() + static_cast<std::ptrdiff_t>(end));
         exchange_.read_chunks(some, alive_.guard([this, some, end](std::vector<std::optional<shared_bytes>> read) {
             if (!are_read(some, read)) return give_up();
-            std::vector<content::chunk_ref> pieces;
+            std::vector<needed_piece> pieces;
             for (std::size_t i = 0; i < read.size(); ++i) {
                 if (!read[i]) {
                     if (!exchange_.awaits(some[i])) lost_.manifests.push_back(some[i]);
@@ -222,21 +236,23 @@ private:
                 }
                 const auto list = content::decode_manifest(read[i]->view());
                 if (!list) continue;
-                if (list->level == 1) {  // the manifest lists the chunks directly
-                    needs(list->refs, is_past(some[i]));
-                    continue;
-                }
-                pieces.insert(pieces.end(), list->refs.begin(), list->refs.end());
-                if (!is_past(some[i]))
-                    for (const auto& piece : list->refs) past_.current_pieces.insert(piece.hash);
+                add_list(some[i], *list, pieces);
             }
             read_lists(std::move(pieces), end);
         }));
     }
 
-    void read_lists(std::vector<content::chunk_ref> pieces, std::size_t next_manifest) {
+    /// Marks the chunks that a manifest lists directly, or adds the pieces of its list that must be read.
+    void add_list(const content_hash& manifest, const content::manifest& list, std::vector<needed_piece>& pieces) {
+        const pack_need need = files() ? files()->need_of(manifest, list.bytes) : pack_need::whole;
+        if (list.level == 1) return needs(list.refs, is_past(manifest), need);
+        if (need == pack_need::lists_only) return needs(list.refs, is_past(manifest), pack_need::whole);
+        for (const auto& piece : list.refs) pieces.push_back({piece, is_past(manifest), need});
+    }
+
+    void read_lists(std::vector<needed_piece> pieces, std::size_t next_manifest) {
         std::vector<content_hash> names;
-        for (const auto& piece : pieces) names.push_back(piece.hash);
+        for (const auto& piece : pieces) names.push_back(piece.ref.hash);
         sometimes(probe::collection_kept_list_in_pieces, !pieces.empty());
         roots_.chunks.insert(roots_.chunks.end(), names.begin(), names.end());
         exchange_.read_chunks(
@@ -244,21 +260,23 @@ private:
                 if (!are_read(names, read)) return give_up();
                 for (std::size_t i = 0; i < read.size(); ++i) {
                     if (!read[i]) {
-                        if (!exchange_.awaits(names[i])) lost_.pieces.push_back(pieces[i]);
+                        if (!exchange_.awaits(names[i])) lost_.pieces.push_back(pieces[i].ref);
                         continue;
                     }
                     if (const auto refs = content::decode_piece(read[i]->view()))
-                        needs(*refs, !past_.current_pieces.contains(names[i]));
+                        needs(*refs, pieces[i].for_past, pieces[i].need);
                 }
                 read_manifests(next_manifest);
             }));
     }
 
     /// Marks these chunks as needed. A chunk that is neither stored nor being fetched counts as lost to damage.
-    void needs(const std::vector<content::chunk_ref>& refs, bool for_past) {
+    void needs(const std::vector<content::chunk_ref>& refs, bool for_past, pack_need need) {
+        if (need == pack_need::lists_only) return;
         for (const auto& ref : refs) {
+            if (need == pack_need::what_is_here && for_past && files()->covers(ref.hash)) continue;
             (for_past ? roots_.past_chunks : roots_.chunks).push_back(ref.hash);
-            note_if_lost(ref);
+            if (need == pack_need::whole) note_if_lost(ref);
         }
     }
     void note_if_lost(const content::chunk_ref& ref) {
@@ -309,12 +327,13 @@ private:
     /// missing. The other members may have removed that manifest, and it would prevent all collections.
     void weigh_past() {
         std::uint64_t bytes = 0;
-        for (const auto& name : roots_.past_chunks) bytes += store_.bytes_of(name);
+        for (const auto& name : roots_.past_chunks)
+            bytes += std::max(store_.bytes_of(name), files() ? files()->bytes_of(name) : 0);
         const bool hinders =
             for_unused_ && std::ranges::any_of(lost_.manifests, [this](const auto& name) { return is_past(name); });
-        if (!callbacks_.cut_log || !(hinders || unused_.is_worth_freeing(bytes, store_.status()))) return;
+        if (!callbacks_.cut_log || !(hinders || unused_.is_worth_freeing(bytes, stored()))) return;
         log_index last;
-        for (const auto& [manifest, index] : past_.logged_at)
+        for (const auto& [manifest, index] : logged_at_)
             if (is_past(manifest)) last = std::max(last, index);
         callbacks_.cut_log(last);
     }
@@ -341,7 +360,7 @@ private:
     void collect(const std::vector<content_hash>& old) {
         thin::erase_if(roots_.past_chunks, [&](const auto& name) { return std::ranges::binary_search(old, name); });
         weigh_past();
-        past_ = {};
+        logged_at_.clear();
         mend();
         const bool knows_all = lost_.manifests.empty() && lost_.pieces.empty();
         lost_ = {};
@@ -351,19 +370,29 @@ private:
         live.insert(live.end(), old.begin(), old.end());
         content_roots::tidy(live);
         roots_ = {};
-        auto ended = alive_.guard([this](auto report, const storage_error& error) {
+        auto ended = alive_.guard([this, kept = files() && files()->collects() ? std::optional(live) : std::nullopt](
+                                      storage::collection_report report, const storage_error& error) mutable {
             if (error.code && store_.works()) return give_up();
-            now_ = stage::idle;
             if (error.code) {
+                now_ = stage::idle;
                 sometimes(probe::store_failed_in_collection);
                 return callbacks_.failed(error);
             }
-            bytes_after_ = store_.status().bytes;
-            callbacks_.collected(report);
-            if (const auto done = std::exchange(scrubbed_, {})) done(report);
+            if (!kept) return end(report);
+            files()->collect(std::move(*kept), bool(scrubbed_), alive_.guard([this, report](bool left_garbage) mutable {
+                report.left_garbage = report.left_garbage || left_garbage;
+                end(report);
+            }));
         });
         store_.collect(std::move(live), std::move(ended),
                        scrubbed_ ? storage::collecting::everything : storage::collecting::what_pays);
+    }
+
+    void end(const storage::collection_report& report) {
+        now_ = stage::idle;
+        bytes_after_ = stored().bytes;
+        callbacks_.collected(report);
+        if (const auto done = std::exchange(scrubbed_, {})) done(report);
     }
 
     /// Abandons the collection after a failed read, and schedules a retry. No chunk is removed until then.
@@ -388,15 +417,11 @@ private:
         std::vector<content::chunk_ref> pieces;
         std::vector<content::chunk_ref> chunks;
     };
-    /// What weigh_past() needs besides the roots.
-    struct past {
-        thin::map<content_hash, log_index> logged_at;  ///< for each manifest, the last applied entry that references it
-        std::set<content_hash> current_pieces;         ///< parts of chunk lists that are not only of the past
-    };
+
     unused_chunks unused_;
     unique_function<void(std::optional<storage::collection_report>)> scrub_next_;  ///< of a scrub() that has not begun
     unique_function<void(std::optional<storage::collection_report>)> scrubbed_;    ///< of the running one
-    past past_;
+    thin::map<content_hash, log_index> logged_at_;  ///< for each manifest, the last applied entry that references it
     stage now_ = stage::idle;
     content_roots roots_;
     lost lost_;  ///< needed chunks that were lost to damage

@@ -6,6 +6,7 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/transfer/chunk_fetcher.hpp>
+#include <lockstep/transfer/chunk_gatherer.hpp>
 #include <lockstep/transfer/chunk_server.hpp>
 #include <lockstep/transfer/chunk_writer.hpp>
 #include <lockstep/transfer/content_preparer.hpp>
@@ -32,6 +33,7 @@ class content_exchange {
     using reader = content_reader<Runtime, FileSystem, Store>;
     using writer = chunk_writer<Runtime, Store>;
     using fetcher = chunk_fetcher<Member, Runtime, Store, reader, writer>;
+    using gatherer = chunk_gatherer<Member, Runtime, reader>;
 
 public:
     using id = typename fetcher::id;
@@ -42,17 +44,26 @@ public:
           reader_(rt, fs, store, [this] { damaged(); }),
           writer_(rt, store, {std::move(callbacks.failed), std::move(callbacks.room), [this] { member_.turn_soon(); }}),
           fetcher_(member, rt, store, reader_, writer_, pulls), preparer_(member, rt, fetcher_),
-          server_(member, store, reader_) {}
+          server_(member, reader_), gatherer_(member, rt, reader_, pulls) {}
     content_exchange(const content_exchange&) = delete;
     content_exchange& operator=(const content_exchange&) = delete;
 
     // --- local chunks ------------------------------------------------------------------------------------------------
 
+    /// Call before the first turn(), if the node keeps chunks outside its packs too.
+    void use_files(content::plain_files& plain) noexcept { reader_.use_files(plain); }
+    content::plain_files* files() const noexcept { return reader_.files(); }
+    bool may_be_thin(std::uint64_t size) const { return files() && files()->concerns(size); }
+    bool would_be_thin(const content::file_label& file) const { return files() && files()->would_be_thin(file); }
+
+    /// Whether the packs have the chunk.
     bool has(const content_hash& chunk) { return store_.has(chunk); }
-    /// Reads chunks from the store. `done` gets nullopt for each chunk that cannot be read.
-    void read_chunks(std::vector<content_hash> hashes,
+    /// Whether the packs or a file have it.
+    bool holds(const content_hash& chunk) { return has(chunk) || (files() && files()->holds(chunk)); }
+    /// `done` gets nullopt for each chunk that cannot be read.
+    void read_chunks(const std::vector<content_hash>& hashes,
                      unique_function<void(std::vector<std::optional<shared_bytes>>)> done) {
-        reader_.read(std::move(hashes), std::move(done));
+        reader_.read(hashes, std::move(done));
     }
     /// Lets one background job read many chunks; see content_reader::stream().
     template <class Job, class Done>
@@ -83,6 +94,8 @@ public:
     }
     /// Open the reserve only for a snapshot that releases chunks. Others would use it up.
     void open_reserve(bool is_open) noexcept { is_reserve_open_ = is_open; }
+    /// Of the store's disk, as last measured.
+    std::optional<std::uint64_t> free_bytes() const { return store_.status().free_bytes; }
     bool is_full() const noexcept { return writer_.is_full(); }
     error_code why_full() const noexcept { return writer_.why_full(); }
 
@@ -94,22 +107,41 @@ public:
     id ensure(What&& what, node_id source, unique_function<void()> done) {
         return fetcher_.ensure(std::forward<What>(what), source, std::move(done));
     }
+    /// Call before the content of a file is fetched.
+    void expect(const content_hash& manifest, const content::file_label& file) {
+        if (files()) files()->expect(manifest, file);
+    }
+    void excuse(id ticket, log_position at = {}) { fetcher_.excuse(ticket, at); }
+    /// See chunk_gatherer.
+    id gather(std::vector<content::chunk_ref> chunks, node_id source, gathered_handler done) {
+        const id ticket = next_id();
+        gatherer_.gather(ticket, std::move(chunks), source, std::move(done));
+        return ticket;
+    }
+    id next_id() noexcept { return fetcher_.next_id(); }
+    void doubt() { fetcher_.doubt(); }
     void let_draw(id ticket) { fetcher_.let_draw(ticket); }
     /// While paused, no chunks are requested from peers.
     void pause_fetching(bool paused) { fetcher_.pause(paused); }
-    void cancel(id ticket) { fetcher_.cancel(ticket); }
+    void cancel(id ticket) {
+        fetcher_.cancel(ticket);
+        gatherer_.cancel(ticket);
+    }
     bool complete(const shared_bytes& manifest) const { return fetcher_.complete(manifest); }
     bool awaits(const content_hash& chunk) const { return fetcher_.awaits(chunk); }
-    std::uint64_t bytes_missing() const noexcept { return fetcher_.bytes_missing(); }
+    std::uint64_t bytes_missing() const noexcept {
+        return fetcher_.bytes_missing() + (files() ? files()->bytes_missing() : 0);
+    }
     std::vector<fetch_progress> progress(std::size_t count_max) const { return fetcher_.progress(count_max); }
 
     // --- contents that are to be proposed; see content_preparer ------------------------------------------------------
 
-    id prepare(const shared_bytes& manifest, unique_function<void()> done) {
-        return preparer_.prepare(manifest, std::move(done));
+    id prepare(const shared_bytes& manifest, unique_function<void()> done, const content::file_label& file = {}) {
+        return preparer_.prepare(manifest, std::move(done), label_to_send(file));
     }
-    void send_ahead(std::span<const content::chunk_ref> chunks, std::optional<std::uint64_t> first = {}) {
-        preparer_.send_ahead(chunks, first);
+    void send_ahead(std::span<const content::chunk_ref> chunks, std::optional<std::uint64_t> first = {},
+                    const content::file_label& file = {}) {
+        preparer_.send_ahead(chunks, first, label_to_send(file));
     }
     void on_announced(announced_handler handler) { preparer_.on_announced(std::move(handler)); }
     void stop_preparing(id ticket) { preparer_.stop_preparing(ticket); }
@@ -127,36 +159,51 @@ public:
     // --- other members -----------------------------------------------------------------------------------------------
 
     void handle(node_id from, const chunk_query& q) { server_.handle(from, q); }
-    void handle(node_id from, const chunk_answer& a) { fetcher_.handle(from, a); }
+    void handle(node_id from, const chunk_answer& a) {
+        if ((a.id & gatherer::query_mark) != 0) gatherer_.handle(from, a);
+        else fetcher_.handle(from, a);
+    }
     void handle(node_id from, const prepare_query& q) { preparer_.handle(from, q); }
     void handle(node_id from, const prepare_answer& a) { preparer_.handle(from, a); }
+    bool has_peers() const { return !member_.peers().empty(); }
     void drained(node_id peer) { server_.drained(peer); }
     /// Call when a bulk connection to or from the peer has ended.
     void interrupted(node_id peer) {
         fetcher_.interrupted(peer);
+        gatherer_.interrupted(peer);
         member_.turn_soon();
     }
     void reachable(node_id peer) {
         fetcher_.reachable(peer);
+        gatherer_.reachable(peer);
         preparer_.reachable(peer);
         member_.turn_soon();
     }
     void unreachable(node_id peer) {
         fetcher_.unreachable(peer);
+        gatherer_.unreachable(peer);
         server_.unreachable(peer);
         member_.turn_soon();
     }
 
     void turn() {
         fetcher_.turn();
+        gatherer_.turn(/*may_ask=*/!fetcher_.is_paused());
         if (writer_.is_full()) preparer_.forget_stale_requests();
         preparer_.turn();
         writer_.turn();
     }
     /// The time at which turn() must be called next.
-    time_point deadline() const { return std::min({fetcher_.deadline(), preparer_.deadline(), writer_.deadline()}); }
+    time_point deadline() const {
+        return std::min({fetcher_.deadline(), gatherer_.deadline(), preparer_.deadline(), writer_.deadline()});
+    }
 
 private:
+    /// Earlier releases read no labels. None is a member where any file may be thin.
+    content::file_label label_to_send(const content::file_label& file) const {
+        return may_be_thin(UINT64_MAX) ? file : content::file_label{};
+    }
+
     void damaged() {
         fetcher_.doubt();
         damaged_();
@@ -169,7 +216,8 @@ private:
     writer writer_;
     fetcher fetcher_;
     content_preparer<Member, Runtime, fetcher> preparer_;
-    chunk_server<Member, Store, reader> server_;
+    chunk_server<Member, reader> server_;
+    gatherer gatherer_;
     bool is_reserve_open_ = false;
 };
 

@@ -9,6 +9,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/content/manifest.hpp>
+#include <lockstep/content/plain_files.hpp>
 #include <lockstep/transfer/chunks_ahead.hpp>
 
 #include <algorithm>
@@ -35,10 +36,10 @@ public:
 
     /// Calls `done` once the leader and a majority of each set of voters have stored the content durably. Precondition:
     /// the content is in this node's chunk store.
-    id prepare(const shared_bytes& manifest, unique_function<void()> done) {
+    id prepare(const shared_bytes& manifest, unique_function<void()> done, const content::file_label& file) {
         const id ticket = fetcher_.next_id();
-        preparations_[ticket] = {manifest, {}, std::move(done), rt_.now(), rt_.now() + renew_after};
-        for (const node_id peer : member_.peers()) member_.send(peer, prepare_query{ticket, manifest});
+        preparations_[ticket] = {manifest, file, {}, std::move(done), rt_.now(), rt_.now() + renew_after};
+        for (const node_id peer : member_.peers()) member_.send(peer, prepare_query{ticket, manifest, file});
         if (preparations_.size() == 1) ask_again_at_ = rt_.now() + ask_again_after;
         member_.turn_soon();
         return ticket;
@@ -48,12 +49,13 @@ public:
     /// repeated: prepare() covers these chunks too. Precondition: they are in this node's chunk store.
     ///
     /// With `first`, the chunks follow each other in a new file, from that number on. Peers may then begin to build it.
-    void send_ahead(std::span<const content::chunk_ref> chunks, std::optional<std::uint64_t> first = {}) {
+    void send_ahead(std::span<const content::chunk_ref> chunks, std::optional<std::uint64_t> first,
+                    const content::file_label& file) {
         while (!chunks.empty()) {
             const auto part = chunks.first(std::min(chunks.size(), content::refs_direct_max));
             chunks = chunks.subspan(part.size());
             const prepare_query query{first ? prepare_query::ahead_in_order + *first : prepare_query::ahead,
-                                      shared_bytes(content::encode(content::build_manifest(part)->what))};
+                                      shared_bytes(content::encode(content::build_manifest(part)->what)), file};
             for (const node_id peer : member_.peers()) member_.send(peer, query, channel::bulk);
             if (first) *first += part.size();
         }
@@ -67,8 +69,8 @@ public:
     void handle(node_id from, const prepare_query& q) {
         const auto list = content::decode_manifest(q.manifest.view());
         if (!list) return;
-        if (q.id == prepare_query::ahead || q.id >= prepare_query::ahead_in_order)
-            return fetch_ahead(from, q.id, list->refs);
+        if (q.is_ahead()) return fetch_ahead(from, q, list->refs);
+        if (auto* const files = fetcher_.files()) files->expect(sha256(q.manifest.view()), {q.file.path, list->bytes});
         ahead_.asked(from, list->bytes, rt_.now());
         fetch_for(from, q.manifest, q.id);
     }
@@ -96,7 +98,7 @@ public:
 
     void reachable(node_id peer) {
         for (const auto& [ticket, p] : preparations_)
-            if (!p.ready.contains(peer)) member_.send(peer, prepare_query{ticket, p.manifest});
+            if (!p.ready.contains(peer)) member_.send(peer, prepare_query{ticket, p.manifest, p.file});
     }
 
     /// Call while the disk is full. Stops fetching a content if the proposing peer has not repeated its request lately.
@@ -147,6 +149,7 @@ private:
     };
     struct preparation {
         shared_bytes manifest;
+        content::file_label file;
         std::set<node_id> ready;
         unique_function<void()> done;
         time_point began;
@@ -162,12 +165,14 @@ private:
             for (const id q : had.mapped().questions) member_.send(key.first, prepare_answer{q}, channel::urgent);
         });
     }
-    void fetch_ahead(node_id peer, id query, const std::vector<content::chunk_ref>& chunks) {
+    void fetch_ahead(node_id peer, const prepare_query& q, const std::vector<content::chunk_ref>& chunks) {
+        std::optional<std::uint64_t> first;
+        if (q.id != prepare_query::ahead) first = q.id - prepare_query::ahead_in_order;
+        if (auto* const files = fetcher_.files(); files && files->take_ahead(peer, q.file, first, chunks)) return;
         if (for_peers_.size() >= fetches_ahead_max || !ahead_.add(peer, chunks, rt_.now())) return;
         const auto key = std::pair(peer, sha256(content::encode_piece(chunks)));
         fetch(key, chunks, std::nullopt, [this, key] { for_peers_.erase(key); });
-        if (query != prepare_query::ahead && announced_)
-            announced_(peer, query - prepare_query::ahead_in_order, chunks);
+        if (first && announced_) announced_(peer, *first, chunks);
     }
     /// Starts or prolongs a fetch for a peer. `done` must remove it from for_peers_.
     template <class What>
@@ -210,7 +215,7 @@ private:
                 if (p.ready.contains(peer) || now - p.began < 2 * member_.round_trip(peer)) continue;
                 if (!renews && repeated_bytes[peer] >= repeated_bytes_max) continue;
                 repeated_bytes[peer] += p.manifest.size();
-                member_.send(peer, prepare_query{ticket, p.manifest});
+                member_.send(peer, prepare_query{ticket, p.manifest, p.file});
             }
         }
     }

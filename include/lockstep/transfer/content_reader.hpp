@@ -1,4 +1,4 @@
-// Reads chunks from the store, and the lists that name the chunks of a content. Reads outside the event loop.
+// Reads chunks from the store or from files, and the lists that name the chunks of a content. Reads outside the event loop.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -6,8 +6,11 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
+#include <lockstep/content/plain_files.hpp>
 
+#include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -22,32 +25,21 @@ public:
     content_reader(Runtime& rt, FileSystem& fs, Store& store, unique_function<void()> damaged)
         : rt_(rt), fs_(fs), store_(store), damaged_(std::move(damaged)) {}
 
-    /// Reads chunks from the store. `done` gets nullopt for each chunk that cannot be read.
-    void read(std::vector<content_hash> hashes, unique_function<void(std::vector<std::optional<shared_bytes>>)> done) {
-        struct outcome {
-            std::vector<std::optional<shared_bytes>> read;
-            std::vector<std::size_t> damaged;
+    void use_files(content::plain_files& plain) noexcept { files_ = &plain; }
+    /// Null if all chunks are in the store.
+    content::plain_files* files() const noexcept { return files_; }
+    bool may_read(const content_hash& chunk) { return store_.has(chunk) || (files_ && files_->may_hold(chunk)); }
+
+    /// `done` gets nullopt for each chunk that cannot be read.
+    void read(const std::vector<content_hash>& hashes,
+              unique_function<void(std::vector<std::optional<shared_bytes>>)> done) {
+        auto job = [count = hashes.size()](auto next) {
+            std::vector<std::optional<shared_bytes>> all(count);
+            for (auto& chunk : all)
+                if (auto bytes = next()) chunk = std::move(*bytes);
+            return all;
         };
-        auto where = store_.locate(hashes);
-        offload(
-            rt_, lane::reads,
-            [&fs = fs_, where, count = hashes.size()] {
-                outcome out;
-                out.read.resize(count);
-                typename Store::reader from(fs, where);
-                for (std::size_t i = 0; i < count; ++i) {
-                    auto bytes = from.read(i);
-                    if (bytes) out.read[i] = std::move(*bytes);
-                    else if (bytes.error() == errc::corrupt || bytes.error() == errc::io_error)
-                        out.damaged.push_back(i);
-                }
-                return out;
-            },
-            alive_.guard([this, where, done = std::move(done)](outcome out) {
-                for (const std::size_t i : out.damaged) store_.forget(where, i);
-                if (!out.damaged.empty()) damaged_();
-                done(std::move(out.read));
-            }));
+        stream(lane::reads, hashes, std::move(job), std::move(done));
     }
 
     /// Runs `job(next)` on a lane, and passes its result to `done`. Each `next()` reads one more of the chunks, and
@@ -55,22 +47,27 @@ public:
     template <class Job, class Done>
     void stream(lane on, const std::vector<content_hash>& hashes, Job job, Done done) {
         auto where = store_.locate(hashes);
-        auto read_all = [&fs = fs_, where, run = std::move(job)]() mutable {
+        const auto plain = locate_in_files(hashes);
+        auto read_all = [&fs = fs_, where, plain, run = std::move(job)]() mutable {
             typename Store::reader from(fs, where);
             std::size_t count = 0;
             std::vector<std::size_t> damaged;
             auto made = run([&] {
                 auto bytes = from.read(count++);
                 if (bytes.error() == errc::corrupt || bytes.error() == errc::io_error) damaged.push_back(count - 1);
+                if (auto found = !bytes && plain ? plain->read(count - 1) : std::nullopt) bytes = std::move(*found);
                 return bytes;
             });
+            if (plain) plain->close();
             return std::pair(std::move(made), std::move(damaged));
         };
-        offload(rt_, on, std::move(read_all), alive_.guard([this, where, then = std::move(done)](auto out) mutable {
-            for (const std::size_t i : out.second) store_.forget(where, i);
-            if (!out.second.empty()) damaged_();
-            then(std::move(out.first));
-        }));
+        offload(rt_, on, std::move(read_all),
+                alive_.guard([this, where, plain, then = std::move(done)](auto out) mutable {
+                    for (const std::size_t i : out.second) store_.forget(where, i);
+                    if (!out.second.empty()) damaged_();
+                    if (plain) plain->report();
+                    then(std::move(out.first));
+                }));
     }
 
     /// Lists the chunks of a manifest in file order. `done` gets nullopt if the list cannot be read now.
@@ -93,7 +90,7 @@ public:
                      unique_function<void(result<std::vector<content::chunk_ref>>)> done) {
         std::vector<content_hash> hashes;
         for (const auto& piece : pieces) hashes.push_back(piece.hash);
-        read(std::move(hashes), [done = std::move(done)](std::vector<std::optional<shared_bytes>> read) {
+        read(hashes, [done = std::move(done)](std::vector<std::optional<shared_bytes>> read) {
             std::vector<content::chunk_ref> all;
             for (const auto& bytes : read) {
                 const auto refs = bytes ? content::decode_piece(bytes->view())
@@ -106,10 +103,18 @@ public:
     }
 
 private:
+    std::shared_ptr<content::file_reads> locate_in_files(std::vector<content_hash> hashes) {
+        const auto is_packed = [this](const content_hash& chunk) { return store_.has(chunk); };
+        if (!files_ || std::ranges::all_of(hashes, is_packed)) return nullptr;
+        std::ranges::replace_if(hashes, is_packed, content_hash{});
+        return files_->locate(hashes);
+    }
+
     Runtime& rt_;
     FileSystem& fs_;
     Store& store_;
     unique_function<void()> damaged_;
+    content::plain_files* files_ = nullptr;
     lifetime alive_;
 };
 

@@ -67,7 +67,7 @@ public:
     void keep_asked_for(const std::vector<content::chunk_ref>& chunks, unique_function<void()> done) {
         std::set<content_hash> asked;
         for (const auto& ref : chunks)
-            if (!exchange_.has(ref.hash)) asked.insert(ref.hash);
+            if (!exchange_.holds(ref.hash)) asked.insert(ref.hash);
         const time_point now = rt_.now();
         if (asked.empty() || exchange_.is_full() || now < search_again_at_) return done();
         search_again_at_ = never;  // only one search runs at a time

@@ -35,6 +35,11 @@ public:
         const auto* append = std::get_if<raft::append_request>(&m.body);
         if (!append) return let_through_(std::move(m));
         forget_before(m.term);
+        const log_position committed{append->commit, m.term};
+        if (std::exchange(excused_for_, committed) != committed)
+            for (const auto& [from, queued] : queues_)
+                for (const auto& w : queued)
+                    if (w->message.term >= m.term) excuse(*w, append->commit);
         auto missing = missing_of(*append);
         if (exchange_.is_full()) {
             let_committed_pass(append->commit);
@@ -63,6 +68,7 @@ public:
                     release(from);
                 }
             });
+        excuse(*waiting, committed.index);
         release(from);
     }
 
@@ -132,6 +138,7 @@ public:
 private:
     struct missing_content {
         log_index index;  ///< index of the log entry that references the content
+        term of_term;
         shared_bytes manifest;
         typename Exchange::id wish = {};
         bool here = false;
@@ -147,9 +154,15 @@ private:
         for (const auto& e : append.entries) {
             if (e.kind != raft::entry_kind::command) continue;
             if (auto manifest = manifest_named_by(e.data); manifest && !exchange_.complete(*manifest))
-                missing.push_back({e.index, std::move(*manifest)});
+                missing.push_back({e.index, e.term, std::move(*manifest)});
         }
         return missing;
+    }
+
+    /// The log must not wait for the bytes of a committed entry, since users can destroy those of a thin file.
+    void excuse(const waiting_message& w, log_index commit) {
+        for (const missing_content& wanted : w.missing)
+            if (wanted.index <= commit && !wanted.here) exchange_.excuse(wanted.wish, {wanted.index, wanted.of_term});
     }
 
     /// Truncates a forwarded proposal at the first command whose chunks are missing, since a session's commands must be
@@ -205,6 +218,7 @@ private:
     std::map<node_id, std::deque<std::shared_ptr<waiting_message>>> queues_;
     std::size_t bytes_ = 0;
     std::size_t passed_ = 0;
+    log_position excused_for_;  ///< the commit index and the term of the last append
 };
 
 }  // namespace lockstep

@@ -26,6 +26,9 @@ public:
     void released(std::uint64_t bytes) noexcept { released_ += std::min(bytes, released_max - released_); }
     /// Sets an upper bound for the size of the committed tree and its contents in the store.
     void set_needed(std::uint64_t bytes) noexcept { needed_ = bytes; }
+    /// Sets the size of the files that the store need not keep. They make a collection slower too.
+    void set_thin(std::uint64_t bytes) noexcept { thin_ = bytes; }
+
     void collection_began(time_point now) noexcept {
         released_ = 0;
         began_at_ = now;
@@ -59,7 +62,7 @@ private:
     /// The size of the unused chunks that may remain. It grows with the store, because so does the cost of a
     /// collection. It shrinks with the free space, but not to zero: each edit would then cause a collection.
     std::uint64_t allowance(const status& store) const noexcept {
-        const std::uint64_t usual = std::max(bytes_max_, store.bytes / 4);
+        const std::uint64_t usual = std::max({bytes_max_, store.bytes / 4, thin_ / 100});
         return store.free_bytes ? std::clamp(*store.free_bytes / 3, usual / 128, usual) : usual;
     }
 
@@ -67,6 +70,7 @@ private:
     duration pause_;
     std::uint64_t released_ = 0;  ///< since the last collection began
     std::uint64_t needed_ = 0;
+    std::uint64_t thin_ = 0;
     std::optional<time_point> began_at_;
 };
 

@@ -210,6 +210,9 @@ TEST_CASE("a member is dropped only after a majority holds every content, and it
     REQUIRE(m.remove(3).empty());
     CHECK(m.settle() == "node 2 to hold every content");
     CHECK(m.voters() == ids{1, 2});
+    m.of(2).report.index = log_index(1);
+    m.of(2).report.has_room = false;
+    CHECK(m.settle().ends_with("no room for contents or their spares on node 2"));
     m.of(2).report.audited = true;
     CHECK(m.settle() == "node 3 to send its last edits");
     CHECK_FALSE(is_fulfilled(m.c, {.kind = change_request::what::remove, .node = node_id(3)}));

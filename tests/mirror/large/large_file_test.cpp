@@ -27,7 +27,9 @@ struct large_world : disk_world {
         found.path = "f";
         found.disk = status("f");
         found.has_writer = held;
-        return {fs(), root(), std::move(found), "", expected, content::chunking{}, piece};
+        sync::root_location where = root();
+        where.thin_bytes_min = 1 << 20;
+        return {fs(), where, std::move(found), "", expected, content::chunking{}, piece};
     }
     /// Cuts the whole file. Calls `between` before piece number `at`.
     sync::cut_progress cut(sync::file_cutter<files>& cutter, int at = -1, const std::function<void()>& between = {}) {
@@ -73,11 +75,12 @@ struct large_world : disk_world {
 struct no_exchange {
     bool has(const content_hash&) { return true; }
     void store(std::vector<content::named_chunk>, task done, unique_function<bool()>) { rt.post(std::move(done)); }
-    void send_ahead(std::span<const content::chunk_ref>, std::optional<std::uint64_t>) {}
-    std::uint64_t prepare(const shared_bytes&, task done) {
+    void send_ahead(std::span<const content::chunk_ref>, std::optional<std::uint64_t>, const content::file_label&) {}
+    std::uint64_t prepare(const shared_bytes&, task done, const content::file_label&) {
         rt.post(std::move(done));
         return 1;
     }
+    std::optional<std::uint64_t> free_bytes() const { return std::nullopt; }
     void stop_preparing(std::uint64_t) {}
     sim::sim_runtime& rt;
 };
@@ -156,6 +159,22 @@ TEST_CASE("a file with untrusted timestamps is read twice, to detect a write in 
             CHECK_FALSE(found.stamps_trusted);
         }
     }
+}
+
+TEST_CASE("only the part that was read before the timestamps could be trusted is read twice") {
+    const bool written = GENERATE(false, true);
+    large_world w;
+    w.write("f", w.content);
+    const auto before = w.status("f");
+    auto cutter = w.cutter();
+    const auto last = w.cut(cutter, 1, [&] {
+        if (written) w.write("f", "other" + w.content.substr(5));
+        w.wait(200ms);
+    });
+    REQUIRE(sync::same_state(before, w.status("f")));
+    CHECK(w.pieces == 5);
+    CHECK(last.changed == written);
+    if (!written) CHECK(cutter.take_found().stamps_trusted);
 }
 
 TEST_CASE("a very large file that was just written is read once, when its timestamps can be trusted") {

@@ -105,9 +105,23 @@ template <class Archive>
 void serialize(Archive& ar, chunk_answer& a) {
     ar(a.id, codec::sequence_field<shared_bytes>{a.chunks, codec::chunks_max, 4});
 }
-template <class Archive>
-void serialize(Archive& ar, prepare_query& q) {
+inline void save(codec::output_archive& ar, const prepare_query& q) {
     ar(q.id, q.manifest);
+    if (std::string path = q.file.path; !path.empty()) ar(codec::text_field{path}, q.file.size);
+}
+inline void load(codec::input_archive& ar, prepare_query& q) {
+    ar(q.id, q.manifest);
+    if (ar.left() == 0) return;
+    ar(codec::text_field{q.file.path}, q.file.size);
+    if (q.file.path.empty()) throw codec::malformed{};
+}
+template <class Archive>
+void serialize(Archive& ar, holdings_query& q) {
+    ar(q.id, q.reads, codec::sequence_field<content_hash>{q.chunks, holdings_query::chunks_max, 32});
+}
+template <class Archive>
+void serialize(Archive& ar, holdings_answer& a) {
+    ar(a.id, codec::sequence_field<content_hash>{a.held, holdings_query::chunks_max, 32});
 }
 template <class Archive>
 void serialize(Archive& ar, prepare_answer& a) {

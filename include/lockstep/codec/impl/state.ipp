@@ -9,7 +9,7 @@
 namespace lockstep {
 
 namespace codec {
-inline constexpr std::uint8_t identity_version = 4;
+inline constexpr std::uint8_t identity_version = 5;
 inline constexpr std::uint8_t snapshot_record_version = 2;
 inline constexpr std::uint8_t members_version = 1;
 
@@ -33,11 +33,23 @@ void serialize(Archive& ar, subvolume_identity& i) {
     i.value = std::move(located.value);
 }
 
+/// An identity in version 5 of the format, which means `has_budget`.
+struct budgeted_identity {
+    node_identity value;
+};
+template <class Archive>
+void serialize(Archive& ar, budgeted_identity& i) {
+    subvolume_identity earlier{std::move(i.value)};
+    ar(earlier, earlier.value.configured);
+    i.value = std::move(earlier.value);
+}
+
 inline bool is_located(const node_identity& i) noexcept {
     return i.written_to != identity_file{} || !i.copied_from.empty() || i.unmatched;
 }
 /// The lowest version that can express the identity.
 inline std::uint8_t version_of(const node_identity& i) noexcept {
+    if (i.has_budget) return 5;
     if (i.configured) return 4;
     if (i.written_to.subvolume != 0) return 3;
     return is_located(i) ? 2 : 1;
@@ -47,7 +59,8 @@ template <class Encoded>
 result<node_identity> decode_identity_as(const shared_bytes& bytes, std::uint8_t version) {
     Encoded decoded{};
     if (const error_code error = decode_into(decoded, bytes, version)) return error;
-    decoded.value.configured = version == 4;
+    if (version == 4) decoded.value.configured = true;
+    decoded.value.has_budget = version == 5;
     if (version_of(decoded.value) != version) return make_error_code(errc::corrupt);  // only one encoding is valid
     return std::move(decoded.value);
 }
@@ -74,7 +87,8 @@ LOCKSTEP_DECL shared_bytes encode_identity(const node_identity& identity) {
     byte_buffer bytes;
     const std::uint8_t version = codec::version_of(identity);
     append_le(bytes, version);
-    if (version >= 3) codec::encode_to(bytes, codec::subvolume_identity{identity});
+    if (version == 5) codec::encode_to(bytes, codec::budgeted_identity{identity});
+    else if (version >= 3) codec::encode_to(bytes, codec::subvolume_identity{identity});
     else if (version == 2) codec::encode_to(bytes, codec::located_identity{identity});
     else codec::encode_to(bytes, identity);
     return shared_bytes(std::move(bytes));
@@ -83,8 +97,9 @@ LOCKSTEP_DECL shared_bytes encode_identity(const node_identity& identity) {
 LOCKSTEP_DECL result<node_identity> decode_identity(const shared_bytes& bytes) {
     if (bytes.empty() || bytes.view().front() == std::byte{1}) return codec::decode_all<node_identity>(bytes, 1);
     if (bytes.view().front() == std::byte{2}) return codec::decode_identity_as<codec::located_identity>(bytes, 2);
-    const std::uint8_t version = bytes.view().front() == std::byte{3} ? 3 : codec::identity_version;
-    return codec::decode_identity_as<codec::subvolume_identity>(bytes, version);
+    const auto version = std::to_integer<std::uint8_t>(bytes.view().front());
+    if (version == 3 || version == 4) return codec::decode_identity_as<codec::subvolume_identity>(bytes, version);
+    return codec::decode_identity_as<codec::budgeted_identity>(bytes, codec::identity_version);
 }
 
 LOCKSTEP_DECL shared_bytes encode_snapshot_record(const snapshot_record& record) {

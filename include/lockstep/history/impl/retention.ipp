@@ -97,13 +97,10 @@ LOCKSTEP_DECL void retention::choose_on(const std::shared_ptr<choice>& c) {
     for (std::size_t count = 0; c->next < c->contents.size() && c->bytes < c->bytes_max; ++count) {
         if (count == slice_items) return host_.post(alive_.guard([this, c] { choose_on(c); }));
         const old_content& old = c->contents[c->next++];
-        if (old.manifest.empty()) keep_if_it_fits(*c, {old.hash});
+        if (old.manifest.empty()) keep_if_it_fits(*c, chunk_list{{old.hash}});
         else if (host_.bytes_of(old.manifest) != 0 && !std::ranges::binary_search(c->needed, old.manifest))
             return list_chunks(host_, old.manifest, alive_.guard([this, c](std::optional<chunk_list> list) {
-                if (list) {
-                    for (const content::chunk_ref& chunk : list->data) list->lists.push_back(chunk.hash);
-                    keep_if_it_fits(*c, list->lists);
-                }
+                if (list) keep_if_it_fits(*c, *list);
                 choose_on(c);
             }));
     }
@@ -112,14 +109,16 @@ LOCKSTEP_DECL void retention::choose_on(const std::shared_ptr<choice>& c) {
 }
 
 /// A content that is too large leaves its room to later ones.
-LOCKSTEP_DECL void retention::keep_if_it_fits(choice& c, const std::vector<content_hash>& chunks) const {
+LOCKSTEP_DECL void retention::keep_if_it_fits(choice& c, const chunk_list& chunks) const {
     std::set<content_hash> more;
     std::uint64_t bytes = c.bytes;
-    for (const content_hash& chunk : chunks) {
-        const std::uint64_t size = host_.bytes_of(chunk);
-        if (size == 0 || c.kept.contains(chunk) || std::ranges::binary_search(c.needed, chunk)) continue;
+    const auto add = [&](const content_hash& chunk, std::uint64_t size) {
+        if (size == 0 || c.kept.contains(chunk) || std::ranges::binary_search(c.needed, chunk)) return;
         if (more.insert(chunk).second) bytes += size;
-    }
+    };
+    for (const content_hash& list : chunks.lists) add(list, host_.bytes_of(list));
+    for (const content::chunk_ref& chunk : chunks.data)
+        add(chunk.hash, chunks.may_be_thin ? host_.old_bytes_of(chunk.hash) : host_.bytes_of(chunk.hash));
     if (bytes > c.bytes_max || c.kept.size() + more.size() > c.found.chunks_max()) return;
     c.bytes = bytes;
     c.kept.merge(more);

@@ -28,6 +28,7 @@ LOCKSTEP_DECL void service::close() {
     records_.close();
     retention_.close();
     contents_.close();
+    thin_.close();
     eraser_.close();
     purges_.close();
 }
@@ -38,8 +39,11 @@ LOCKSTEP_DECL void service::turn(bool is_directory_full) {
     if (!records_.is_open()) return;
     retention_.turn(is_directory_full && shares_disk_);
     trees_.turn();
+    thin_.turn();
     pages_.turn();
 }
+
+LOCKSTEP_DECL void service::peer_holds(node_id peer, const holdings_answer& answer) { thin_.handle(peer, answer); }
 
 LOCKSTEP_DECL void service::erased(log_index index) {
     purges_.purged(host_.self(), index);
@@ -74,6 +78,7 @@ LOCKSTEP_DECL void service::tree_at(moment at, unique_function<void(past_tree)> 
 
 LOCKSTEP_DECL void service::open(const folder::entry& file, unique_function<void(past_content)> done) {
     if (!records_.is_open()) return refuse(std::move(done));
+    if (!file.manifest.empty() && host_.may_be_thin(file.size)) return thin_.open(file, std::move(done));
     host_.post(alive_.guard([this, file, then = std::move(done)]() mutable { contents_.open(file, std::move(then)); }));
 }
 

@@ -9,6 +9,7 @@
 #include <lockstep/member/changes/grant.hpp>
 #include <lockstep/member/changes/next_move.hpp>
 #include <lockstep/member/node_names.hpp>
+#include <lockstep/member/roster.hpp>
 #include <lockstep/raft/core.hpp>
 
 #include <chrono>
@@ -51,12 +52,13 @@ public:
             return {request.id, outcome::waiting, agreement};
         }
         if (!Member::can_change_members) return {request.id, outcome::refused, "the transport has fixed peers"};
-        if (!has_changed() && !present().members.contains(request.node) && request.kind == change_request::what::remove)
+        if (is_as_founded() && !present().members.contains(request.node) &&
+            request.kind == change_request::what::remove)
             return {request.id, outcome::refused, node_text(request.node) + " is not a member"};
         if (request.kind == change_request::what::add_named && !present().keyed && !member_.listens())
             return {request.id, outcome::refused, node_text(member_.id()) + " listens on no address"};
         const progress_map known = progress();
-        granted_request granted = grant(present(), request, known);
+        granted_request granted = grant(basis_for(request), request, known);
         if (!granted.refusal.empty()) return {request.id, outcome::refused, std::move(granted.refusal)};
         if (!granted.waits_for.empty()) return {request.id, outcome::waiting, std::move(granted.waits_for)};
         std::string waits = waits_for_upgrade(request);
@@ -90,6 +92,18 @@ private:
         return has_changed() ? core().configuration().value : member_.members().known().committed().value;
     }
 
+    bool is_as_founded() const { return !has_changed() || only_raises_format(present()); }
+
+    /// The configuration that a request changes. A new format fixes no addresses that the nodes have in their options.
+    raft::configuration basis_for(const change_request& request) const {
+        const roster& known = member_.members().known();
+        raft::configuration c = present();
+        if (request.kind != change_request::what::raise_format) return known.with_addresses(std::move(c));
+        if (!has_changed() && !c.keyed && !known.has_founders() && c.members.size() > 1)
+            for (auto& [node, member] : c.members) member.address.clear();
+        return c;
+    }
+
     std::string waits_for_upgrade(const change_request& request) const {
         const std::uint8_t format = request.raises_format() ? shapes_log_format : members_log_format;
         if (has_changed() && present().log_format >= format) return {};
@@ -97,8 +111,9 @@ private:
     }
 
     bool is_done(const change_request& request) const {
-        if (!has_changed() && request.kind == change_request::what::remove) return false;  // no id was ever removed
-        if (!is_fulfilled(has_changed() ? core().committed_configuration().value : present(), request)) return false;
+        if (is_as_founded() && request.kind == change_request::what::remove) return false;  // no id was ever removed
+        const raft::configuration committed = has_changed() ? core().committed_configuration().value : present();
+        if (!is_fulfilled(member_.members().known().with_addresses(committed), request)) return false;
         if (request.kind == change_request::what::add_named) return !is_about_to_vote(request.node);
         // A new leader may not know yet that a later configuration of its log is committed.
         const node_id node = request.node;
@@ -163,7 +178,7 @@ private:
 
     /// Makes the next move, if there is one. Returns whether a change waits for a member.
     bool advance() {
-        if (!has_changed() || !core().may_change_configuration()) return false;
+        if (is_as_founded() || !core().may_change_configuration()) return false;
         member_move move = next_move(present(), progress());
         if (move.next) propose(std::move(*move.next));
         return !move.waits_for.empty();
@@ -214,7 +229,7 @@ private:
         if (!waits.empty()) return {request.id, outcome::waiting, std::move(waits)};
         // A request that only waits for an absent member leaves the disks as they are.
         if (present().keyed || progress().size() == present().members.size()) ask(/*for_keys=*/true);
-        granted_request granted = grant(present(), request, progress());
+        granted_request granted = grant(basis_for(request), request, progress());
         if (granted.next) {
             propose(std::move(*granted.next));
             return {request.id, outcome::waiting, "a majority of the voters"};

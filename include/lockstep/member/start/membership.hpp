@@ -381,7 +381,8 @@ private:
     }
 
     std::string wrong_members() const {
-        if (!founded() || known_.has_changed() || known_.has_founders()) return {};
+        const bool has_other_members = known_.has_changed() && !only_raises_format(known_.committed().value);
+        if (!founded() || has_other_members || known_.has_founders()) return {};
         return wrong_members_text(listed(), record(), state_);
     }
 

@@ -6,6 +6,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/displaced/kept_files.hpp>
 #include <lockstep/mirror/local/keep.hpp>
+#include <lockstep/mirror/local/thin_files.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
 
 #include <algorithm>
@@ -33,6 +34,7 @@ public:
     kept_examiner(FileSystem& fs, Journal& journal) : fs_(fs), journal_(journal) {}
 
     kept_checks run(const root_location& where, std::vector<kept_request> requests) {
+        where_ = where;
         kept_checks out;
         auto root = open_root(fs_, where);
         if (!root) {
@@ -121,7 +123,7 @@ private:
         local_record untrusted = out.item.expected;
         untrusted.stamps_trusted = false;  // force a read: writes through mmap may not change the timestamps
         const auto state = check_displaced(fs_, staging, out.item.staged, untrusted, out.closed);
-        if (state == displaced_state::expected && fs_.remove_file(staging, out.item.staged)) {
+        if (state == displaced_state::expected && retire(fs_, where_, staging, out.item.staged, out.item.expected)) {
             records_.push_back(encode_record(intent_done_record{out.item.staged}));
             out.what = kept_check::state::gone;
             out.gave_way = gives_way;
@@ -138,6 +140,7 @@ private:
 
     FileSystem& fs_;
     Journal& journal_;
+    root_location where_;
     std::vector<byte_buffer> records_;
     std::uint64_t read_ = 0;
     std::optional<result<std::vector<open_inode>>> open_files_;  ///< sorted; listed at most once for each job

@@ -124,6 +124,19 @@ public:
     }
 
     const sync::kept_files& kept() const noexcept { return kept_; }
+
+    /// The files that may have the only copy of a content on this node.
+    std::vector<sync::retired_file> large_files() const {
+        std::vector<sync::retired_file> large;
+        const auto take = [&](const sync::displaced_item& item) {
+            if (item.expected.size >= context_.root.thin_bytes_min)
+                large.push_back({located(item).volume, item.staged, item.expected.hash});
+        };
+        kept_.for_each(take);
+        for (const sync::displaced_file& file : files_.all()) take(file.item);
+        return large;
+    }
+
     time_point next_due() const { return std::min({files_.next_due(), kept_.next_due(), aside_.next_due()}); }
 
     /// `first`, or an earlier log index for which a reader's local version is not aside yet.
@@ -194,6 +207,7 @@ private:
         file.open = result.what == state::open && !asked_again;
         file.check_at = asked_again ? context_.now() : context_.now() + options_.retry_after;
         if (result.what == state::gone) {
+            context_.staged(file.item.expected.size);
             files_.erase(staged);
         } else if (result.what == state::kept) {
             kept_.add(std::move(result.item), asked_again ? std::optional(began) : std::nullopt, context_.now());
@@ -280,6 +294,7 @@ private:
         returned_[record.id] = file.generation;
         files_.erase(staged);
         tracker_.placed(record);
+        context_.staged(record.size);
         return {.returned = record.id};
     }
 
@@ -300,6 +315,7 @@ private:
         if (result.root_error) return {.root_error = result.root_error};
         for (auto& check : result.checks) {
             if (check.what == sync::kept_check::state::changed) changed(check);
+            if (check.what == sync::kept_check::state::gone) context_.staged(check.item.expected.size);
             if (check.gave_way) gave_way(check.item);
             kept_.checked(std::move(check), began, context_.now());
         }

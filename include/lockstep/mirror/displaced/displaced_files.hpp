@@ -108,6 +108,7 @@ public:
                            [&](const displaced_file& f) { return f.returning && f.returning->id == entry; });
     }
 
+    const std::vector<displaced_file>& all() const noexcept { return files_; }
     bool empty() const noexcept { return files_.empty(); }
     std::size_t size() const noexcept { return files_.size(); }
 

@@ -4,6 +4,7 @@
 
 #include <lockstep/mirror/local/keep.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
+#include <lockstep/mirror/local/thin_files.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
 
 #include <utility>
@@ -65,7 +66,11 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
     }
     const bool maybe_open = state == displaced_state::edited_maybe_open;
     if (state != displaced_state::edited && !maybe_open) {
-        (void)fs.remove_file(*staging, item.staged);
+        const bool is_retired =
+            !request.safe && state == displaced_state::expected && item.expected.size >= where.thin_bytes_min;
+        if (!is_retired) (void)remove_old(fs, *staging, item.staged);
+        else if (!retire(fs, where, *staging, item.staged, item.expected))
+            return {.what = displaced_result::state::open};
         (void)journal.append({encode_record(intent_done_record{item.staged})}, /*sync=*/false);
         return {.what = displaced_result::state::gone};
     }

@@ -6,6 +6,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/mirror/local/thin_files.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -19,8 +20,9 @@ namespace lockstep {
 template <runtime Runtime, class Exchange>
 class doubtful_edits {
 public:
-    doubtful_edits(Runtime& rt, Exchange& exchange, const sync::edit_tracker& tracker)
-        : rt_(rt), exchange_(exchange), tracker_(tracker) {}
+    doubtful_edits(Runtime& rt, Exchange& exchange, const sync::edit_tracker& tracker,
+                   const sync::thin_files* thin_files)
+        : rt_(rt), exchange_(exchange), tracker_(tracker), thin_(thin_files) {}
     doubtful_edits(const doubtful_edits&) = delete;
     doubtful_edits& operator=(const doubtful_edits&) = delete;
 
@@ -50,10 +52,19 @@ public:
             exchange_.cancel(d.second.wish);
             return true;
         });
-        for (const auto& [sequence, at] : doubts_) {
+        for (auto& [sequence, at] : doubts_) {
             if (at.until > rt_.now()) continue;
-            return "an edit of " + tracker_.proposals().at(sequence).command.path +
-                   " cannot be replicated: its content is damaged in the chunk store (" +
+            const folder::command& edit = tracker_.proposals().at(sequence).command;
+            if (thin_ && thin_->concerns(edit.size)) {
+                // A user's write is enough to get here. So all members get their time to answer.
+                const bool asks_all = thin_->reaches_all_members();
+                at.until = rt_.now() + wait_max;
+                if (!std::exchange(at.asks_all, asks_all) || !asks_all) continue;
+                return "an edit of " + edit.path +
+                       " cannot be replicated: " + make_error_code(errc::no_content).message() +
+                       ". This node stops; restart it to read the file again";
+            }
+            return "an edit of " + edit.path + " cannot be replicated: its content is damaged in the chunk store (" +
                    make_error_code(errc::corrupt).message() +
                    "), and no other node has supplied a copy. This node stops; restart it to read the file again";
         }
@@ -64,12 +75,14 @@ private:
     struct doubt {
         time_point until;  ///< timeout for fetching the chunks
         typename Exchange::id wish;
+        bool asks_all = false;  ///< all members were reachable at the last timeout
     };
     static constexpr duration wait_max = std::chrono::seconds(30);
 
     Runtime& rt_;
     Exchange& exchange_;
     const sync::edit_tracker& tracker_;
+    const sync::thin_files* thin_;           ///< may be null
     std::map<std::uint64_t, doubt> doubts_;  ///< by sequence number of the proposal
     lifetime alive_;
 };

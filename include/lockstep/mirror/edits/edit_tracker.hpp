@@ -170,6 +170,15 @@ public:
     /// commands keep the old base version. Otherwise they could destroy the only copy of the content.
     LOCKSTEP_DECL void adopted(const local_record& record);
 
+    /// Call when a file differs from `record`, although its timestamps do not. The next scan treats it as after a power
+    /// failure. Does nothing if the record has changed since.
+    void distrust(local_record record) {
+        if (local_.find(record.id) != record) return;
+        record.doubted = true;
+        record.stamps_trusted = false;
+        put(record);
+    }
+
     /// Whether this node must not write, move or remove the file or directory. Either a user's edit of it is pending or
     /// cannot be proposed, or it is missing (see held_entry), or another local record has the same inode.
     bool is_busy(entry_id entry) const {

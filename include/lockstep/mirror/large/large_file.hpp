@@ -55,7 +55,7 @@ struct cut_progress {
 
 /// Cuts a file into chunks, and ensures that they are the file's content at one moment. For a closed file, equal stat
 /// results before and after the read prove this. A file is read twice if it is open for writing, if it has grown during the
-/// read, or if its timestamps are too recent to be trusted. Both reads must return the same bytes.
+/// read, or as far as it was read while its timestamps were too recent. Both reads must return the same bytes.
 template <file_system FileSystem>
 class file_cutter {
 public:
@@ -76,6 +76,7 @@ public:
     cut_progress next() {
         cut_progress out;
         if (!file_ && !open(out)) return out;
+        note_settled_stamps();
         const auto piece = read(out);
         if (!piece) return out;
         sum_.add(piece->bytes);
@@ -155,7 +156,10 @@ private:
 
     /// The next piece. Returns nothing if it cannot be read.
     std::optional<file_piece> read(cut_progress& out) {
-        const std::uint64_t left = (earlier_ ? earlier_->cut.bytes() : found_.disk.size) - read_;
+        const std::uint64_t left = (earlier_     ? earlier_->cut.bytes()
+                                    : verifying_ ? unproven_.bytes
+                                                 : found_.disk.size) -
+                                   read_;
         const auto wanted = std::min<std::uint64_t>(piece_bytes_, left);
         if (const std::uint64_t hole = std::min(hole_bytes(), left); hole != 0 && hole >= wanted) {
             if (!found_.has_writer && !is_unchanged()) {
@@ -200,7 +204,22 @@ private:
         return 0;
     }
 
-    void read_again() { read_ = next_data_ = 0; }
+    void read_again() {
+        read_ = next_data_ = 0;
+        if (!verifying_) unproven_ = {};
+    }
+
+    /// Once the timestamps are old enough to reveal a write, they vouch for the rest of the read.
+    void note_settled_stamps() {
+        if (found_.disk.size < root_.thin_bytes_min || verifying_ || found_.has_writer || growths_ != 0) return;
+        if (stamps_reveal_writes(found_.disk, started_ns_, cut_racy_ns)) return;
+        const std::int64_t now_ns = fs_.clock_ns();
+        if (!stamps_reveal_writes(found_.disk, now_ns, cut_racy_ns)) return;
+        // A write or a mapping that began earlier could go on without a new timestamp.
+        if (const auto writers = fs_.has_writers(*file_); !writers || *writers) return;
+        started_ns_ = now_ns;
+        unproven_ = {read_, sparse_checksum(sum_).finish()};
+    }
 
     /// Whether a program keeps overwriting the file: during two pieces in a row, the ctime changed but the size did
     /// not. The second read would then differ from the first, so the caller gives up early. One such piece is not
@@ -267,7 +286,9 @@ private:
     void finish(cut_progress& out) {
         found_.size = found_.disk.size;
         const bool was_at_rest = !found_.has_writer && growths_ == 0;
-        if (was_at_rest && stamps_reveal_writes(found_.disk, started_ns_, cut_racy_ns)) return done(out);
+        if (!was_at_rest || !stamps_reveal_writes(found_.disk, started_ns_, cut_racy_ns))
+            unproven_ = {read_, checksum_};
+        else if (unproven_.bytes == 0) return done(out);
         verifying_ = true;
         read_again();
     }
@@ -292,8 +313,8 @@ private:
     }
 
     cut_progress verify(cut_progress out) {
-        if (read_ < found_.disk.size) return out;
-        if (sum_.finish() != checksum_) {
+        if (read_ < unproven_.bytes) return out;
+        if (sum_.finish() != unproven_.checksum) {
             out.changed = true;
             return out;
         }
@@ -338,6 +359,11 @@ private:
     std::int64_t started_ns_ = 0;
     std::uint64_t read_ = 0;
     std::uint64_t next_data_ = 0;  ///< end of the hole at read_, if larger than read_
+    struct prefix {
+        std::uint64_t bytes = 0;
+        std::uint64_t checksum = 0;
+    };
+    prefix unproven_;  ///< the part of the file that the second read covers
     bool verifying_ = false;
     bool as_expected_ = false;
 };

@@ -8,6 +8,7 @@
 #include <lockstep/content/cutter.hpp>
 #include <lockstep/mirror/large/draft_files.hpp>
 #include <lockstep/mirror/large/file_builder.hpp>
+#include <lockstep/mirror/large/twins.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
 
@@ -61,7 +62,7 @@ public:
         if (at != buildings_.end() && at->second.what.version == wanted.version &&
             at->second.what.volume == wanted.volume) {
             if (!at->second.whole) return std::nullopt;
-            std::string name = at->second.builder->name();
+            std::string name = at->second.taken.empty() ? at->second.builder->name() : at->second.taken;
             buildings_.erase(at);
             return name;
         }
@@ -82,11 +83,19 @@ public:
         start_waiting();  // the cancelled build may have freed a slot
     }
 
+    /// See twins.hpp.
+    bool adopt_twin(const sync::retired_file& old) { return twins_.adopt(old); }
+    void drop_twins() { twins_.drop_all(); }
+
     bool idle() const noexcept { return buildings_.empty(); }
     void fill(mirror_status& status) const {
-        for (const auto& [entry, b] : buildings_)
-            status.add_transfer(transfer_kind::writing,
-                                {.path = b.what.path, .bytes = b.what.size, .done = b.written, .arrived = b.what.size});
+        for (const auto& [entry, b] : buildings_) {
+            const auto drafted = b.drafting ? context_.node.thin->drafted(*b.drafting) : std::nullopt;
+            status.add_transfer(transfer_kind::writing, {.path = b.what.path,
+                                                         .bytes = b.what.size,
+                                                         .done = drafted.value_or(b.written),
+                                                         .arrived = drafted.value_or(b.what.size)});
+        }
     }
 
 private:
@@ -99,7 +108,10 @@ private:
         std::uint64_t written = 0;
         bool under_way = false;
         bool whole = false;
-        bool mended = false;                                ///< this is the second attempt, after mend()
+        unsigned mends = 0;                     ///< how often the build has started again
+        std::optional<std::uint64_t> drafting;  ///< the ticket of a running thin_files::take_draft()
+        std::string equal_file;                 ///< the path of a file to clone
+        std::string taken;                      ///< if not empty, this file in staging stands in for that of `builder`
         std::optional<typename exchange_type::id> mending;  ///< the running fetch of damaged or missing chunks
     };
     using draft = typename drafts_type::begun_file;
@@ -121,11 +133,31 @@ private:
                     if (!b) return;
                     if (!chunks) return not_built(entry, make_error_code(errc::not_found));
                     b->chunks = std::move(*chunks);
-                    drafts_.take(b->chunks, alive_.guard([this, entry, number](draft found) {
-                        begin_writing(still(entry, number), std::move(found));
-                    }));
+                    if (context_.may_be_thin(b->what.size)) take_draft(*b);
+                    else continue_guess(*b);
                 }));
         }
+    }
+
+    /// A file that is stored once arrives as a complete draft, unless this node has most of its chunks.
+    void take_draft(building& b) {
+        auto taken = [this, entry = b.what.entry](const result<sync::taken_draft>& found) {
+            building& same = buildings_.at(entry);  // drop() cancels this call
+            same.drafting.reset();
+            if (!found) return not_built(entry, found.error());
+            same.equal_file = found->equal_file;
+            if (found->name.empty()) return continue_guess(same);
+            same.taken = found->name;
+            complete(same, found->checksum);
+        };
+        b.drafting = context_.node.thin->take_draft(b.what.entry, b.what.manifest, b.what.volume, b.chunks,
+                                                    alive_.guard(std::move(taken)));
+    }
+
+    void continue_guess(const building& b) {
+        drafts_.take(b.chunks, alive_.guard([this, entry = b.what.entry, number = b.number](draft found) {
+            begin_writing(still(entry, number), std::move(found));
+        }));
     }
 
     /// `b` is null if the build has ended while it waited for the draft.
@@ -139,9 +171,43 @@ private:
         }
         if (found.builder) remove(found.builder);
         if (!b) return;
+        if (b->next == 0 && begin_with_twin(*b)) return;
         b->builder->expect_data(data_bytes(std::span(b->chunks).subspan(b->next)));
-        if (b->what.size > options_.piece_bytes) b->builder->start_from(b->what.path);
+        if (!b->equal_file.empty()) b->builder->start_from(b->equal_file);
+        else if (b->what.size > options_.piece_bytes) b->builder->start_from(b->what.path);
         write_piece(*b);
+    }
+
+    /// Returns false if the file has no twin.
+    bool begin_with_twin(building& b) {
+        auto twin = twins_.take(b.what.entry, b.what.volume, b.chunks);
+        if (!twin) return false;
+        remove(b.builder);
+        b.builder = std::make_shared<builder_type>(context_.fs, context_.root, twin->name, b.what.size, twin->volume);
+        check_twin(b, std::make_shared<sync::twin_check>(std::move(*twin)));
+        return true;
+    }
+
+    void check_twin(building& b, const std::shared_ptr<sync::twin_check>& check) {
+        offload(
+            context_.rt, lane::large,
+            [check, builder = b.builder, bytes = options_.piece_bytes] { return check->next(*builder, bytes); },
+            alive_.guard([this, check, entry = b.what.entry, number = b.number](std::optional<std::size_t> kept) {
+                building* const at = still(entry, number);
+                if (!at) return;
+                at->written = at->builder->bytes();
+                if (!kept) return check_twin(*at, check);
+                sometimes(probe::twin_extended, *kept != 0);
+                at->next = *kept;
+                begin_writing(at, {});
+            }));
+    }
+
+    /// If the file has grown, the version that it replaces may serve the next append.
+    void expect_twin(const building& b) {
+        const sync::known_record old = context_.tracker.local().find(b.what.entry);
+        const bool has_grown = old && old->size >= context_.root.thin_bytes_min && old->size < b.what.size;
+        if (has_grown && !b.builder->began_as_clone()) twins_.expect(b.what.entry, old->hash, b.what.manifest);
     }
 
     /// The disk space that the file needs. Chunks of zeros become holes and do not count.
@@ -212,22 +278,34 @@ private:
 
     void was_built(entry_id entry, std::uint64_t number) {
         building& b = *still(entry, number);
+        expect_twin(b);
         const auto checksum = b.builder->finish();
         if (!checksum) return not_built(entry, make_error_code(errc::corrupt));
-        context_.recent_contents.add_checksum(b.what.hash, *checksum);  // a later read then need not hash the file
+        complete(b, checksum);
+    }
+
+    /// With the checksum, a later read need not hash the file.
+    void complete(building& b, std::optional<std::uint64_t> checksum) {
+        if (checksum) context_.recent_contents.add_checksum(b.what.hash, *checksum);
         end_turn(b);
         b.whole = true;
-        built_(entry, {});
+        built_(b.what.entry, {});
         start_waiting();
     }
 
     void not_built(entry_id entry, error_code why) {
         const auto at = buildings_.find(entry);
-        if ((why == errc::corrupt || why == errc::not_found) && !at->second.mended) {
+        // Users may change one thin file after the other that the chunks come from.
+        const bool may_be_thin = context_.may_be_thin(at->second.what.size);
+        if ((why == errc::corrupt || why == errc::not_found) && at->second.mends < (may_be_thin ? 3 : 1)) {
             mend(at->second);
         } else {
             drop(at);
-            if (why == errc::no_space) drafts_.discard_all();
+            if (why == errc::no_space) {
+                drafts_.discard_all();
+                twins_.drop_all();
+            }
+            if (may_be_thin && why == errc::not_found) why = errc::no_content;
             if (why != errc::halted) built_(entry, why);
         }
         start_waiting();
@@ -241,7 +319,7 @@ private:
         anew.what = std::move(b.what);
         anew.number = ++last_building_;
         anew.builder = new_builder(anew);
-        anew.mended = true;
+        anew.mends = b.mends + 1;
         b = std::move(anew);
         const entry_id entry = b.what.entry;
         b.mending = context_.exchange.ensure(b.what.manifest, no_node, alive_.guard([this, entry, number = b.number] {
@@ -254,6 +332,7 @@ private:
                 start_waiting();
             }));
         }));
+        context_.exchange.excuse(*b.mending);
     }
 
     std::string name_prefix(const std::string& kind) const {
@@ -272,6 +351,7 @@ private:
             lane::large, [builder = std::move(file)] { builder->remove(); }, [] {});
     }
     void drop(building_at at) {
+        if (at->second.drafting) context_.node.thin->cancel(*at->second.drafting);
         if (at->second.mending) context_.exchange.cancel(*at->second.mending);
         end_turn(at->second);
         remove(at->second.builder);
@@ -284,6 +364,7 @@ private:
     std::uint64_t nonce_;  ///< part of the file names in staging; unique for each run
     drafts_type drafts_{context_.rt,   context_.fs,          context_.exchange,
                         context_.root, name_prefix("draft"), options_.piece_bytes};
+    twins<Context> twins_{context_, name_prefix("twin")};
     std::map<entry_id, building> buildings_;
     std::deque<entry_id> waiting_;
     std::size_t active_ = 0;  ///< files being built now

@@ -98,6 +98,8 @@ public:
 
     /// Whether an edit of this entry is being read. No other node has the edit yet, so its file must not be replaced.
     bool is_read(entry_id entry) const { return entry != root_entry && read_entries_.contains(entry); }
+    bool is_read(const std::string& path) const { return readings_.contains({{}, path}); }
+
     /// Whether `f` returns true for the stat result of any file that is being read or waits to be read.
     template <class F>
     bool any_read(F f) const {
@@ -158,6 +160,7 @@ private:
         bool cut = false;         ///< the whole file is split into chunks
         std::size_t storing = 0;  ///< number of pieces being stored
         std::uint64_t done_bytes = 0;
+        bool is_lent = false;  ///< the file counts as this node's copy of the chunks that the packs lack
         bool sending = false;  ///< the file is read, and counts in sending_
         /// Id from context_.exchange.prepare(); 0 until other nodes are asked to fetch the chunks.
         std::uint64_t transfer_id = 0;
@@ -181,8 +184,19 @@ private:
     }
     std::uint64_t weight_of(const reading& r) const noexcept { return std::min(r.done_bytes, sending_bytes_max / 8); }
 
+    /// Whether the state's disk has room for the file beside those being read. Otherwise half-read files could fill it,
+    /// and block each other. A file on its own always starts, since it may have few new chunks.
+    bool fits(const reading& next) const {
+        if (next.disk.size < context_.root.thin_bytes_min || uncut_bytes_ == 0) return true;
+        const auto free_bytes = context_.exchange.free_bytes();
+        return !free_bytes || uncut_bytes_ + next.disk.size <= *free_bytes;
+    }
+
     void start_waiting() {
         while (!waiting_.empty() && has_slot() && context_.room_for_proposals() != 0) {
+            const reading& next = readings_.at(waiting_.front());
+            if (!fits(next)) return;
+            uncut_bytes_ += next.disk.size;
             const key k = std::move(waiting_.front());
             waiting_.pop_front();
             start(k);
@@ -228,6 +242,7 @@ private:
         if (r.cut) {
             r.sending = true;
             ++sending_;
+            uncut_bytes_ -= r.disk.size;
             sending_bytes_ += weight_of(r);
         }
         if (options_.is_reader) cut.chunks.clear();  // only the hash is needed
@@ -240,19 +255,34 @@ private:
         std::erase_if(cut.chunks, [&](const content::named_chunk& chunk) {
             return std::exchange(r.last_stored, chunk.hash) == chunk.hash;
         });
+        if (may_lend(k))
+            std::erase_if(cut.chunks, [&, brought = brought_content(k)](const content::named_chunk& chunk) {
+                return context_.node.thin->is_spread(chunk.hash, brought);
+            });
         // The last piece is announced by prepare(). An open file may well change before it is read to its end.
         auto ahead = r.cut || r.is_open ? std::vector<content::chunk_ref>() : new_among(cut.chunks);
         r.in_order = r.in_order && !r.cut && first + ahead.size() == r.chunks.size();
         if (!cut.chunks.empty()) {
             ++r.storing;
             store(k, std::move(cut.chunks), [this, k, ahead = std::move(ahead), first, in_order = r.in_order] {
-                context_.exchange.send_ahead(ahead, in_order ? std::optional<std::uint64_t>(first) : std::nullopt);
+                context_.exchange.send_ahead(ahead, in_order ? std::optional<std::uint64_t>(first) : std::nullopt,
+                                             {k.second, readings_.at(k).disk.size});
                 was_stored(k);
             });
         }
         resume_reading(k);
         start_waiting();
         context_.node.progress();
+    }
+
+    /// Whether the file may stand in for chunks that its user has not written. A copy or an append then stores little.
+    bool may_lend(const key& k) const { return k.first.empty() && context_.may_be_thin(readings_.at(k).disk.size); }
+
+    /// The manifest of the committed file at this path, if the node has not written that file yet.
+    content_hash brought_content(const key& k) const {
+        const auto id = readings_.at(k).known ? std::nullopt : context_.committed.resolve(k.second);
+        const folder::entry* const e = id ? context_.committed.find(*id) : nullptr;
+        return e && e->size == readings_.at(k).disk.size ? e->manifest : content_hash{};
     }
 
     /// Whether peers should build the file while it arrives (draft_files.hpp). They can follow one file at a time. A
@@ -305,13 +335,34 @@ private:
         lists.push_back({sha256(found.content.view()), found.content});
         for (const auto& list : lists) r.lists.push_back(list.hash);
         store(k, std::move(lists), [this, k, found = std::move(found)]() mutable {
-            if (has_lost(readings_.at(k))) return read_once_more(k);
-            const shared_bytes manifest = found.content;
-            readings_.at(k).transfer_id = context_.exchange.prepare(
-                manifest, alive_.guard([this, k, found = std::move(found)]() mutable { finish(k, std::move(found)); }));
-            check_prepared(k, readings_.at(k).number);
+            if (has_lost(readings_.at(k))) lend(k, std::move(found));
+            else prepare(k, std::move(found));
         });
         context_.node.progress();
+    }
+
+    /// Call if the packs lack chunks of a file that was read.
+    void lend(const key& k, sync::finding found) {
+        reading& r = readings_.at(k);
+        const auto is_safe = [this, brought = brought_content(k)](const content::chunk_ref& chunk) {
+            return context_.exchange.has(chunk.hash) || context_.node.thin->is_spread(chunk.hash, brought);
+        };
+        if (!may_lend(k) || !std::ranges::all_of(r.chunks, is_safe)) return read_once_more(k);
+        r.is_lent = true;
+        context_.node.thin->lend(k.second, found.disk, found.hash, r.lists.back(), r.chunks,
+                                 alive_.guard([this, k, number = r.number, found](bool is_synced) {
+                                     if (!still(k, number)) return;
+                                     if (is_synced && !has_lost(readings_.at(k))) prepare(k, found);
+                                     else read_once_more(k);
+                                 }));
+    }
+
+    void prepare(const key& k, sync::finding found) {
+        const shared_bytes manifest = found.content;
+        const content::file_label file{k.second, found.size};
+        readings_.at(k).transfer_id = context_.exchange.prepare(
+            manifest, alive_.guard([this, k, read = std::move(found)]() mutable { finish(k, std::move(read)); }), file);
+        check_prepared(k, readings_.at(k).number);
     }
 
     /// Stores chunks, and calls `then` if the file is still being read. On a full disk, waits for space, but gives up
@@ -367,16 +418,21 @@ private:
             --sending_;
             sending_bytes_ -= weight_of(r);
         }
+        if (!r.sending) uncut_bytes_ -= r.disk.size;
         if (--read_entries_.at(r.entry) == 0) read_entries_.erase(r.entry);
         if (r.again && k.first.empty())
             context_.scans.add({.path = k.second, .grace_over = r.again_grace_over}, *r.again);
+        if (r.is_lent) context_.node.thin->end_lending(k.second);
         done_({std::move(found), r.generation, k.first, r.known});
         start_waiting();
     }
 
     bool has_lost(const reading& r) const {
         const auto gone = [this](const content_hash& hash) { return !context_.exchange.has(hash); };
-        return std::ranges::any_of(r.lists, gone) || std::ranges::any_of(r.chunks, gone, &content::chunk_ref::hash);
+        const auto is_nowhere = [&](const content::chunk_ref& chunk) {
+            return gone(chunk.hash) && !(r.is_lent && context_.node.thin->holds(chunk.hash));
+        };
+        return std::ranges::any_of(r.lists, gone) || std::ranges::any_of(r.chunks, is_nowhere);
     }
     void read_once_more(const key& k) {
         sometimes(probe::large_file_lost_its_chunks);
@@ -400,6 +456,7 @@ private:
     std::uint64_t last_reading_ = 0;
     std::size_t sending_ = 0;  ///< files that are read, and wait for the chunk store or for peers
     std::uint64_t sending_bytes_ = 0;
+    std::uint64_t uncut_bytes_ = 0;  ///< the sizes of the started files that do not count in sending_
     /// Enough for the windows of the peers, and for the round trips before and after them. A file counts for an eighth
     /// of this at most, so that one huge file does not stop the others.
     static constexpr std::uint64_t sending_bytes_max = 32 << 20;

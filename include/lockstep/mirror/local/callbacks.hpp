@@ -5,6 +5,7 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/content/chunk.hpp>
 #include <lockstep/folder/command.hpp>
+#include <lockstep/mirror/local/thin_files.hpp>
 
 #include <optional>
 #include <string>
@@ -25,6 +26,7 @@ struct folder_mirror_callbacks {
     /// Optional. False while the cluster may have ignore rules that this node has missed. Scans then wait for
     /// folder_mirror::in_touch().
     unique_function<bool()> is_in_touch;
+    sync::thin_files* thin = nullptr;  ///< null if the packs have every content
 };
 
 }  // namespace lockstep

@@ -21,7 +21,8 @@ inline constexpr std::string_view control_directory = ".lockstep";
 inline constexpr std::string_view marker_name = "marker";
 inline constexpr std::string_view former_markers_name = "former";  ///< earlier marker ids, one per line
 inline constexpr std::string_view staging_name = "staging";
-inline constexpr std::string_view aside_name = "aside";  ///< where a reader keeps local versions
+inline constexpr std::string_view contents_name = "contents";  ///< old versions of files that are stored once
+inline constexpr std::string_view aside_name = "aside";        ///< where a reader keeps local versions
 inline constexpr std::string_view marks_name = "marks";  ///< directory for the files that a watcher's flush() creates
 inline constexpr std::string_view lock_name = "lock";    ///< locked by the node that replicates the directory
 inline constexpr std::string_view git_ignore_name = ".gitignore";
@@ -33,6 +34,7 @@ inline constexpr std::size_t marker_text_bytes_max = 64;  ///< longest marker th
 struct root_location {
     std::string native_path;
     std::string marker;
+    std::uint64_t thin_bytes_min = ~std::uint64_t{0};  ///< from this size on, a file in it may be stored once
 };
 
 inline std::string marker_text(disk_id disk) { return "lockstep root 1\n" + disk.to_string() + "\n"; }

@@ -35,12 +35,11 @@ inline std::string present_volume(const local_tree& tree, const std::string& vol
     return found.empty() ? volume : found;
 }
 
-/// The staging directory of a volume. With `make`, it is created if missing. Returns not_found if the volume is not
-/// mounted. The root's is always created again, since users may tidy away empty directories.
+/// The `.lockstep` of a volume below the root. With `make`, it is created if missing. Returns not_found if the volume is
+/// not mounted.
 template <file_system FileSystem>
-result<typename FileSystem::directory> open_staging(FileSystem& fs, open_root_result<FileSystem>& root,
-                                                    const std::string& volume, bool make = false) {
-    if (volume.empty()) return detail::subdirectory(fs, root.control, staging_name, /*make=*/true);
+result<typename FileSystem::directory> open_control_of_volume(FileSystem& fs, open_root_result<FileSystem>& root,
+                                                              const std::string& volume, bool make) {
     auto top = fs.open_directory_at(root.root, volume);
     if (!top) return top.error();
     const auto now = fs.status(*top), above = fs.status(root.root);
@@ -49,13 +48,22 @@ result<typename FileSystem::directory> open_staging(FileSystem& fs, open_root_re
     const bool is_mounted =
         now->mount == mount_point::yes || (now->mount == mount_point::unknown && now->device != above->device);
     if (!is_mounted) return make_error_code(errc::not_found);
-    auto control = detail::subdirectory(fs, *top, control_directory, make);
+    return detail::subdirectory(fs, *top, control_directory, make);
+}
+
+/// The same for the staging directory of any volume. The root's is always created again, since users may tidy away
+/// empty directories.
+template <file_system FileSystem>
+result<typename FileSystem::directory> open_staging(FileSystem& fs, open_root_result<FileSystem>& root,
+                                                    const std::string& volume, bool make = false) {
+    if (volume.empty()) return detail::subdirectory(fs, root.control, staging_name, /*make=*/true);
+    auto control = open_control_of_volume(fs, root, volume, make);
     if (!control) return control.error();
     return detail::subdirectory(fs, *control, staging_name, make);
 }
 
 /// Removes `.lockstep` from an otherwise empty volume, so that the directory `top` can be removed. Returns busy if
-/// staging still holds files, such as old versions that may be open, or if files are aside.
+/// staging still holds files, such as old versions that may be open, if files are aside, or if the history keeps some.
 /// Returns not_empty if `top` has other files.
 template <file_system FileSystem>
 result<> clear_volume(FileSystem& fs, typename FileSystem::directory& top) {
@@ -71,7 +79,10 @@ result<> clear_volume(FileSystem& fs, typename FileSystem::directory& top) {
     const auto removed = fs.remove_file(*control, volume_identity_name);
     if (!removed && removed.error() != errc::not_found) return removed;
     const auto gone = fs.remove_directory(top, control_directory);
-    if (gone || gone.error() != errc::not_empty || !fs.remove_file(*control, git_ignore_name)) return gone;
+    if (gone || gone.error() != errc::not_empty) return gone;
+    const auto emptied = fs.remove_directory(*control, contents_name);
+    if (emptied.error() == errc::not_empty) return make_error_code(errc::busy);
+    (void)fs.remove_file(*control, git_ignore_name);
     return fs.remove_directory(top, control_directory);
 }
 

@@ -4,6 +4,7 @@
 #include <lockstep/mirror/local/journal_records.hpp>
 #include <lockstep/mirror/local/mounts.hpp>
 #include <lockstep/mirror/local/staging.hpp>
+#include <lockstep/mirror/local/thin_files.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
 
 #include <algorithm>
@@ -25,6 +26,7 @@ struct recovered_disk {
     std::vector<displaced_item> displaced;
     std::set<entry_id> unsynced;    ///< entries that need an fsync before their local records go to the journal
     std::vector<entry_id> emptied;  ///< entries that vanished together with the root's marker
+    bool has_retired = false;       ///< staging holds a retired file
 };
 
 template <file_system FileSystem>
@@ -32,6 +34,7 @@ struct recovering_disk {
     using directory = typename FileSystem::directory;
 
     FileSystem& fs;
+    root_location where{};
     recovered_disk out{};
     std::shared_ptr<directory> root{};
     std::map<std::string, std::shared_ptr<directory>> volumes{};  ///< staging directories, by volume
@@ -75,7 +78,7 @@ struct recovering_disk {
 
     void discard(const std::string& staged, file_type type) {
         if (type == file_type::directory) (void)fs.remove_directory(*staging, staged);
-        else (void)fs.remove_file(*staging, staged);
+        else discard_built(fs, *staging, staged);
     }
 
     std::optional<file_status> status_of(const std::string& path) {

@@ -161,7 +161,9 @@ private:
     void examine(intent_record intent) {
         const auto state = check_displaced(fs_, *disk_.staging, intent.staged, *intent.expected);
         if (state == displaced_state::gone) return;
-        if (state == displaced_state::expected && fs_.remove_file(*disk_.staging, intent.staged)) return;
+        if (state == displaced_state::expected &&
+            retire(fs_, disk_.where, *disk_.staging, intent.staged, *intent.expected))
+            return;
         sometimes(probe::intent_left_an_edit);
         displaced_item item{intent.staged, intent.path, *intent.expected};
         // For a file in staging, `doubted` means that a reboot has closed it. Here the flag may be older than the move

@@ -22,14 +22,14 @@ public:
     using directory = typename FileSystem::directory;
 
     disk_recovery(FileSystem& fs, root_location where, journal_state state, committed_changes changes = {})
-        : disk_{fs}, where_(std::move(where)), changes_(std::move(changes)) {
+        : disk_{fs, std::move(where)}, changes_(std::move(changes)) {
         disk_.out.state = std::move(state);
     }
     disk_recovery(const disk_recovery&) = delete;
     disk_recovery& operator=(const disk_recovery&) = delete;
 
     recovered_disk run() {
-        auto opened = open_root(fs_, where_);
+        auto opened = open_root(fs_, disk_.where);
         if (!opened) {
             disk_.out.root_error = opened.error();
             return std::move(disk_.out);
@@ -122,6 +122,7 @@ private:
         auto items = fs_.list(*disk_.staging);
         if (!items) return;
         for (const auto& item : *items) {
+            if (item.name.starts_with(retired_prefix)) disk_.out.has_retired = true;
             const bool built = item.name.rfind(staged_prefix, 0) == 0;
             if (!built || disk_.out.state.intents.contains(item.name)) continue;
             if (disk_.out.state.damaged || item.name.ends_with(replaced_name(""))) {
@@ -136,7 +137,6 @@ private:
     recovering_disk<FileSystem> disk_;
     FileSystem& fs_ = disk_.fs;
     local_tree& records_ = disk_.out.state.synced;
-    root_location where_;
     committed_changes changes_;
 };
 

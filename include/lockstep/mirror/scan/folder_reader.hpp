@@ -189,7 +189,7 @@ public:
         request.committed = committed_;
         request.ignore = ignore_.view();
         request.targets = std::move(batch.targets);
-        request.inline_max = options_.inline_max;
+        request.inline_max = inline_max();
         request.names_max = names_max;
         request.first_pass = !context_.scanned_once;
         request.guesses_renames = context_.scanned_once && context_.watcher.counters().polling;
@@ -215,7 +215,10 @@ public:
     void write_records() { records_.write(!lacks_records_); }
     /// Call if the journal is new, lost or incomplete. A file that equals the committed file at its path is then added
     /// to the local tree, instead of being proposed as new.
-    void start_without_records() { lacks_records_ = true; }
+    void start_without_records() {
+        lacks_records_ = true;
+        began_without_tree_ = committed_.size() == 0;
+    }
     /// Call once the first full scan has ended, and its large files are read too.
     void all_files_read() { lacks_records_ = false; }
     /// Call when the process has run out of file descriptors. Scans then open fewer directories at a time. Each such
@@ -284,6 +287,15 @@ public:
 private:
     /// Queues a scan of the current generation: barriers that have begun do not wait for it.
     void request_scan(sync::scan_target target) { queue_.add(std::move(target), context_.generation); }
+
+    /// Nodes that found a cluster together often have the same files, and each proposes all of them. So their first scan
+    /// puts only tiny contents into the log. The others go by their hashes, and travel only to nodes that lack them.
+    std::uint64_t inline_max() const {
+        const bool founds =
+            began_without_tree_ && !context_.scanned_once && !options_.is_reader && context_.exchange.has_peers();
+        const std::uint64_t tiny = context_.root.thin_bytes_min / 128;  // 8 KiB, except in simulations
+        return founds ? std::min(options_.inline_max, tiny) : options_.inline_max;
+    }
 
     /// Whether the hint probably reports only that this node has put a file in place. Such a file is read again after
     /// `racy` anyway, so its scan can wait until then. A wrong guess delays an edit by that time, but no barrier.
@@ -533,6 +545,7 @@ private:
     bool finds_unseen_ = false;
     /// True from start_without_records() until every file has been read once.
     bool lacks_records_ = false;
+    bool began_without_tree_ = false;  ///< there were no records at the start, and no committed entries
     /// Directories that a scan may open; fewer after the process has run out of open files.
     std::size_t open_max_ = sync::open_directories_max;
     time_point open_more_at_{};

@@ -348,6 +348,11 @@ private:
         while (at < batch_.size()) {
             sync::disk_action& step = batch_[at];
             const folder::entry* const e = committed_.find(step.entry);
+            if (e && waits_for_content(step, *e)) {
+                defer(step);
+                drop_step(at);
+                continue;
+            }
             if (step.what == sync::disk_action::kind::write) {
                 if (!e || e->manifest.empty()) return read_content(at, done);
                 auto name =
@@ -362,6 +367,16 @@ private:
             ++at;
         }
         materialise(std::exchange(batch_, {}), done);
+    }
+
+    /// A file that the node cannot read needs its spare first. And a file that somebody has brought here by other means
+    /// may have the content, so that is not fetched while the file is read.
+    bool waits_for_content(const sync::disk_action& step, const folder::entry& e) const {
+        const bool writes = step.what == sync::disk_action::kind::write;
+        if ((!writes && step.what != sync::disk_action::kind::set_attributes) || !context_.may_be_thin(e.size))
+            return false;
+        if (!context_.node.thin->lacks_packed_spare(e.manifest)) return false;
+        return (e.mode & 0400) == 0 || (writes && large_reader_.is_read(step.path));
     }
 
     template <class Done>
@@ -425,6 +440,9 @@ private:
                 unfinished.insert(actions[i].entry);
         for (std::size_t i = 0; i < actions.size(); ++i) {
             const auto& outcome = result.outcomes[i];
+            if (!actions[i].built.empty()) context_.staged(actions[i].record.size);
+            if (actions[i].expected && actions[i].what != sync::disk_action::kind::confirm)
+                context_.staged(actions[i].expected->size);
             if (outcome.displaced && outcome.what != status::done) add_displaced(*outcome.displaced);
             // The entry's large file may have failed to build during this step. Once off the unwritable list, the entry
             // would never be retried, so queue it again.

@@ -132,6 +132,7 @@ private:
         if (builds(action) || action.what == kind::remove_file)
             step.staged.name =
                 std::string(staged_prefix) + std::to_string(request_.nonce) + "-" + std::to_string(number);
+        if (action.built.starts_with(draft_prefix)) step.staged.name += "-" + action.built;  // see discard_built()
         if (builds(action)) build_in_staging(batch_, step);
     }
 

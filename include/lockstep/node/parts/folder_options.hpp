@@ -47,6 +47,7 @@ inline replicated_tree_options tree_options_of(const node_options& o) {
     t.pulls = o.pulls;
     t.history = o.history;
     t.root = o.directory;
+    t.spares = {o.spares, o.spare_max, o.cuts, o.piece_bytes};
     t.compaction = {o.log_bytes_max, o.log_tail_bytes, o.retry_after, o.hurry_pause};
     t.collection = {o.collect_after_bytes, o.piece_bytes, o.collect_again_after, o.hurry_pause, o.collect_first_after};
     t.collection.unused_bytes_max = o.unused_bytes_max;

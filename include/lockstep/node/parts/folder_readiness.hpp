@@ -28,6 +28,7 @@ public:
                                           (report.has_room && !node.finally_unwritable_at(query.index).empty()));
         report.audited = query.audit && tree.audit(query.index);
         report.flushed = flushed_ >= query.index;
+        if (query.audit && tree.spares().status().lacks_room) report.has_room = false;
         return report;
     }
 

@@ -13,9 +13,11 @@ namespace lockstep {
 
 /// A state directory may also hold files of its user. Those that make it a node's come first, and the marker last.
 inline constexpr std::string_view node_file_names[] = {
-    "rescued", "identity", "key",      "members", "synced",     "proposed",       "snapshot",   "boot",    "ignore",
-    "root",    "wal",      "chunks",   "reserve", "admin.sock", "directory",      "staging",    "carried", "marks",
-    "place",   "former",   "unmarked", "token",   "history",    "peer-addresses", "state-path", "marker"};
+    "rescued",   "identity", "key",      "members",   "synced",  "proposed",       "snapshot",
+    "boot",      "ignore",   "root",     "wal",       "chunks",  "reserve",        "admin.sock",
+    "directory", "staging",  "carried",  "marks",     "place",   "former",         "unmarked",
+    "token",     "history",  "contents", "committed", "checked", "peer-addresses", "state-path",
+    "marker"};
 
 struct privacy_finding {
     privacy worst = privacy::kept;
@@ -48,7 +50,7 @@ void guard_entries(FileSystem& fs, typename FileSystem::directory& place, const 
         if (kept.error() == errc::foreign_owner) found.foreign = above + item.name;
         if (!kept) continue;
         found.worst = std::max(found.worst, *kept);
-        const bool has_users_files = item.name == "staging" || item.name == "carried";
+        const bool has_users_files = item.name == "staging" || item.name == "carried" || item.name == "contents";
         if (work == privacy_work::narrow_top || !above.empty() || has_users_files) continue;
         if (auto below = fs.open_directory_at(place, item.name))
             guard_entries(fs, *below, item.name + "/", work, found);

@@ -4,7 +4,9 @@
 #include <lockstep/os/impl/posix_calls.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
+#include <poll.h>
 #include <signal.h>
+#include <sys/inotify.h>
 #include <sys/ioctl.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -88,6 +90,53 @@ LOCKSTEP_DECL result<bool> posix_file_system::has_writers(const file& f) {
     }
     const int refusal = errno;
     return detail::writers_after_refusal(refusal, refusal == EAGAIN ? detail::sharing_of(fd) : std::string_view{});
+}
+
+LOCKSTEP_DECL result<bool> posix_file_system::is_open_elsewhere(const file& f) {
+    const int fd = f.native_handle();
+    if (detail::sharing_of(fd).empty() && ::fcntl(fd, F_SETSIG, SIGURG) == 0) {  // as in has_writers()
+        if (::fcntl(fd, F_SETLEASE, F_WRLCK) == 0) {
+            ::fcntl(fd, F_SETLEASE, F_UNLCK);
+            return false;
+        }
+        if (errno == EAGAIN) return true;
+    }
+    return {boost::system::in_place_error, make_error_code(errc::unsupported)};
+}
+
+LOCKSTEP_DECL void posix_file_system::release_cache(const file& f, std::uint64_t at, std::uint64_t bytes) {
+    if (bytes == 0) return;  // the kernel would take that for the rest of the file
+    (void)::posix_fadvise(f.native_handle(), static_cast<off_t>(at), static_cast<off_t>(bytes), POSIX_FADV_DONTNEED);
+}
+
+LOCKSTEP_DECL result<posix_file_system::write_watch> posix_file_system::watch_writes(const directory& dir,
+                                                                                     std::string_view name) {
+    auto opened = open_file(dir, name, open_mode::read, 0);
+    if (!opened) return opened.error();
+    const std::string path = "/proc/self/fd/" + std::to_string(opened->native_handle());
+    descriptor events(::inotify_init1(IN_CLOEXEC));
+    // A write through a mapping causes only the second event.
+    if (!events || ::inotify_add_watch(events.get(), path.c_str(), IN_MODIFY | IN_CLOSE_WRITE) < 0)
+        return file_error(errno);
+    return write_watch{std::move(*opened), std::move(events)};
+}
+
+LOCKSTEP_DECL result<file_status> posix_file_system::unwritten_status(const write_watch& watch) {
+    constexpr std::int64_t millisecond_ns = 1'000'000;
+    constexpr int waits_max = 25;  // a tick takes 10 ms at most, but the clock may have been set back
+    const auto before = status(watch.watched);
+    if (!before) return before.error();
+    if (before->ctime_ns % millisecond_ns == 0) return make_error_code(errc::unsupported);
+    for (int waits = 0; clock_ns() - millisecond_ns <= before->ctime_ns; ++waits) {
+        if (waits == waits_max) return make_error_code(errc::unsupported);
+        ::poll(nullptr, 0, 1);
+    }
+    // Writers come first: the kernel queues the event of a close before it stops counting that writer.
+    const auto writers = has_writers(watch.watched);
+    if (!writers) return writers.error();
+    pollfd events{watch.events.get(), POLLIN, 0};
+    if (*writers || ::poll(&events, 1, 0) != 0 || status(watch.watched) != before) return make_error_code(errc::busy);
+    return *before;
 }
 
 LOCKSTEP_DECL std::uint32_t posix_file_system::generation(const file& f) const {

@@ -169,6 +169,14 @@ private:
         return !of(a).answers || !of(b).answers || (reaches(of(a).standing, b) && reaches(of(b).standing, a));
     }
 
+    std::string audit_text(const std::vector<node_id>& unaudited) const {
+        std::vector<node_id> full = unaudited;
+        thin::erase_if(
+            full, [this](node_id node) { return of(node).report.index == log_index{} || of(node).report.has_room; });
+        return nodes_text(unaudited) + " to hold every content" +
+               (full.empty() ? "" : "; there is no room for contents or their spares on " + nodes_text(full));
+    }
+
     void drop() {
         std::erase_if(next_.members, [this](const auto& member) {
             return member.second.kind != member_kind::data && is_leaving(member.first) &&
@@ -181,7 +189,7 @@ private:
             if (present_.is_of_kind(node, member_kind::data) && (of(node).disk != disk || !of(node).report.audited))
                 unaudited.push_back(node);
         if (2 * (unaudited.size() + present_.count(member_kind::witness, present_.voters)) >= present_.voters.size())
-            return waits_.push_back(nodes_text(unaudited) + " to hold every content");
+            return waits_.push_back(audit_text(unaudited));
         for (const auto& [node, member] : present_.members) {
             if (member.goal != raft::member_goal::gone || present_.is_voter(node)) continue;
             if (!of(node).answers || of(node).disk_hangs() || of(node).report.flushed) next_.members.erase(node);

@@ -5,6 +5,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/local/disk_types.hpp>
 #include <lockstep/mirror/local/staging.hpp>
+#include <lockstep/mirror/local/thin_files.hpp>
 #include <lockstep/mirror/write/carried_attributes.hpp>
 #include <lockstep/mirror/write/temporary_permissions.hpp>
 
@@ -88,7 +89,7 @@ struct disk_batch {
     void drop(const disk_step& step) {
         if (step.action.what == disk_action::kind::make_directory)
             (void)fs.remove_directory(*staging, step.staged.name);
-        else (void)fs.remove_file(*staging, step.staged.name);
+        else discard_built(fs, *staging, step.staged.name);
     }
     void drop_and_fail(disk_step& step, error_code why) {
         drop(step);

@@ -2,6 +2,7 @@
 // readers never find the path missing, and the old file can be checked in staging for a user's last-moment edit.
 #pragma once
 
+#include <lockstep/mirror/local/placement_watch.hpp>
 #include <lockstep/mirror/write/steps/build.hpp>
 #include <lockstep/mirror/write/steps/take_away.hpp>
 
@@ -74,6 +75,7 @@ void put_content(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     auto parent = batch.rights.open(at.parent);
     if (!parent) return batch.drop_and_fail(step, parent.error());
     if (!give_attributes_to_staged(batch, step, **parent, at.name)) return;
+    const auto is_unwritten = watch_placement(batch.fs, *batch.staging, step.staged.name, step.staged.disk);
     if (!is_as_expected(batch.fs, **parent, at.name, action)) {
         sometimes(probe::edit_before_exchange);
         batch.drop(step);
@@ -93,6 +95,7 @@ void put_content(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     batch.touched.insert(at.parent);
     batch.staging_touched = true;
     detail::finish_in_place(batch, step, **parent, at.name);
+    if (!step.outcome.scan_again && is_unwritten(step.outcome.record.disk)) step.outcome.record.stamps_trusted = true;
     if (action.expected) dispose_of_old(batch, step);
 }
 

@@ -10,14 +10,16 @@
 
 namespace lockstep::sync {
 
-/// Deletes the old file, now at `step.staged.name` in staging, if it is unchanged and closed. Otherwise reports it in
+/// Retires the old file, now at `step.staged.name` in staging, if it is unchanged and closed. Otherwise reports it in
 /// `step.outcome.displaced`, to be checked again later.
 template <file_system FileSystem, class Journal>
 void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const disk_action& action = step.action;
     const auto state = check_displaced(batch.fs, *batch.staging, step.staged.name, *action.expected);
     if (state == displaced_state::gone) return;
-    if (state == displaced_state::expected && batch.fs.remove_file(*batch.staging, step.staged.name)) return;
+    if (state == displaced_state::expected &&
+        retire(batch.fs, batch.request.root, *batch.staging, step.staged.name, *action.expected))
+        return;
     const bool keeps = state == displaced_state::maybe_open;
     sometimes(keeps                               ? probe::old_version_kept
               : state == displaced_state::written ? probe::displaced_file_still_open

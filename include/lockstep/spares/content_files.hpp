@@ -1,0 +1,226 @@
+// Decides the fate of private copies that are plain files: of each retired file, and of all in a collection. A file is
+// deleted only when each needed chunk has another place. Files are judged one at a time, so no two rely on each other.
+#pragma once
+
+#include <lockstep/base/probe.hpp>
+#include <lockstep/spares/inventory.hpp>
+#include <lockstep/spares/reads.hpp>
+
+namespace lockstep::spares {
+
+class content_files {
+public:
+    content_files(context& shared, inventory& stock) : context_(shared), inventory_(stock) {}
+
+    void begin_collection() {
+        began_at_ = known_.tick();
+        retired_.emplace();
+        inventory_.sweep_all_soon();
+    }
+    void collect(std::vector<content_hash> live, bool scrubs, unique_function<void(bool)> done) {
+        collection_ = collection{std::move(live), scrubs, std::move(done)};
+    }
+
+    /// The size of the private files that the tree does not need, as last counted.
+    std::uint64_t old_bytes() const noexcept { return old_bytes_; }
+
+    void turn() {
+        packer_.turn();
+        if (is_working_) return;
+        if (count_at_ <= context_.now()) count();
+        // Until recovery has ended, the local tree may name files that have left the directory.
+        if (const auto at = context_.mirror.works() ? next_retired() : std::nullopt) return judge(*at);
+        if (collection_ && inventory_.has_swept_all_since(began_at_)) collect_on();
+    }
+
+private:
+    static constexpr std::size_t skipped_at_once = 1024;
+    static constexpr std::size_t retired_max = 1 << 16;
+    static constexpr duration retry_after = std::chrono::seconds(5);
+
+    struct collection {
+        std::vector<content_hash> live;
+        bool scrubs = false;
+        unique_function<void(bool)> done;
+        place last{};  ///< the files up to here are judged
+        bool left_garbage = false;
+
+        bool needs(const content_hash& chunk) const { return std::ranges::binary_search(live, chunk); }
+    };
+
+    void count() {
+        const time_point began = context_.now();
+        old_bytes_ = 0;
+        for (const auto& [at, file] : known_.extras()) {
+            const known_content& c = *known_.find(file.manifest);
+            if (is_private(file.what) && (file.what == role::shelved || c.entries.empty())) old_bytes_ += c.size;
+        }
+        count_at_ = began + std::max<duration>(std::chrono::milliseconds(200), 1000 * (context_.now() - began));
+    }
+
+    std::optional<place> next_retired() {
+        if (context_.now() < retire_at_) return std::nullopt;
+        for (const auto& [at, file] : known_.extras()) {
+            if (at.in > area::staging) break;
+            const bool is_listed = !context_.is_active || known_.find(file.manifest)->list != 0;
+            if (file.what == role::retired && is_listed) return at;
+        }
+        return std::nullopt;
+    }
+
+    void collect_on() {
+        collection& run = *collection_;
+        auto at = known_.extras().upper_bound(run.last);
+        for (std::size_t skipped = 0; at != known_.extras().end(); ++at, ++skipped) {
+            if (skipped == skipped_at_once) return context_.node.turn_soon();
+            run.last = at->first;
+            const extra_file& file = at->second;
+            const known_content& c = *known_.find(file.manifest);
+            if (!is_private(file.what) || serves_the_tree(file, c)) continue;
+            if (context_.mirror.works() && is_candidate(c)) return judge(run.last, /*collects=*/true);
+            run.left_garbage = run.left_garbage || (c.entries.empty() && !run.needs(c.manifest));
+        }
+        // The rest of a file that was retired meanwhile may have gone into packs that the collection did not see.
+        const auto is_needed = [&run](const content_hash& manifest) { return run.needs(manifest); };
+        const bool left =
+            run.left_garbage || inventory_.is_cutting() || (retired_ && !std::ranges::all_of(*retired_, is_needed));
+        retired_.reset();
+        count();
+        std::exchange(collection_, std::nullopt)->done(left);
+    }
+
+    bool is_candidate(const known_content& c) const { return c.list != 0 && c.used_at < began_at_; }
+
+    bool serves_the_tree(const extra_file& file, const known_content& c) const {
+        if (c.entries.empty() || file.is_damaged) return false;
+        if (file.what == role::clone) return !c.is_packed || context_.limits.budget != all_spares;
+        return file.what == role::draft && !known_.has_record(c.hash);
+    }
+
+    bool is_elsewhere(const content_hash& chunk, const place& here) {
+        return known_.any_with(chunk, [&](known_content& other) {
+            return known_.is_in_directory(other) ||
+                   known_.has_extra(other, [&](const place& at, role what) { return is_private(what) && at != here; });
+        }) || context_.node.is_packed(chunk);
+    }
+
+    /// Looks first whether the file exists, and whether a user can still write to it through another link.
+    void judge(const place& at, bool collects = false) {
+        is_working_ = true;
+        auto job = [at](files& disk) { return status_of(disk, at); };
+        context_.run(lane::files, std::move(job), [this, at, collects](const result<file_status>& status) {
+            if (status.error() == errc::not_found) known_.remove_extra(at);
+            decide({at, collects, status ? *status : file_status{}, status && status->links > 1});
+        });
+    }
+
+    struct judgement {
+        place at;
+        bool collects = false;  ///< otherwise all chunks count as needed
+        file_status seen{};
+        bool is_shared = false;
+        bool has_packed = false;
+    };
+
+    void decide(judgement j) {
+        const extra_file* const file = known_.find_extra(j.at);
+        if (!file || !is_private(file->what)) return end();
+        const known_content& c = *known_.find(file->manifest);
+        if (!context_.is_active) return remove(j, c);
+        if (j.collects ? !is_candidate(c) : c.list == 0) return keep(j, c, /*has_garbage=*/c.entries.empty());
+        const chunk_list all = without_runs(known_.index.chunks(c.list));
+        chunk_list sole;
+        bool has_garbage = false;
+        for (const content::chunk_ref& chunk : all) {
+            const bool is_needed = !j.collects || !c.entries.empty() || collection_->needs(chunk.hash);
+            if (!is_needed) has_garbage = has_garbage || !collection_->needs(c.manifest);
+            else if (!is_elsewhere(chunk.hash, j.at)) sole.push_back(chunk);
+        }
+        if (sole.empty()) return remove(j, c, all);
+        const bool must_go = j.collects && (j.is_shared || (collection_->scrubs && has_garbage));
+        if (j.has_packed || (!must_go && size_of(sole) > size_of(all) / 2)) return keep(j, c, has_garbage);
+        sometimes(probe::content_file_packed);
+        j.has_packed = true;
+        packer_.pack(std::move(sole), [this, j](error_code) { decide(j); });
+    }
+
+    void keep(const judgement& j, const known_content& c, bool has_garbage) {
+        if (j.collects) {
+            collection_->left_garbage = collection_->left_garbage || has_garbage;
+            return end();
+        }
+        context_.run(
+            lane::files, [j, name = c.manifest.to_string()](files& disk) { return disk.shelve(j.at, name); },
+            [this, j, manifest = c.manifest](const result<place>& shelved) {
+                end();
+                if (!shelved) {
+                    retire_at_ = context_.now() + retry_after;
+                    return;
+                }
+                sometimes(probe::retired_file_shelved);
+                known_content& old = known_.add(manifest);
+                known_.add_extra(*shelved, old, role::shelved);
+                known_.remove_extra(j.at);
+                context_.node.released(old.size);
+                if (j.is_shared || may_be_purged(old)) context_.node.collect_soon();
+            });
+    }
+
+    /// The writer may retire a file after the node has carried out its purge.
+    bool may_be_purged(const known_content& c) const {
+        const auto purges = context_.node.committed().purges();
+        return !purges.empty() && c.version < purges.back().index;
+    }
+
+    void remove(const judgement& j, const known_content& c, const chunk_list& chunks = {}) {
+        const sync::retired_file old{j.at.volume, j.at.name, c.hash, c.manifest, c.size};
+        known_.remove_extra(j.at);
+        context_.vanishing.insert(j.at);
+        if (!j.collects && retired_) {
+            // The running collection has not seen that other files now stand in for this one.
+            for (const content::chunk_ref& chunk : chunks) known_.use(chunk.hash);
+            if (retired_->size() < retired_max) retired_->push_back(old.manifest);
+        }
+        const bool is_last = c.extras.empty() && !known_.has_record(c.hash);
+        const bool is_twin = !j.collects && is_last && !may_be_purged(c) && context_.mirror.adopt_twin(old);
+        context_.run(
+            lane::files, [j, is_twin](files& disk) { return is_twin ? result<>() : remove_seen(disk, j); },
+            [this, j](const result<>& removed) {
+                context_.vanishing.erase(j.at);
+                if (removed.error() == errc::busy) inventory_.sweep_all_soon();
+                if (j.collects && !removed) collection_->left_garbage = true;
+                end();
+            });
+    }
+
+    /// The file that was to stand in for this one may have been retired to the same name meanwhile. Blocking.
+    static result<> remove_seen(files& disk, const judgement& j) {
+        const auto now = status_of(disk, j.at);
+        if (now && (now->inode != j.seen.inode || now->links != j.seen.links)) return make_error_code(errc::busy);
+        return disk.remove(j.at, j.collects);
+    }
+
+    static result<file_status> status_of(files& disk, const place& at) {
+        const auto file = disk.open(at);
+        return file ? (*file)->status() : file.error();
+    }
+
+    void end() {
+        is_working_ = false;
+        context_.node.turn_soon();
+    }
+
+    context& context_;
+    catalog& known_ = context_.known;
+    inventory& inventory_;
+    packer packer_{context_};
+    std::optional<collection> collection_;
+    std::uint64_t began_at_ = 0;                        ///< catalog::tick() when the last collection began
+    std::optional<std::vector<content_hash>> retired_;  ///< the manifests of files deleted during a collection
+    std::uint64_t old_bytes_ = 0;
+    time_point count_at_{};
+    time_point retire_at_{};
+    bool is_working_ = false;
+};
+
+}  // namespace lockstep::spares

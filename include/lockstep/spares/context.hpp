@@ -1,0 +1,88 @@
+// What the parts of spares::service share. Use it only on the event loop: a job may outlive it.
+#pragma once
+
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/probe.hpp>
+#include <lockstep/spares/catalog.hpp>
+
+namespace lockstep::spares {
+
+struct context {
+    host& node;
+    directory& mirror;
+    settings limits;
+    std::shared_ptr<files> disk{};
+    catalog known{limits.thin_bytes_min};
+    std::map<std::string, bool> clones{};  ///< for each volume that was tried, whether it can clone files
+    std::set<content_hash> suspects{};     ///< the manifests of contents with a failed place
+    std::set<place> vanishing{};           ///< files that are being deleted; a sweep may still find them
+    bool is_active = false;                ///< the cluster allows thin files
+    bool follows_mirror = false;
+    lifetime alive{};
+
+    time_point now() const { return node.now(); }
+    bool can_clone(const std::string& volume) const { return clones.contains(volume) && clones.at(volume); }
+
+    /// Brings the catalog up to date with the local tree.
+    void follow() {
+        if (!is_active || (known.empty() && !mirror.works())) return;
+        known.follow(mirror.local(), follows_mirror ? std::optional(now()) : std::nullopt);
+        follows_mirror = mirror.works();
+    }
+
+    /// Wraps a callback. It sees the present local tree, and a turn follows it.
+    template <class F>
+    auto later(F f) {
+        return alive.guard([this, then = std::move(f)](auto value) mutable {
+            follow();
+            node.turn_soon();
+            then(std::move(value));
+        });
+    }
+
+    /// Runs `job(files&)`, which returns a `result`, and passes that to `done`. A failed sync stops the node instead.
+    template <class Job, class Done>
+    void run(lane on, Job job, Done done) {
+        offload(
+            node, on, [on_disk = disk, work = std::move(job)]() mutable { return work(*on_disk); },
+            later([this, then = std::move(done)](auto outcome) mutable {
+                if (outcome.error() == failed_sync)
+                    return node.fail("syncing a large file or its record failed, this node stops (" +
+                                     make_error_code(errc::io_error).message() + ")");
+                if (outcome.error() != errc::halted) then(std::move(outcome));
+            }));
+    }
+
+    /// Call when a place of the content did not give the right bytes.
+    void failed(const content_hash& manifest, const place& at) {
+        known_content* const c = known.find(manifest);
+        if (!c || catalog::has_failed(*c, at) || std::ranges::count(known.places_of(*c), at) == 0) return;
+        sometimes(probe::source_file_failed);
+        c->failed.push_back(at);
+        suspects.insert(manifest);
+        known.fresh.has_lost_place = known.fresh.has_changed = true;
+        node.turn_soon();
+    }
+};
+
+inline std::uint64_t size_of(std::span<const content::chunk_ref> chunks) {
+    std::uint64_t bytes = 0;
+    for (const content::chunk_ref& chunk : chunks) bytes += chunk.bytes;
+    return bytes;
+}
+
+/// The first chunks, up to about `bytes`.
+inline chunk_list first_piece(std::span<const content::chunk_ref> chunks, std::size_t bytes) {
+    chunk_list piece;
+    for (std::size_t sum = 0; piece.size() < chunks.size() && sum <= bytes; sum += piece.back().bytes)
+        piece.push_back(chunks[piece.size()]);
+    return piece;
+}
+
+/// Leaves out each chunk that equals the one before, as those of a hole do.
+inline chunk_list without_runs(chunk_list chunks) {
+    chunks.erase(std::unique(chunks.begin(), chunks.end()), chunks.end());
+    return chunks;
+}
+
+}  // namespace lockstep::spares

@@ -1,0 +1,51 @@
+// Stores large files once, beyond a budget for spares. Reasons: docs/decisions/0035-stored-once.md.
+//
+// Every chunk of the committed tree is durable on a majority of the voters, in a private copy or in a thin file. Its
+// author keeps a private copy until every voter has it. A node never destroys bytes that the tree or its history needs.
+#pragma once
+
+#include <lockstep/base/config.hpp>
+#include <lockstep/spares/host.hpp>
+#include <lockstep/spares/options.hpp>
+
+namespace lockstep::spares {
+
+/// Runs on the event loop.
+class service : public sync::thin_files {
+public:
+    virtual ~service() = default;
+
+    /// Call once, when the committed tree is that of the snapshot.
+    virtual void open(std::shared_ptr<files> disk) = 0;
+    /// Call before the consensus core starts. `done` gets the positions that earlier runs knew as committed.
+    virtual void recall(cluster_id cluster, unique_function<void(std::vector<log_position>)> done) = 0;
+    virtual void close() = 0;
+    virtual void turn() = 0;
+
+    /// Call with the new states of all entries that have changed, and then with their old ones. `e` may be null.
+    virtual void added(const folder::entry* e) = 0;
+    virtual void removed(const folder::entry* e) = 0;
+
+    virtual void peer_synced(node_id peer, log_index index) = 0;
+
+    virtual void set_budget(std::optional<std::uint64_t> bytes) = 0;
+    /// Drops and makes spares without the usual pauses, and removes twins. `done` may run inside the call.
+    virtual void apply_budget(unique_function<void()> done) = 0;
+    /// Call repeatedly while a member is to be dropped. False until the last data member has all spares.
+    virtual bool may_lose_member() = 0;
+
+    virtual spares::status status() const = 0;
+    /// Whether this content of the tree is in the directory, and has no spare.
+    virtual bool is_thin(const content_hash& manifest) const = 0;
+    /// The size of the files of the tree whose contents the packs need not keep.
+    virtual std::uint64_t unpacked_bytes() const = 0;
+};
+
+/// Calls neither `node` nor `mirror` before open(). Both must outlive the service.
+LOCKSTEP_DECL std::unique_ptr<service> make_service(host& node, directory& mirror, const settings& limits);
+
+}  // namespace lockstep::spares
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <lockstep/spares/impl/service.ipp>
+#endif
