@@ -1,6 +1,6 @@
 // Checks that a node has a command's manifest and all its chunks before it applies the command. The node needs them to
-// build the file and to serve its peers. A node without space for them is exempt: it accepts entries that a majority
-// has already committed.
+// build the file and to serve its peers. Only an entry that was committed before it reached the node's log may be
+// excused: by a full disk, or because the file may be thin.
 // Source: docs/architecture.md, "The log carries decisions, chunks carry contents".
 #pragma once
 
@@ -12,6 +12,8 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -20,17 +22,28 @@ namespace lockstep::sim {
 class chunks_before_apply {
 public:
     /// `holds` tells whether a node's store has a chunk. `damaged` tells whether a node may have lost stored data.
+    /// `is_excused` tells whether a node may go without a committed content of this size.
     chunks_before_apply(world& w, std::function<bool(node_id, const content_hash&)> holds,
-                        std::function<bool(node_id)> damaged, needed_chunks needed = {})
-        : world_(w), holds_(std::move(holds)), damaged_(std::move(damaged)), needed_(needed) {}
+                        std::function<bool(node_id)> damaged, needed_chunks needed = {},
+                        std::function<bool(node_id, std::uint64_t)> is_excused = {})
+        : world_(w), holds_(std::move(holds)), damaged_(std::move(damaged)), needed_(needed),
+          is_excused_(std::move(is_excused)) {}
     chunks_before_apply(const chunks_before_apply&) = delete;
     chunks_before_apply& operator=(const chunks_before_apply&) = delete;
 
+    /// Call when the entries from `first` to `last` become durable. `committed` is the cluster's index before that.
+    void logged(node_id node, log_index first, log_index last, log_index committed) {
+        std::set<log_index>& open = undecided_[node];
+        open.erase(open.lower_bound(first), open.end());
+        for (log_index i = std::max(first, committed + 1); i <= last; ++i) open.insert(i);
+    }
+
     void applied(node_id node, const raft::entry& e) {
+        const bool was_undecided = undecided_[node].erase(e.index) != 0;
         if (e.kind != raft::entry_kind::command || !is_chunked_command(e.data.view()) || damaged_(node)) return;
         const auto command = decode_command(e.data);
         const auto names = command ? needed_.of(*command) : std::vector<content_hash>();
-        if (names.empty()) return;
+        if (names.empty() || (!was_undecided && is_excused_ && is_excused_(node, command->size))) return;
         ++looks_;
         if (std::ranges::all_of(names, [&](const content_hash& name) { return holds_(node, name); })) return;
         world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " applies index " +
@@ -46,6 +59,8 @@ private:
     std::function<bool(node_id, const content_hash&)> holds_;
     std::function<bool(node_id)> damaged_;
     needed_chunks needed_;
+    std::function<bool(node_id, std::uint64_t)> is_excused_;
+    std::map<node_id, std::set<log_index>> undecided_;  ///< when they were logged; until they are applied
     std::uint64_t looks_ = 0;
 };
 

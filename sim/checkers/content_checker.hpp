@@ -1,9 +1,10 @@
 // Checks that every content in the committed tree is always on a majority of disks, in the log or
-// completely in the chunk store. A damaged disk counts as a holder, since it may have lost the content.
+// as chunks in packs and plain files. A damaged disk counts as a holder, since it may have lost the content. So does a
+// disk whose own user has changed the file.
 // The rest of the majority must still have it. After a change of the voters, a majority of the earlier voters is
 // enough until a member is dropped: a demoted member still serves its chunks.
 // A witness may stand in for one holder.
-// Source: docs/decisions/0015 and 0016.
+// Source: docs/decisions/0015, 0016 and 0035.
 #pragma once
 
 #include <sim/checkers/needed_chunks.hpp>
@@ -28,7 +29,7 @@ struct content_view {
     bool known = false;                               ///< the node runs, and its log and store are open
     bool damaged = false;                             ///< its disk has lost data
     log_index base, durable;                          ///< log range; the last one seen if the node is down
-    std::function<bool(const content_hash&)> stored;  ///< whether its store has a chunk
+    std::function<bool(const content_hash&)> stored;  ///< whether its disk has a chunk, or is excused
 };
 
 class content_checker final : public checker {
@@ -98,9 +99,9 @@ private:
         });
     }
 
-    /// A node that is down is assumed to hold the contents of its log and snapshot as last seen.
+    /// A node that is down is assumed to hold the inline contents of its log and snapshot as last seen.
     bool holds(const content_view& v, const folder::entry& e) const {
-        if (!v.known) return v.durable >= e.content_version;
+        if (!v.known && e.manifest.empty()) return v.durable >= e.content_version;
         if (e.manifest == content_hash{})
             return (e.content_version > v.base && e.content_version <= v.durable) || v.stored(e.hash);
         const auto names = chunks_.find(e.manifest);

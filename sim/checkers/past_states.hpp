@@ -1,6 +1,7 @@
 // Reads the history of random nodes at random times. A node's tree at an index must equal the committed tree of that
 // index, or be refused. An old content must have its hash, or be refused. Without a limit or a fault of the disk, only what
-// the node has never seen may be refused. In some runs it also purges and trims.
+// the node has never seen may be refused, or a thin version that no reachable node has.
+// In some runs it also purges and trims.
 // Source: docs/operating/history.md.
 #pragma once
 
@@ -47,6 +48,16 @@ public:
 
     past_states(world& w, settings how, find_reader find)
         : world_(w), how_(how), find_(std::move(find)), random_(w.fork("past states")) {}
+
+    /// Optional. Tells whether a node can get a version that it has seen.
+    std::function<bool(node_id, const folder::entry&)> must_serve;
+    /// Optional. Called when a node reports the end of a purge, with a former content of that path.
+    std::function<void(node_id, const content_hash&)> on_purged;
+
+    /// Whether the node's history has to keep the tree of this index.
+    bool must_remember(node_id node, log_index index) const {
+        return how_.keeps_all && seen_.contains(node) && seen_.at(node).contains(index);
+    }
 
     /// Call with the committed tree after each entry that a node applies.
     void applied(node_id node, log_index index, const folder::tree& tree) {
@@ -95,7 +106,7 @@ private:
                                               range.newest.value));
         reader.tree_at({index}, [this, node, &reader, index](const history::past_tree& past) {
             if (past.refused == history::refusal::none) check(node, reader, index, past.tree);
-            else if (how_.keeps_all && seen_[node].contains(index)) wrong(node, "refuses its tree", index);
+            else if (must_remember(node, index)) wrong(node, "refuses its tree", index);
         });
     }
 
@@ -110,18 +121,29 @@ private:
         });
         if (files.empty()) return;
         const folder::entry file = files[random_.below(files.size())];
-        if (how_.erases && goes_on_ && random_.one_in(12)) erase(reader, *tree.path_of(file.id));
-        reader.open(file, [this, node, index, file](history::past_content content) {
+        if (how_.erases && goes_on_ && random_.one_in(12)) erase(node, reader, file, *tree.path_of(file.id));
+        const bool was_within_reach = is_within_reach(node, file);
+        reader.open(file, [this, node, index, file, was_within_reach](history::past_content content) {
             if (content.refused == history::refusal::none)
                 read_on(std::make_shared<reading>(reading{node, index, file, std::move(content.next)}));
-            else if (how_.keeps_all && seen_[node].contains(index))
+            else if (must_remember(node, index) && was_within_reach && is_within_reach(node, file))
                 wrong(node, "lacks the content of " + file.where.name, index);
         });
     }
 
-    void erase(history::reader& reader, std::string path) {
-        if (random_.one_in(2)) reader.trim([] {});
-        else reader.purge(std::move(path), purge_timeout, [](const history::purge_result&) {});
+    bool is_within_reach(node_id node, const folder::entry& file) const {
+        return how_.keeps_all && (!must_serve || must_serve(node, file));
+    }
+
+    void erase(node_id node, history::reader& reader, const folder::entry& file, std::string path) {
+        if (random_.one_in(2)) return reader.trim([] {});
+        const folder::entry* const now = trees_.rbegin()->second.find(file.id);
+        const bool is_former = !now || now->hash != file.hash;
+        reader.purge(std::move(path), purge_timeout,
+                     [this, node, is_former, hash = file.hash](const history::purge_result& r) {
+                         if (on_purged && is_former && r.refusal.empty() && r.waiting_for.empty())
+                             on_purged(node, hash);
+                     });
     }
 
     struct reading {
