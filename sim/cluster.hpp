@@ -156,6 +156,8 @@ protected:
     virtual standing standing_of(node_id id) { return {core_of(id), 0, 0}; }
     /// Whether a node that stops itself for this reason is right to do so, and must stay down.
     virtual bool is_meant_to_stop(machine&, const std::string& /*why*/) { return false; }
+    /// The number that an expectation about files asks for, or nothing if the node is down.
+    virtual std::optional<std::uint64_t> count_files(const expectation&) const { return std::nullopt; }
     /// Whether a client received the answer to the operation with this number.
     virtual bool is_answered(std::uint64_t) const { return false; }
 
@@ -375,6 +377,9 @@ private:
             if (is_answered(e.number) != (e.kind == expectation::what::answered)) missed(e, {});
         } else if (e.of_members()) {
             if (!holds(e, census_.committed())) missed(e, "; " + members_in_words(census_));
+        } else if (e.counts_files()) {
+            const auto count = count_files(e);
+            if (count != e.number) missed(e, count ? "; it has " + std::to_string(*count) : "; it is not running");
         } else if (e.kind == expectation::what::has) {
             if (!machines_[e.node.value - 1]->disk().find(std::string(root_path) + "/" + e.path)) missed(e, {});
         } else if (const standing now = standing_of(e.node); !holds(e, now.core, now.synced)) {

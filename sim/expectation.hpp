@@ -30,16 +30,18 @@ struct expectation {
         unanswered,
         down,  ///< the node is not running
         leads,
-        follows,    ///< the node is a follower or a candidate
-        votes,      ///< the committed configuration lists the node as a voter, and is not joint
-        learns,     ///< it lists the node as a learner
-        removed,    ///< it has dropped the node
-        has,        ///< the node's directory has something at `path`
-        term,       ///< the node's current term is `number`
-        last_term,  ///< the node's last log entry has term `number`
-        committed,  ///< the node's commit index is at least `number`
-        synced,     ///< the node's directory reflects at least `number` entries
-        events,     ///< the run took at most `number` events; detects busy loops
+        follows,     ///< the node is a follower or a candidate
+        votes,       ///< the committed configuration lists the node as a voter, and is not joint
+        learns,      ///< it lists the node as a learner
+        removed,     ///< it has dropped the node
+        has,         ///< the node's directory has something at `path`
+        term,        ///< the node's current term is `number`
+        last_term,   ///< the node's last log entry has term `number`
+        committed,   ///< the node's commit index is at least `number`
+        synced,      ///< the node's directory reflects at least `number` entries
+        thin,        ///< the node has exactly `number` thin files
+        unwritable,  ///< the node reports exactly `number` paths that it cannot write
+        events,      ///< the run took at most `number` events; detects busy loops
     };
     what kind = what::reached;
     duration at{};  ///< time of the check; expectations about the whole run are checked at its end
@@ -54,13 +56,14 @@ struct expectation {
     bool of_probe() const noexcept { return kind == what::reached || kind == what::not_reached; }
     bool of_operation() const noexcept { return kind == what::answered || kind == what::unanswered; }
     bool of_members() const noexcept { return kind >= what::votes && kind <= what::removed; }
+    bool counts_files() const noexcept { return kind == what::thin || kind == what::unwritable; }
     bool has_number() const noexcept { return kind >= what::term; }
 };
 
 /// The keywords used in scenario files, indexed by expectation::what.
 inline constexpr std::string_view expectation_names[] = {
-    "reached", "not-reached", "answered", "unanswered", "down",      "leads",     "follows", "votes",
-    "learns",  "removed",     "has",      "term",       "last-term", "committed", "synced",  "events"};
+    "reached", "not-reached", "answered", "unanswered", "down",      "leads",  "follows", "votes",      "learns",
+    "removed", "has",         "term",     "last-term",  "committed", "synced", "thin",    "unwritable", "events"};
 
 inline std::string to_text(const expectation& e) {
     const std::string what(expectation_names[static_cast<std::size_t>(e.kind)]);

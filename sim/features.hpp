@@ -60,6 +60,9 @@ void for_each_feature(const tunables& t, F f) {
     f("readers", t.readers);
     f("witness", t.witnesses);
     f("lies", on(t.lies));
+    f("budgets", on(has_budgets(t)));
+    f("no-reflinks", t.disks_without_clones);
+    f("state-disk", on(t.state_disk));
     f("upgrades", on(t.upgraded_max != duration::zero()));
 }
 

@@ -61,6 +61,8 @@ struct drawing {
     bool swarm = false;
     /// Change the members. If false, one folder run in three does with `swarm`, and every other run of a machine.
     bool members = false;
+    /// Give the nodes of a folder budgets for spares. If false, every other run has them with `swarm`.
+    bool budgets = false;
 };
 
 /// The nodes that vote from the beginning, and those that may join later.

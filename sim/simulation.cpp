@@ -3,13 +3,12 @@
 
 #include <sim/checkers/absent_files.hpp>
 #include <sim/checkers/barrier_promise.hpp>
-#include <sim/checkers/chunks_before_apply.hpp>
-#include <sim/checkers/content_checker.hpp>
 #include <sim/checkers/final_tree.hpp>
 #include <sim/checkers/folder_checkers.hpp>
 #include <sim/checkers/log_file_checker.hpp>
 #include <sim/checkers/past_states.hpp>
 #include <sim/checkers/stood_somewhere.hpp>
+#include <sim/checkers/stored_contents.hpp>
 #include <sim/checkers/taken_names.hpp>
 #include <sim/checkers/trees_equal.hpp>
 #include <sim/cluster.hpp>
@@ -40,9 +39,7 @@ class folder_cluster final : public cluster<folder_program> {
 public:
     folder_cluster(const scenario& what, const run_hooks& hooks)
         : cluster(what, hooks),
-          contents_([this] { return content_views(); }, founders_of(what), {history_, what.tuned.node.cuts}),
-          folders_(w_, root_path, history_, what.tuned,
-                   [this](node_id id) -> const node_type* { return node_of(*machines()[id.value - 1]); }) {
+          folders_(w_, root_path, history_, what.tuned, [this](node_id id) { return running(id); }) {
         std::map<node_id, const sim_disk*> disks;
         for (auto& m : machines()) {
             if (has_files(m->id())) disks.emplace(m->id(), &m->disk());
@@ -54,11 +51,12 @@ public:
                 w_, *m, is_reader ? folders_.add_reader(*m) : history_, what.tuned, root_path,
                 [this, id = m->id()](duration timeout, auto done) { ask_barrier(id, timeout, std::move(done)); }));
             m->set_state(state_path());
-            if (what.tuned.state_apart) make_state_directory(m->disk());
+            if (what.tuned.state_apart) make_state_directory(*m);
             if (!has_files(m->id())) users_.back()->leave();
             if (members().has_data(m->id()) && what.tuned.ignores) add_private_user(*m, *users_.back());
             if (members().has_data(m->id()) && what.tuned.feed && what.tuned.node.history.enabled)
                 add_feed_client(m->id(), *users_.back());
+            contents_.watch(*m);
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
         }
         faults_->disks().set_wiping([this](machine& m) { return wiping(m); });
@@ -66,9 +64,13 @@ public:
         watch_messages(
             [this](node_id from, node_id to, const envelope_body& m) {
                 folders_.said(from, to, m);
+                contents_.said_other(from, to, m);
                 roles_.said_other(from, to, m);
             },
-            [this](node_id from, node_id to, const envelope_body& m) { folders_.heard(from, to, m); });
+            [this](node_id from, node_id to, const envelope_body& m) {
+                folders_.heard(from, to, m);
+                contents_.heard_other(from, to, m);
+            });
         log_files_ = std::make_unique<log_file_checker>(disks, root_path);
         trees_ = std::make_unique<trees_equal>(std::move(disks), root_path,
                                                what.tuned.coarse_disks == 0 ? 1 : what.tuned.stamp_grain.count());
@@ -103,7 +105,12 @@ public:
         faults_->set_copies(
             [this](machine& m, bool is_clone) { return copies_.start(m, options_of(m.id()), is_clone); });
         rollbacks_.on_unaware = [this](node_id id) { runs_rolled_back(id); };
+        past_.must_serve = [this](node_id id, const auto& file) {
+            return contents_.must_serve(id, file, reaches_all());
+        };
+        past_.on_purged = [this](node_id id, const content_hash& hash) { contents_.purged(id, hash); };
         add_onlooker(roles_);
+        add_onlooker(contents_);
         add_checker(rollbacks_);
         add_checker(copies_);
         add_checker(*trees_);
@@ -117,11 +124,13 @@ private:
     std::string state_path() const {
         return what_.tuned.state_apart ? "/state" : std::string(root_path) + "/.lockstep";
     }
-    void make_state_directory(sim_disk& disk) const {
+    void make_state_directory(machine& m) const {
+        sim_disk& disk = m.disk();
         const auto top = disk.open_directory(sim_disk::user, "/").value();
         (void)disk.make_directory(top, state_path().substr(1), 0700);
         (void)disk.sync_directory(top);
         disk.close(top);
+        if (what_.tuned.state_disk) disk.mount(disk.make_volume(m.options().disk), state_path()).value();
     }
 
     void add_private_user(machine& m, machine_users& u) {
@@ -176,7 +185,8 @@ private:
     /// number if there are several file systems. A start without the marker is then rightly refused.
     bool is_known_without_marker(machine& m) const {
         const inode_ptr top = m.disk().find(root_path);
-        return m.id().value > what_.tuned.mounts || (top && top->birth_ns % 1'000'000'000 != 0);
+        const bool has_one_disk = m.id().value > what_.tuned.mounts && !what_.tuned.state_disk;
+        return has_one_disk || (top && top->birth_ns % 1'000'000'000 != 0);
     }
     /// Whether the run is free of faults that could make a node unreachable from the leader.
     bool reaches_all() const {
@@ -261,6 +271,7 @@ private:
         node_options o = what_.tuned.node;
         o.id = id;
         o.directory = root_path;
+        o.spare_max = budget_of(what_.tuned, id);
         if (what_.tuned.state_apart) {
             o.state_directory = state_path();
             o.state_check_interval = node_options{}.state_check_interval;
@@ -284,9 +295,7 @@ private:
         folders_.started(id, faults_->atlas().is_damaged(id));
         const auto tell = [this, &m, who = s.who](const report& r) { reported(m, who, r); };
         auto p = std::make_shared<folder_program>(std::move(o), s, tell);
-        p->on_end = [lacked_room = lacked_room_, id](const node_type& node) {
-            if (node.gate().passed() != 0) lacked_room->insert(id);
-        };
+        p->on_end = contents_.on_end(id);
         p->node.on_applied = [this, id](const raft::entry& e, const folder::tree& tree) {
             applied(id, e, tree.digest());
             if (!has_files(id)) return;
@@ -295,12 +304,11 @@ private:
                 past_.applied(id, e.index, tree);
                 past_.saved(id, program_of(id)->core()->base().index);
             }
-            contents_.applied(e);
+            contents_.entry_applied(id, e);
             whole_.applied(e);
             rollbacks_.applied(id, e);
             for (auto& u : users_)
                 if (u->ignored) u->ignored->applied(e);
-            with_chunks_.applied(id, e);
             if (e.kind == raft::entry_kind::command) accepted(e, tree);
         };
         p->node.on_installed = [this, id](log_position at, const folder::tree& tree) {
@@ -380,32 +388,19 @@ private:
         }
     }
 
-    node_type* node_of(const machine& m) const {
-        folder_program* p = program_of(m.id());
-        return p ? &p->node : nullptr;
-    }
+    node_type* running(node_id id) const { return program_of(id) ? &program_of(id)->node : nullptr; }
+    node_type* node_of(const machine& m) const { return running(m.id()); }
 
     history::reader* history_of(node_id id) const {
         folder_program* p = program_of(id);
         return p && has_files(id) && p->core() && !p->node.failed() ? &p->node.history() : nullptr;
     }
 
-    std::vector<content_view> content_views() {
-        std::vector<content_view> out;
-        for (auto& m : machines()) {
-            const node_type* node = node_of(*m);
-            content_view v;
-            v.node = m->id();
-            v.damaged = faults_->atlas().is_damaged(m->id());
-            v.known = node && node->core() && node->chunks().works();
-            v.durable = record().log(m->id()).last();
-            if (v.known) {
-                v.base = node->core()->base().index;
-                v.stored = [node](const content_hash& hash) { return node->chunks().holds(hash); };
-            }
-            out.push_back(std::move(v));
-        }
-        return out;
+    std::optional<std::uint64_t> count_files(const expectation& e) const override {
+        if (!history_of(e.node)) return std::nullopt;
+        node_type& node = program_of(e.node)->node;
+        return e.kind == expectation::what::thin ? node.spares().status().thin_files
+                                                 : node.status().unwritable.first.size();
     }
 
     /// Returns the state that the node's status must show once it has settled.
@@ -454,7 +449,7 @@ private:
             if (const auto wanted = state_wanted(m->id()); s.state != wanted) text += ", expected state " + wanted;
             text += "; ";
         }
-        return text + difference();
+        return text + contents_.wrong_spares() + difference();
     }
 
     /// Returns an empty string once every edit has been detected, decided and written on all nodes.
@@ -499,6 +494,7 @@ private:
         if (some([](const node_status& s) { return !s.locks.empty(); })) return "a lock is held";
         if (some([&](const node_status& s) { return looks_on(s); })) return "a node is still scanning";
         if (!difference().empty()) return "trees differ";
+        if (!are_some_left_out() && !contents_.wrong_spares().empty()) return "the spares are not the newest that fit";
         for (auto& m : machines()) {
             const auto& feed = users_[m->id().value - 1]->feed;
             if (!feed || !takes_part(m->id()) || m->id().value <= what_.tuned.disks_without_case) continue;
@@ -551,9 +547,9 @@ private:
         }
         if (node_type* node = node_of(*machines().front())) r.conflicts = node->status().conflicts;
         r.contents = history_.contents().size();
-        r.chunked = with_chunks_.looks();
+        r.chunked = contents_.apply_looks();
         r.installed = installed_;
-        r.content_looks = contents_.looks() + whole_.looks();
+        r.content_looks = contents_.majority_looks() + whole_.looks();
     }
 
     static constexpr duration look_max = std::chrono::seconds(10);
@@ -564,21 +560,7 @@ private:
     upgrade_plan upgrades_{w_, what_};
     std::map<node_id, time_point> looked_;  ///< when each node was last seen without pending hints
     edit_history history_;
-    content_checker contents_;
     stood_somewhere whole_{w_, history_, [this](node_id id) { return faults_->atlas().is_damaged(id); }};
-    /// Nodes that accepted committed entries without their contents because the disk was full. They may apply these
-    /// entries after a restart. The set is shared with the programs, which outlive this member.
-    std::shared_ptr<std::set<node_id>> lacked_room_ = std::make_shared<std::set<node_id>>();
-    chunks_before_apply with_chunks_{
-        w_,
-        [this](node_id id, const content_hash& hash) { return program_of(id)->node.chunks().holds(hash); },
-        // A failed chunk store reports every chunk as missing.
-        [this](node_id id) {
-            const node_type& node = program_of(id)->node;
-            const bool lacked_room = node.gate().passed() != 0 || lacked_room_->contains(id);
-            return lacked_room || faults_->atlas().is_damaged(id) || !node.chunks().works();
-        },
-        {history_, what_.tuned.node.cuts}};
     folder_checkers<node_type> folders_;
     std::unique_ptr<trees_equal> trees_;
     std::unique_ptr<log_file_checker> log_files_;
@@ -588,6 +570,8 @@ private:
     mount_faults mounts_{w_, root_path};
     absent_files absent_{w_, history_};
     past_states past_{w_, past_states::settings_of(what_), [this](node_id id) { return history_of(id); }};
+    stored_contents<node_type> contents_{
+        w_, what_, history_, members(), faults_->atlas(), past_, std::bind_front(&folder_cluster::running, this)};
     restore_faults restores_{w_, root_path};
     wrong_options mistakes_;
     std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine
@@ -597,7 +581,7 @@ private:
                       {[this](node_id id) { return history_of(id) ? &program_of(id)->node.locks() : nullptr; },
                        [this](node_id id, time_point since) { return told_of_edits(id, since); }}};
     final_tree final_{machines(), users_, members(), faults_->atlas(), root_path, history_};
-    site site_{w_, members(), machines(), [this](node_id id) { return node_of(*machines()[id.value - 1]); }};
+    site site_{w_, members(), machines(), [this](node_id id) { return running(id); }};
     lying_readers liars_{site_, [this](const shared_bytes& frame) { overlook(frame); }};
     member_roles roles_{w_, members(), [this](node_id id) {
                             const raft::core& core = *program_of(id)->core();

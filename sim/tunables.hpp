@@ -24,6 +24,8 @@ struct tunables {
         node.reserve_bytes = 0;                        // a reserve of the real size would slow every run down
         node.state_check_interval = duration::zero();  // needed only where users remove `.lockstep`
         node.history.age = std::chrono::days(10);      // a scenario cannot express a month
+        node.spares.check_every = node.history.age;    // likewise
+        node.spare_max = all_spares;                   // see budget_of()
         node.history.enabled = false;                  // drawn for most seeds; a scenario asks for it
     }
 
@@ -72,16 +74,37 @@ struct tunables {
     std::uint64_t learners = 0, readers = 0, witnesses = 0;
     std::uint64_t lock_users = 0;  ///< scripts that update a counter under a lock, on the machines in turn
     bool lies = false;             ///< readers send every kind of message
+    /// The machines whose budget for spares is 0, and those with `spare_max`, as digits. The others keep all spares.
+    std::uint64_t no_spares = 0, few_spares = 0;
+    std::uint64_t spare_max = 10'000;
+    std::uint64_t disks_without_clones = 0;  ///< the first N machines have no reflinks
+    bool state_disk = false;                 ///< with `state_apart`: the state has a file system of its own
 };
 
+inline bool lists(std::uint64_t digits, node_id machine) {
+    while (digits != 0 && digits % 10 != machine.value) digits /= 10;
+    return digits != 0;
+}
+
 inline newcomer_role role_of(const tunables& t, node_id machine) {
-    const auto lists = [machine](std::uint64_t digits) {
-        while (digits != 0 && digits % 10 != machine.value) digits /= 10;
-        return digits != 0 && machine.value != 1;  // the founder has no invitation
-    };
-    if (lists(t.witnesses)) return newcomer_role::witness;
-    if (lists(t.readers)) return newcomer_role::reader;
-    return lists(t.learners) ? newcomer_role::learner : newcomer_role::member;
+    if (machine.value == 1) return newcomer_role::member;  // the founder has no invitation
+    if (lists(t.witnesses, machine)) return newcomer_role::witness;
+    if (lists(t.readers, machine)) return newcomer_role::reader;
+    return lists(t.learners, machine) ? newcomer_role::learner : newcomer_role::member;
+}
+
+inline std::uint64_t budget_of(const tunables& t, node_id machine) {
+    if (lists(t.no_spares, machine)) return 0;
+    return lists(t.few_spares, machine) ? t.spare_max : all_spares;
+}
+inline bool has_budgets(const tunables& t) { return t.no_spares != 0 || t.few_spares != 0; }
+/// Whether users write files that are large enough to become thin, or twins.
+inline bool has_thin_sizes(const tunables& t) { return t.node.spares.thin_bytes_min <= ordered_bytes_max; }
+
+inline user_options user_options_of(const tunables& t) {
+    user_options user = t.user;
+    user.numbers_lines = has_thin_sizes(t);
+    return user;
 }
 
 /// Calls f(name, value, low, high) for each tunable, in a fixed order. `T` is tunables or const tunables. Values are
@@ -269,6 +292,15 @@ void for_each_tunable(T& t, F f) {
     number("witnesses", t.witnesses, 0, 98'765'432);
     flag("lies", t.lies);
     number("lock-users", t.lock_users, 0, 18);
+    number("thin-min", t.node.spares.thin_bytes_min, 256, 1 << 20);
+    number("no-spares", t.no_spares, 0, 987'654'321);
+    number("few-spares", t.few_spares, 0, 987'654'321);
+    number("spare-max", t.spare_max, 1, 1 << 30);
+    time("refill-after", t.node.spares.refill_after, milliseconds(100), seconds(60));
+    time("draft-kept-for", t.node.spares.draft_kept_for, milliseconds(500), seconds(60));
+    time("check-every", t.node.spares.check_every, seconds(1), std::chrono::days(10));
+    number("disks-without-clones", t.disks_without_clones, 0, 9);
+    flag("state-disk", t.state_disk);
 }
 
 /// Disables random faults.
@@ -289,6 +321,7 @@ inline void make_quiet(tunables& t) {
 inline disk_options first_disk(const tunables& t, node_id node) {
     disk_options disk;
     disk.exchanges = node.value > t.disks_without_exchange;
+    disk.clones = node.value > t.disks_without_clones;
     disk.shared = node.value <= t.shared_disks;
     disk.tells_case = node.value > t.disks_without_case;
     if (node.value > t.coarse_disks) return disk;
@@ -312,6 +345,7 @@ inline clock_options first_clock(const world& w, const tunables& t, node_id node
 /// Adjusts tunables that depend on each other, so that their combination is valid.
 inline void make_legal(tunables& t) {
     if (t.readers != 0) t.messages = false;  // that model sends only to nodes that it can dial
+    if (!t.state_apart) t.state_disk = false;
     auto& raft = t.node.raft;
     raft.election_timeout_min = std::max(raft.election_timeout_min, 3 * raft.heartbeat_interval);
     raft.election_timeout_max = std::max(raft.election_timeout_max, raft.election_timeout_min * 3 / 2);

@@ -8,9 +8,20 @@
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/folder/command.hpp>
 
+#include <iterator>
 #include <vector>
 
 namespace lockstep::sim {
+
+inline std::vector<content_hash> chunks_of(byte_view rest, const content::chunking& cuts) {
+    std::vector<content_hash> names;
+    while (!rest.empty()) {
+        const std::size_t size = content::next_cut(rest, cuts);
+        names.push_back(sha256(rest.first(size)));
+        rest = rest.subspan(size);
+    }
+    return names;
+}
 
 class needed_chunks {
 public:
@@ -26,14 +37,12 @@ public:
         if (!manifest) return {};
         std::vector<content_hash> names{sha256(command.content.view())};
         for (const content::chunk_ref& ref : manifest->refs) names.push_back(ref.hash);
-        if (manifest->level == 1 || !history_) return names;
-        // stood_somewhere reports a content that the history lacks.
-        for (byte_view rest = history_->bytes_of(command.hash); !rest.empty();) {
-            const std::size_t size = content::next_cut(rest, cuts_);
-            names.push_back(sha256(rest.first(size)));
-            rest = rest.subspan(size);
-        }
+        if (manifest->level != 1) std::ranges::copy(data_of(command), std::back_inserter(names));
         return names;
+    }
+    /// Only the content's chunks. Empty for a content that no user wrote, which stood_somewhere reports.
+    std::vector<content_hash> data_of(const folder::command& command) const {
+        return history_ ? chunks_of(history_->bytes_of(command.hash), cuts_) : std::vector<content_hash>();
     }
 
 private:

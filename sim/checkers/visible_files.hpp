@@ -1,6 +1,6 @@
 // Checks that a file is never partial or missing while a node replaces it. From the moment it is visible, a file must
 // hold a complete version that a user closed or the cluster committed. A node must not leave the path of a committed
-// file empty, unless its file system cannot exchange two names.
+// file empty, unless its file system cannot exchange two names. It never writes to a file that a user has open.
 // Source: README, "What it promises"; docs/traps.md, "The watched directory" 8, 11.
 #pragma once
 
@@ -47,6 +47,12 @@ public:
     bool sets_back = false;
 
 private:
+    void altering(const disk_inode& file, alteration how) override {
+        if (disk_.actor() == sim_disk::user || how == alteration::unlink || file.open < 2) return;
+        if (disk_.is_open_by_user(file))
+            world_.fail(exit_class::correctness,
+                        "node " + std::to_string(node_.value) + " writes to a file that a user has open");
+    }
     void node_changed(const disk_inode& directory, event_kind kind, bool is_directory, std::string_view name) override {
         if (kind == event_kind::closed_write) return;
         const auto where = path_on(disk_, directory);

@@ -407,6 +407,7 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
     app.add_option("--faulty", r.faulty_s, "seconds of virtual time with edits and faults (default: 20)");
     app.add_flag("--no-faults", r.no_faults, "inject no faults");
     app.add_flag("--members", r.how.members, "change the members in every run (default: in one swarm run in three)");
+    app.add_flag("--budgets", r.how.budgets, "limit the spares in every run (default: in every other swarm run)");
     app.add_flag("--swarm", r.how.swarm, "draw every option at random, and allow every kind of fault");
     app.add_flag("--check-determinism", r.twice, "run each seed twice, and fail if the traces differ");
     app.add_flag("--keep-going", r.keep_going, "continue after a failure");
@@ -444,8 +445,8 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
         if (option->count() != 0 && option->get_expected_max() != 0 && option->as<std::string>().empty())
             return complain(option->get_name() + ": is empty");
     if (app.count("--scenario") != 0)
-        for (const char* said : {"--nodes", "--faulty", "--no-faults", "--swarm", "--members", "--swarm-seeds",
-                                 "--shard", "--time-limit", "--keep-going", "--all-probes"})
+        for (const char* said : {"--nodes", "--faulty", "--no-faults", "--swarm", "--members", "--budgets",
+                                 "--swarm-seeds", "--shard", "--time-limit", "--keep-going", "--all-probes"})
             if (app.count(said) != 0)
                 return complain(std::string(said) + " cannot be combined with --scenario, which sets all options");
     if (r.json && (r.verbose || r.probes))

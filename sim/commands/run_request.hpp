@@ -37,6 +37,7 @@ struct run_request {
         if (no_faults) text += " --no-faults";
         if (how.swarm) text += " --swarm";
         if (how.members) text += " --members";
+        if (how.budgets) text += " --budgets";
         return text + (twice ? " --check-determinism" : "");
     }
     /// The same for the run of `seed` from a file that holds `s`.
@@ -57,6 +58,7 @@ struct run_request {
         if (no_faults) text += ", without faults";
         if (how.swarm) text += ", swarm";
         if (how.members) text += ", changing members";
+        if (how.budgets) text += ", with budgets";
         if (shards != 1) text += ", shard " + std::to_string(shard) + "/" + std::to_string(shards);
         if (!swarm_range.empty()) text += ", swarm seeds " + swarm_range;
         if (!more_scenarios.empty()) text += ", " + std::to_string(more_scenarios.size()) + " scenarios";

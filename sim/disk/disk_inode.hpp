@@ -91,10 +91,11 @@ struct disk_inode {
     std::uint64_t open = 0;     ///< number of open descriptors
     std::uint64_t writers = 0;  ///< descriptors open for writing
     bool locked = false;
-    bool top = false;         ///< the root of its file system
-    bool out_of_use = false;  ///< users avoid this directory, because a missing or extra mount hides their files
-    bool told_gone = false;   ///< watchers were notified of the deletion
-    std::uint64_t mark = 0;   ///< visit marker for the disk's current traversal
+    bool top = false;            ///< the root of its file system
+    bool out_of_use = false;     ///< users avoid this directory, because a missing or extra mount hides their files
+    bool told_gone = false;      ///< watchers were notified of the deletion
+    std::uint64_t rewrites = 0;  ///< counts the changes of the content, except appends
+    std::uint64_t mark = 0;      ///< visit marker for the disk's current traversal
 
     byte_buffer content;  ///< for a symlink, its target
     std::map<std::string, std::shared_ptr<disk_inode>, std::less<>> entries;

@@ -22,7 +22,7 @@ namespace lockstep::sim {
 
 enum class kept_kind : std::uint8_t {
     log,      ///< a segment: votes, terms, entries
-    chunks,   ///< a pack or its index
+    chunks,   ///< a pack, its index, or a content file
     journal,  ///< the records of the directory's known contents
     record,   ///< the node's identity file or snapshot record
 };
@@ -114,12 +114,13 @@ inline std::vector<kept_place> kept_places(const sim_disk& disk, std::string_vie
         return entry == home->entries.end() ? nullptr : entry->second;
     };
     if (const inode_ptr log = below("wal")) detail::add_log(places, *log);
-    if (const inode_ptr chunks = below("chunks"))
-        for (const auto& [name, inode] : chunks->entries)
-            if (name != ".keep")
-                places.push_back({inode, "chunks/" + name, kept_kind::chunks, 0, inode->content.size()});
+    for (const std::string folder : {"chunks", "contents"})
+        if (const inode_ptr chunks = below(folder))
+            for (const auto& [name, inode] : chunks->entries)
+                if (name != ".keep" && inode->links == 1)
+                    places.push_back({inode, folder + "/" + name, kept_kind::chunks, 0, inode->content.size()});
     if (const inode_ptr journal = below("synced")) detail::add_journal(places, journal);
-    for (const char* name : {"identity", "snapshot"})
+    for (const char* name : {"identity", "snapshot", "committed", "checked"})
         if (const inode_ptr record = below(name))
             places.push_back({record, name, kept_kind::record, 0, record->content.size()});
     std::erase_if(places,

@@ -30,6 +30,8 @@ enum class crash_kind : std::uint8_t {
     power,    ///< unsynced changes are lost, kept or torn
 };
 
+enum class alteration : std::uint8_t { append, overwrite, unlink };
+
 /// Receives each directory change, as inotify does.
 class disk_observer {
 public:
@@ -38,6 +40,8 @@ public:
                          std::string_view name) = 0;
     /// Called when a file changes through any of its hard links.
     virtual void file_changed(const disk_inode&, event_kind) {}
+    /// Called before a regular file gets other bytes, or loses a name.
+    virtual void altering(const disk_inode&, alteration) {}
     /// Called after a successful sync. The file's content, or the directory's entries, are durable.
     virtual void synced(const disk_inode&) {}
 };
@@ -86,6 +90,10 @@ public:
     void set_being_synced(fd f) { being_synced_ = inode_of(f); }
     LOCKSTEP_DECL result<> sync_failing(fd f);  ///< returns io_error; a random part of the changes is durable
     LOCKSTEP_DECL result<bool> has_writers(fd f) const;
+    LOCKSTEP_DECL result<bool> is_open_elsewhere(fd f) const;
+    LOCKSTEP_DECL bool is_open_by_user(const disk_inode& file) const;
+    /// Flips a bit in the middle of a file, durably. Raises no event and changes no timestamp.
+    LOCKSTEP_DECL void decay(disk_inode& file);
     /// The files that are open for writing. No program of a simulated machine is hidden from its node.
     LOCKSTEP_DECL std::vector<open_inode> open_files() const;
     std::uint64_t available_bytes() const noexcept { return root_->pool->available_bytes(); }
@@ -238,6 +246,8 @@ private:
     LOCKSTEP_DECL void forget(inode_ptr inode);
     LOCKSTEP_DECL void tell(const inode_ptr& directory, event_kind kind, bool is_directory, std::uint32_t cookie,
                             std::string_view name);
+    LOCKSTEP_DECL void foretell(const disk_inode& file, alteration how);
+    static LOCKSTEP_DECL bool refuses_leases(const disk_inode& file);
     LOCKSTEP_DECL void tell_of(const descriptor& d, event_kind kind);
     LOCKSTEP_DECL bool is_within(inode_ptr inner, const inode_ptr& outer) const;
     LOCKSTEP_DECL bool is_reachable(inode_ptr inode) const;

@@ -213,6 +213,7 @@ public:
         return call(fs_call::write, {}, [&]() -> result<> {
             const inode_ptr original = disk_.inode_of(from.fd_);
             if (original->pool != disk_.inode_of(to.fd_)->pool) return make_error_code(errc::cross_device);
+            if (!original->pool->options.clones) return make_error_code(errc::unsupported);
             byte_buffer content(original->content.size());
             LOCKSTEP_TRY(disk_.read_at(from.fd_, 0, content));
             return disk_.write_at(to.fd_, 0, content);
@@ -227,6 +228,9 @@ public:
     result<> sync_file(file& f) { return sync_of(f, true); }
     result<bool> has_writers(const file& f) {
         return call(fs_call::status, {}, [&] { return disk_.has_writers(f.fd_); });
+    }
+    result<bool> is_open_elsewhere(file& f) {
+        return call(fs_call::status, {}, [&] { return disk_.is_open_elsewhere(f.fd_); });
     }
     result<std::vector<open_inode>> open_files() const { return disk_.open_files(); }
 
@@ -294,6 +298,6 @@ private:
     disk_damage* damage_;
 };
 
-static_assert(file_system<sim_file_system> && clones_files<sim_file_system>);
+static_assert(file_system<sim_file_system> && clones_files<sim_file_system> && tells_other_handles<sim_file_system>);
 
 }  // namespace lockstep::sim

@@ -23,6 +23,7 @@ struct disk_options {
     bool exchanges = true;                    ///< two names can be exchanged atomically; false for FUSE and NFS
     bool shared = false;  ///< a network file system: its users are other clients, whose changes cause no events
     bool ignores_rename_flags = false;  ///< exchange and no_replace report success, and replace the target
+    bool clones = true;                 ///< it has reflinks
 };
 
 struct volume {

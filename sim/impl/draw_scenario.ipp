@@ -1,5 +1,6 @@
 #pragma once
 
+#include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/draw_changes.hpp>
 #include <sim/faults/draw_roles.hpp>
 #include <sim/faults/slow_links.hpp>
@@ -110,6 +111,15 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "erases",
                                           "ignores",
                                           "feed",
+                                          "thin-min",
+                                          "no-spares",
+                                          "few-spares",
+                                          "spare-max",
+                                          "refill-after",
+                                          "draft-kept-for",
+                                          "check-every",
+                                          "disks-without-clones",
+                                          "state-disk",
                                           "round-trip"};
     return std::ranges::find(apart, name) != std::end(apart);
 }
@@ -314,6 +324,8 @@ inline void draw_workload(const world& w, scenario& s) {
         const auto edits = draw_edits(w, node_id(id), s.tuned.user, s.faulty);
         s.edits.insert(s.edits.end(), edits.begin(), edits.end());
     }
+    if (has_budgets(s.tuned))
+        std::ranges::copy(draw_large_edits(w, s.nodes, s.tuned, s.faulty), std::back_inserter(s.edits));
     order_by_time(s.edits);
 }
 
@@ -454,6 +466,8 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     detail::draw_passes(w, how, s.tuned);
     detail::draw_limits(w, s.tuned);
     detail::draw_history(w, how, s.tuned);
+    const bool draws_budgets = how.budgets || (how.swarm && w.fork("has budgets").one_in(2));
+    if (draws_budgets && how.workload == workload_kind::folder) draw_budgets(w, s.nodes, s.tuned);
     make_legal(s.tuned);
     if (how.swarm && how.workload == workload_kind::folder) detail::draw_copies(w, s.tuned, rates);
     s.tuned.user.pause_max =

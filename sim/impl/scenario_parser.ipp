@@ -212,6 +212,9 @@ private:
         });
         if (!known) return "unknown setting \"" + std::string(name) + "\"";
         if (!wanted.empty()) return "set " + std::string(name) + " " + std::string(value) + ": want " + wanted;
+        if (name == "state-disk" && out_.what.tuned.state_disk)
+            check_later(
+                [this]() -> std::string { return out_.what.tuned.state_apart ? "" : "state-disk needs state-apart"; });
         if (name == "learners" || name == "readers" || name == "witnesses")
             check_later([this]() -> std::string { return out_.what.keys ? "" : "roles need the line \"keys\""; });
         return rest();
@@ -342,8 +345,10 @@ private:
             if (e.of_operation() && !has_clients())
                 return word + ": client operations need \"workload consensus\" or \"workload machine\"";
             if (!e.of_operation() && !is_node(e.node)) return no_such_node;
-            if (e.kind == expectation::what::synced && has_clients()) return unavailable(word + " synced:");
-            if (e.kind == expectation::what::has && has_clients()) return unavailable(word + " has:");
+            const bool of_folder =
+                e.kind == expectation::what::synced || e.kind == expectation::what::has || e.counts_files();
+            if (of_folder && has_clients())
+                return unavailable(word + " " + std::string(expectation_names[static_cast<std::size_t>(e.kind)]) + ":");
             return e.at <= out_.what.faulty + out_.what.calm
                        ? ""
                        : word + ": the time must not exceed \"faulty\" plus \"calm\"";

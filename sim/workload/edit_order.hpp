@@ -26,6 +26,9 @@ enum class edit_verb : std::uint8_t {
     link,     ///< create a hard link named `to`
     chmod,    ///< set the mode to `number`, which scenarios write in octal
     touch,
+    copy,   ///< write the file's bytes to `to`, in place
+    read,   ///< keep the file open for reading
+    decay,  ///< the disk changes a bit, without an event or a timestamp
 };
 
 struct edit_order {
@@ -65,11 +68,16 @@ inline constexpr edit_grammar edit_grammars[] = {
     {.name = "link", .to = true},
     {.name = "chmod", .number = edit_number::mode, .opens = true},
     {.name = "touch", .opens = true},
+    {.name = "copy", .to = true, .may_sync = true},
+    {.name = "read", .opens = true},
+    {.name = "decay"},
 };
 inline constexpr std::uint64_t ordered_bytes_max = 1'000'000;
 
 /// Whether users may edit `path`: it must be below the root and outside the node's control directory.
+/// The one exception lets a scenario remove the content files.
 inline bool is_edited_path(std::string_view path) {
+    if (path == ".lockstep/contents") return true;
     for (bool first = true;; first = false) {
         const std::string_view name = path.substr(0, path.find('/'));
         if (name.empty() || name == "." || name == ".." || (first && name == ".lockstep")) return false;

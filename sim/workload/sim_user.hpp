@@ -32,6 +32,7 @@ struct user_options {
     duration rewrite_pause_max{};       ///< between the writes of rewrite(); within the resolution of coarse timestamps
     bool closes_directories = false;    ///< remove the owner's write permission from some directories
     bool capitals = false;              ///< some names differ from others in case only
+    bool numbers_lines = false;         ///< in the contents of explicit edits, so that no chunk repeats
 };
 
 /// A user's n-th edit and its start time. Unless `what` specifies the action, the edit draws it from its own generator.
@@ -100,6 +101,9 @@ public:
     LOCKSTEP_DECL void set_mode(const std::string& path, std::uint32_t mode);
     LOCKSTEP_DECL void set_directory_mode(const std::string& path, std::uint32_t mode);
     LOCKSTEP_DECL void touch(const std::string& path);
+    LOCKSTEP_DECL void copy(const std::string& path, const std::string& to, bool synced);
+    LOCKSTEP_DECL void read(const std::string& path);
+    LOCKSTEP_DECL void decay(const std::string& path);
 
 private:
     /// One call of an edit. Returns false on failure, which abandons the rest of the edit.

@@ -83,6 +83,7 @@ LOCKSTEP_DECL void disk_inode::write(std::uint64_t at, byte_view bytes) {
     c.bytes.assign(bytes.begin(), bytes.end());
     c.old_size = content.size();
     if (at < content.size()) {
+        ++rewrites;
         const auto from = content.begin() + static_cast<std::ptrdiff_t>(at);
         const auto count = std::min<std::uint64_t>(bytes.size(), content.size() - at);
         c.old_bytes.assign(from, from + static_cast<std::ptrdiff_t>(count));
@@ -99,6 +100,7 @@ LOCKSTEP_DECL void disk_inode::write(std::uint64_t at, byte_view bytes) {
 LOCKSTEP_DECL void disk_inode::resize(std::uint64_t size) {
     change c;
     c.resize = true;
+    ++rewrites;
     c.at = size;
     c.old_size = content.size();
     if (size < content.size()) c.old_bytes.assign(content.begin() + static_cast<std::ptrdiff_t>(size), content.end());
@@ -129,6 +131,7 @@ LOCKSTEP_DECL void disk_inode::sync_failed(random_generator& random, unsynced_co
     detail::redo_some(image, unsynced, random, counts);
     unsynced.clear();
     durable = std::move(image);
+    ++rewrites;
 }
 
 LOCKSTEP_DECL void disk_inode::lose_power(random_generator& random, unsynced_counts& counts, bool being_synced) {
@@ -139,6 +142,7 @@ LOCKSTEP_DECL void disk_inode::lose_power(random_generator& random, unsynced_cou
         if (image != content) before_loss = content;
         set_size(image.size());
         content = std::move(image);
+        ++rewrites;
     }
     unsynced.clear();
     durable.reset();

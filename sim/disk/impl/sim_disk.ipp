@@ -134,6 +134,7 @@ LOCKSTEP_DECL result<> sim_disk::write_at(fd f, std::uint64_t at, byte_view in) 
     if (in.empty()) return {};
     const std::uint64_t end = at + in.size();
     LOCKSTEP_TRY(make_room(d, end));
+    foretell(*d.inode, at < d.inode->content.size() ? alteration::overwrite : alteration::append);
     d.inode->write(at, in);
     d.inode->mtime_ns = d.inode->ctime_ns = clock_ns(f);
     tell_of(d, event_kind::modified);
@@ -146,6 +147,7 @@ LOCKSTEP_DECL result<> sim_disk::resize(fd f, std::uint64_t size) {
     descriptor& d = found->second;
     if (!d.writable) return make_error_code(errc::permission_denied);
     LOCKSTEP_TRY(make_room(d, size));
+    foretell(*d.inode, size < d.inode->content.size() ? alteration::overwrite : alteration::append);
     d.inode->resize(size);
     d.inode->mtime_ns = d.inode->ctime_ns = clock_ns(f);
     tell_of(d, event_kind::modified);
@@ -158,11 +160,35 @@ LOCKSTEP_DECL result<bool> sim_disk::has_writers(fd f) const {
     const descriptor& d = found->second;
     // Like a read lease, this check is refused on a descriptor that is open for writing.
     if (d.writable) return {boost::system::in_place_error, make_error_code(errc::unsupported)};
-    // The kernel also refuses leases on files owned by another user.
-    const std::uint64_t refused_one_in = d.inode->pool->options.leases_refused_one_in;
-    if (refused_one_in != 0 && d.inode->serial % refused_one_in == 0)
-        return {boost::system::in_place_error, make_error_code(errc::unsupported)};
+    if (refuses_leases(*d.inode)) return {boost::system::in_place_error, make_error_code(errc::unsupported)};
     return d.inode->writers != 0;
+}
+
+/// The kernel refuses leases on files owned by another user.
+LOCKSTEP_DECL bool sim_disk::refuses_leases(const disk_inode& file) {
+    const std::uint64_t one_in = file.pool->options.leases_refused_one_in;
+    return one_in != 0 && file.serial % one_in == 0;
+}
+
+LOCKSTEP_DECL result<bool> sim_disk::is_open_elsewhere(fd f) const {
+    const inode_ptr file = inode_of(f);
+    if (!file) return {boost::system::in_place_error, make_error_code(errc::invalid_argument)};
+    if (refuses_leases(*file)) return {boost::system::in_place_error, make_error_code(errc::unsupported)};
+    return file->open > 1;
+}
+
+LOCKSTEP_DECL bool sim_disk::is_open_by_user(const disk_inode& file) const {
+    return std::ranges::any_of(descriptors_,
+                               [&](const auto& d) { return d.second.owner == user && d.second.inode.get() == &file; });
+}
+
+LOCKSTEP_DECL void sim_disk::decay(disk_inode& file) {
+    if (file.content.empty()) return;
+    foretell(file, alteration::overwrite);
+    const std::size_t at = file.content.size() / 2;
+    const std::byte flipped = file.content[at] ^ std::byte{1};
+    file.write(at, {&flipped, 1});
+    file.sync(/*attributes=*/false);
 }
 
 LOCKSTEP_DECL std::vector<open_inode> sim_disk::open_files() const {
@@ -181,6 +207,11 @@ LOCKSTEP_DECL void sim_disk::tell(const inode_ptr& directory, event_kind kind, b
                                   std::string_view name) {
     if (!directory) return;
     for (disk_observer* o : observers_) o->changed(*directory, kind, is_directory, cookie, name);
+}
+
+LOCKSTEP_DECL void sim_disk::foretell(const disk_inode& file, alteration how) {
+    if (file.type != file_type::regular) return;
+    for (disk_observer* o : observers_) o->altering(file, how);
 }
 
 /// Reports a change made through a descriptor. A file's event goes to the file and to the directory it was opened in. A

@@ -87,6 +87,7 @@ LOCKSTEP_DECL result<> sim_disk::remove_file(fd dir, std::string_view name) {
     if (!found) return found.error();
     if (!may(*inode_of(dir), may_write)) return make_error_code(errc::permission_denied);
     if ((*found)->is_directory()) return make_error_code(errc::is_a_directory);
+    foretell(**found, alteration::unlink);
     const inode_ptr directory = inode_of(dir);
     commit({{{directory, stored_name(*directory, name), *found, nullptr}}, false});
     tell(directory, event_kind::removed, false, 0, name);
@@ -183,6 +184,7 @@ LOCKSTEP_DECL result<> sim_disk::rename(fd from, std::string_view name, fd to, s
     if (exchange && !from_dir->pool->options.exchanges)
         return make_error_code(source->is_directory() || target->is_directory() ? errc::invalid_argument
                                                                                 : errc::unsupported);
+    if (target && !exchange) foretell(*target, alteration::unlink);
     name_change change;
     change.moves = from_dir != to_dir;
     change.edits.push_back({from_dir, stored_name(*from_dir, name), source, exchange ? target : nullptr});

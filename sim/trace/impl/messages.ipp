@@ -88,6 +88,12 @@ struct message_speaker {
         return of(types[m.body.index()], answer ? answer->text : std::string());
     }
     std::string operator()(const digest_report& m) { return of("digest report", "at " + text_of(m.index)); }
+    std::string operator()(const holdings_query& m) {
+        return of("holdings query", std::to_string(m.chunks.size()) + " chunks");
+    }
+    std::string operator()(const holdings_answer& m) {
+        return of("holdings answer", std::to_string(m.held.size()) + " held");
+    }
     std::string operator()(const machine_digest& m) { return of("machine digest", "at " + text_of(m.index)); }
     std::string operator()(const problem_report& m) { return of("problem report", m.text); }
     std::string operator()(const chunk_query& m) {

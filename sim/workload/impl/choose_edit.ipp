@@ -105,7 +105,7 @@ LOCKSTEP_DECL void sim_user::obey(const planned_edit& edit) {
     const auto& [verb, path, to, number, synced, held] = edit.what;
     std::string line = "n" + std::to_string(edit.number) + " of node " + std::to_string(node_.value) + "\n", text;
     if (edit_grammars[static_cast<std::size_t>(verb)].number == edit_number::bytes)
-        while (text.size() < number) text += line;
+        while (text.size() < number) text += options_.numbers_lines ? std::to_string(text.size()) + line : line;
     text.resize(std::min<std::size_t>(text.size(), number));
     const shared_bytes content = shared_bytes::copy_of(text);
     const std::uint32_t mode = static_cast<std::uint32_t>(number);
@@ -129,6 +129,9 @@ LOCKSTEP_DECL void sim_user::obey(const planned_edit& edit) {
             return there && there->is_directory() ? set_directory_mode(path, mode) : set_mode(path, mode);
         }
         case edit_verb::touch: return touch(path);
+        case edit_verb::copy: return copy(path, to, synced);
+        case edit_verb::read: return read(path);
+        case edit_verb::decay: return decay(path);
     }
 }
 

@@ -253,4 +253,34 @@ LOCKSTEP_DECL void sim_user::touch(const std::string& path) {
     });
 }
 
+LOCKSTEP_DECL void sim_user::copy(const std::string& path, const std::string& to, bool synced) {
+    tell("read " + path);
+    queue([=, this] {
+        const inode_ptr file = disk_.find(options_.root + "/" + path);
+        if (!file || file->type != file_type::regular || path == to) return false;
+        write_file(to, shared_bytes::copy_of(file->content), /*truncate=*/true, synced);
+        return true;
+    });
+}
+
+LOCKSTEP_DECL void sim_user::read(const std::string& path) {
+    tell("read " + path);
+    queue_open(path, open_mode::read, false);
+    queue([this] {
+        close_file();
+        return true;
+    });
+}
+
+LOCKSTEP_DECL void sim_user::decay(const std::string& path) {
+    tell("a bit of " + path + " flips");
+    queue([=, this] {
+        const inode_ptr file = disk_.find(options_.root + "/" + path);
+        if (!file || file->type != file_type::regular) return false;
+        disk_.decay(*file);
+        history_.stood(file->content);
+        return true;
+    });
+}
+
 }  // namespace lockstep::sim

@@ -612,13 +612,13 @@ TEST_CASE("a node holds an inline content while it is in the log or in the chunk
     CHECK(b.verdict() == "the content of f, committed at index 2, is on 1 of 3 nodes");
 }
 
-TEST_CASE("a node that is down is judged by its durable log, and a damaged node counts as a holder") {
+TEST_CASE("a node that is down is judged by its disk, and a damaged node counts as a holder") {
     content_bench b(chunked_create());
-    for (content_view& v : b.views) v.stored = [](const content_hash&) { return false; };
+    b.views[1].stored = b.views[2].stored = [](const content_hash&) { return false; };
     b.views[0].known = false;
     b.views[1].damaged = true;
     CHECK(b.verdict().empty());
-    b.views[0].durable = log_index(1);
+    b.views[0].stored = b.views[2].stored;
     CHECK(b.verdict() == "the content of f, committed at index 2, is on 1 of 3 nodes");
 }
 

@@ -1,0 +1,165 @@
+// Finds the chunks on a simulated disk without asking its node: it parses the packs, and cuts the plain files.
+// It also notes the contents that users have changed there.
+#pragma once
+
+#include <sim/checkers/chunked_contents.hpp>
+#include <sim/disk/sim_disk.hpp>
+
+#include <lockstep/storage/pack_format.hpp>
+
+#include <array>
+#include <map>
+#include <set>
+#include <vector>
+
+namespace lockstep::sim {
+
+/// Must live until the disk's last change. The two may then be destroyed in any order.
+class disk_chunks final : public disk_observer {
+public:
+    /// Each includes those before it.
+    enum class reach : std::uint8_t {
+        packs,
+        content_files,   ///< in a directory `contents`
+        private_copies,  ///< also in staging
+        everything,
+    };
+    struct known_file {
+        reach in = reach::everything;
+        content_hash hash;  ///< of a plain file
+        std::vector<content_hash> chunks;
+        std::uint64_t rewrites = 0, bytes = 0;  ///< what has been read
+        std::uint64_t survey = 0;               ///< the last that found it
+    };
+
+    /// Plain files count from `thin_bytes_min` on, and only while they are synced.
+    disk_chunks(sim_disk& disk, const chunked_contents& contents, content::chunking cuts, std::uint64_t thin_bytes_min)
+        : disk_(disk), contents_(contents), cuts_(cuts), thin_bytes_min_(thin_bytes_min) {
+        disk.add_observer(*this);
+    }
+    disk_chunks(const disk_chunks&) = delete;
+    disk_chunks& operator=(const disk_chunks&) = delete;
+
+    bool has(const content_hash& chunk, reach within = reach::everything) { return count(chunk, within) != 0; }
+    /// How many files have the chunk.
+    std::size_t count(const content_hash& chunk, reach within = reach::everything) {
+        survey();
+        const auto found = counts_.find(chunk);
+        return found == counts_.end() ? 0 : found->second[static_cast<std::size_t>(within)];
+    }
+    /// Whether a user of this disk has changed or removed a file of thin size that had the chunk.
+    bool is_excused(const content_hash& chunk) const {
+        return std::ranges::any_of(contents_.with(chunk), [this](const auto& hash) { return changed_.contains(hash); });
+    }
+    bool has_or_is_excused(const content_hash& chunk) { return has(chunk) || is_excused(chunk); }
+    /// By the serial numbers of their inodes.
+    const std::map<std::uint64_t, known_file>& files() {
+        survey();
+        return files_;
+    }
+    /// Whether files() may list the inode. It is much cheaper.
+    bool may_count(const disk_inode& file) const {
+        return as_text(file.content).starts_with(storage::pack_format::magic) ||
+               (file.content.size() >= thin_bytes_min_ && !as_text(file.content).starts_with("LSTEP"));
+    }
+    std::uint64_t user_changes() const noexcept { return user_changes_; }
+
+    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {
+        is_stale_ = true;
+        if (disk_.actor() == sim_disk::user) ++user_changes_;
+    }
+    void synced(const disk_inode&) override { is_stale_ = true; }
+    void altering(const disk_inode& file, alteration) override {
+        if (disk_.actor() != sim_disk::user || file.content.size() < thin_bytes_min_) return;
+        changed_.insert(sha256(byte_view(file.content)));
+        is_stale_ = true;
+    }
+
+private:
+    void survey() {
+        if (!is_stale_ && power_losses_ == disk_.power_losses()) return;
+        is_stale_ = false;
+        power_losses_ = disk_.power_losses();
+        ++surveys_;
+        walk(*disk_.root(), reach::everything);
+        disk_.for_each_hidden([this](const disk_inode& top) { walk(top, reach::everything); });
+        for (auto& [serial, file] : files_)
+            if (file.survey != surveys_) forget(file);
+        std::erase_if(files_, [this](const auto& file) { return file.second.survey != surveys_; });
+    }
+
+    void walk(const disk_inode& directory, reach in) {
+        for (const auto& [name, inode] : directory.entries) {
+            if (name == ".lockstep" || (name == "state" && &directory == disk_.root().get())) walk_own(*inode);
+            else if (inode->is_directory()) walk(*inode, reach::everything);
+            else if (may_count(*inode) && !name.starts_with("part-")) read(*inode, in);
+        }
+    }
+    void walk_own(const disk_inode& directory) {
+        for (const auto& [name, inode] : directory.entries) {
+            if (name == "chunks") walk(*inode, reach::packs);
+            if (name == "contents") walk(*inode, reach::content_files);
+            if (name == "staging") walk(*inode, reach::private_copies);
+        }
+    }
+
+    void read(const disk_inode& inode, reach in) {
+        const byte_view bytes = in == reach::packs ? byte_view(inode.content) : inode.synced_bytes();
+        known_file& file = files_[inode.serial];
+        if (file.survey == surveys_) return;  // another link
+        if (file.in != in || file.rewrites != inode.rewrites || (in != reach::packs && file.bytes != bytes.size()))
+            forget(file);
+        file.in = in;
+        file.rewrites = inode.rewrites;
+        file.survey = surveys_;
+        if (file.bytes == bytes.size()) return;
+        if (in == reach::packs) return read_records(file, bytes);
+        file.hash = sha256(bytes);
+        file.bytes = bytes.size();
+        const std::vector<content_hash> chunks = chunks_of(bytes, cuts_);
+        for (const content_hash& chunk : std::set(chunks.begin(), chunks.end())) add(file, chunk);
+    }
+    void read_records(known_file& file, byte_view bytes) {
+        namespace format = storage::pack_format;
+        const auto header = format::decode_header(bytes);
+        if (!header) return;
+        const std::uint64_t seed = format::pack_seed(*header);
+        for (std::uint64_t at = std::max<std::uint64_t>(file.bytes, format::header_size); at < bytes.size();) {
+            const auto record = format::read_record_header(bytes.subspan(at), at, seed);
+            const std::uint64_t data = at + format::record_header_size;
+            if (record && data + record->length <= bytes.size() &&
+                format::is_data_of(*record, bytes.subspan(data, record->length), at, seed)) {
+                add(file, record->hash);
+                at += format::record_size(record->length);
+                file.bytes = at;
+            } else {
+                at += format::alignment;
+            }
+        }
+    }
+
+    std::span<std::size_t> counters(const content_hash& chunk, reach from) {
+        return std::span(counts_[chunk]).subspan(static_cast<std::size_t>(from));
+    }
+    void add(known_file& file, const content_hash& chunk) {
+        file.chunks.push_back(chunk);
+        for (std::size_t& n : counters(chunk, file.in)) ++n;
+    }
+    void forget(known_file& file) {
+        for (const content_hash& chunk : file.chunks)
+            for (std::size_t& n : counters(chunk, file.in)) --n;
+        file = {};
+    }
+
+    sim_disk& disk_;
+    const chunked_contents& contents_;
+    content::chunking cuts_;
+    std::uint64_t thin_bytes_min_;
+    std::map<std::uint64_t, known_file> files_;
+    std::map<content_hash, std::array<std::size_t, 4>> counts_;  ///< for each reach
+    std::set<content_hash> changed_;
+    std::uint64_t surveys_ = 0, power_losses_ = 0, user_changes_ = 0;
+    bool is_stale_ = true;
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,201 @@
+// Connects the checkers of stored contents to the machines of a run. Those of thin files work only in runs that can
+// have such files.
+#pragma once
+
+#include <sim/checkers/authors_copy.hpp>
+#include <sim/checkers/chunks_before_apply.hpp>
+#include <sim/checkers/content_checker.hpp>
+#include <sim/checkers/honest_answers.hpp>
+#include <sim/checkers/never_destroys.hpp>
+#include <sim/checkers/onlooker.hpp>
+#include <sim/checkers/past_states.hpp>
+#include <sim/checkers/purged_files.hpp>
+#include <sim/checkers/spare_budget.hpp>
+#include <sim/members/census.hpp>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+
+namespace lockstep::sim {
+
+/// `Node` is a folder_node. All arguments must outlive the run.
+template <class Node>
+class stored_contents final : public checker, public onlooker {
+public:
+    /// Returns null if no node is running on that machine.
+    using find_node = std::function<Node*(node_id)>;
+
+    stored_contents(world& w, const scenario& what, const edit_history& history, const census& members,
+                    const fault_atlas& atlas, const past_states& past, find_node node)
+        : onlooker(w), tuned_(what.tuned), members_(members), atlas_(atlas), past_(past), node_(std::move(node)),
+          needed_(history, tuned_.node.cuts), on_majority_([this] { return views(); }, founders_of(what), needed_),
+          authors_(contents_, founders_of(what), [this](node_id id) { return sound_member(id); }) {}
+
+    void watch(machine& m) {
+        const node_id id = m.id();
+        watched& w = machines_[id];
+        w.chunks.emplace(m.disk(), contents_, tuned_.node.cuts, thin_bytes_min());
+        if (!is_thin_run_) return;
+        w.answers.emplace(world_, id, *w.chunks);
+        w.keeps.emplace(world_, id, m.disk(), *w.chunks, contents_,
+                        [this, id](const content_hash& hash) { return must_keep(id, hash); });
+    }
+    /// For the end of a process, which may come after the end of this object.
+    std::function<void(const Node&)> on_end(node_id id) const {
+        return [passed = let_entries_pass_, id](const Node& node) {
+            if (node.gate().passed() != 0) passed->insert(id);
+        };
+    }
+
+    void entry_applied(node_id id, const raft::entry& e) {
+        log_index& applied = machines_.at(id).applied;
+        applied = std::max(applied, e.index);
+        if (is_thin_run_) contents_.applied(e);
+        if (e.kind == raft::entry_kind::configuration && e.index >= last_configuration_)
+            authors_.committed(e.index, raft::decode_configuration(e.data.view()).value());
+        on_majority_.applied(e);
+        before_apply_.applied(id, e);
+    }
+    void persisted(const seen_write& w) override {
+        if (!w.what.entries.empty()) before_apply_.logged(w.node, w.what.first, w.log.last(), committed_);
+        for (const auto& [index, configuration] : w.what.configurations) {
+            if (index > committed_) authors_.logged(configuration);
+            last_configuration_ = std::max(last_configuration_, index);
+        }
+        committed_ = members_.record().committed().index;
+    }
+    void said_other(node_id from, node_id to, const envelope_body& what) {
+        if (is_thin_run_ && sound_member(from)) machines_.at(from).answers->said(to, what);
+    }
+    void heard_other(node_id from, node_id to, const envelope_body& what) {
+        if (is_thin_run_ && machines_.contains(to)) machines_.at(to).answers->heard(from, what);
+    }
+    void purged(node_id id, const content_hash& hash) {
+        if (disk_chunks* const disk = sound_member(id)) check_purged(world_, id, *disk, contents_, hash);
+    }
+
+    void after_event(world& w) override {
+        on_majority_.after_event(w);
+        if (is_thin_run_) authors_.after_event(w);
+    }
+    void at_end(world& w) override {
+        on_majority_.at_end(w);
+        authors_.at_end(w);
+    }
+
+    /// Whether the node's history must give this version. One of thin size may need peers.
+    bool must_serve(node_id id, const folder::entry& file, bool reaches_all) {
+        const chunked_content* const c = contents_.find(file.hash);
+        if (!c || c->size < thin_bytes_min() || !has_budgets(tuned_)) return true;
+        // A node that let an entry pass may lack its manifest too.
+        if (!reaches_all && has_let_entries_pass(id)) return false;
+        return std::ranges::all_of(c->data, [&](const content_hash& chunk) {
+            if (!reaches_all) return chunks_on(id).has(chunk, disk_chunks::reach::packs);
+            return std::ranges::any_of(machines_, [&](auto& m) { return m.second.can_read(chunk, world_.now()); });
+        });
+    }
+
+    /// Empty once each node has the spares that its budget asks for. Precondition: all members are in step.
+    std::string wrong_spares() {
+        // A node that lacks a name never reports the later versions as synced.
+        if (!has_budgets(tuned_) || tuned_.disks_without_case != 0) return {};
+        const raft::configuration& c = members_.committed();
+        const bool may_be_thin = c.log_format >= shapes_log_format && c.count(member_kind::data, c.members) > 1;
+        for (auto& [id, w] : machines_) {
+            if (!sound_member(id) || !node_(id)) continue;
+            const spare_budget budget{may_be_thin ? budget_of(tuned_, id) : all_spares, thin_bytes_min(),
+                                      first_disk(tuned_, id).clones};
+            const std::string why = budget.difference(contents_, *w.chunks, node_(id)->spares().status().spare_bytes);
+            if (!why.empty()) return "node " + std::to_string(id.value) + " has " + why + "; ";
+        }
+        return {};
+    }
+
+    std::uint64_t majority_looks() const noexcept { return on_majority_.looks(); }
+    std::uint64_t apply_looks() const noexcept { return before_apply_.looks(); }
+
+private:
+    struct watched {
+        std::optional<disk_chunks> chunks;
+        std::optional<honest_answers> answers;
+        std::optional<never_destroys> keeps;
+        log_index applied;  ///< the highest of all its processes
+        std::uint64_t user_changes = 0;
+        time_point quiet_since{};
+
+        /// A node cannot read a file that a user has moved, until its scan has found it.
+        bool can_read(const content_hash& chunk, time_point now) {
+            if (std::exchange(user_changes, chunks->user_changes()) != chunks->user_changes()) quiet_since = now;
+            const bool is_scanned = now - quiet_since > std::chrono::seconds(3) && !chunks->is_excused(chunk);
+            return chunks->has(chunk, is_scanned ? disk_chunks::reach::everything : disk_chunks::reach::content_files);
+        }
+    };
+
+    std::uint64_t thin_bytes_min() const { return tuned_.node.spares.thin_bytes_min; }
+    disk_chunks& chunks_on(node_id id) { return *machines_.at(id).chunks; }
+    disk_chunks* sound_member(node_id id) {
+        return members_.is_present(id) && members_.has_data(id) && !atlas_.is_damaged(id) ? &chunks_on(id) : nullptr;
+    }
+    bool has_let_entries_pass(node_id id) const {
+        return let_entries_pass_->contains(id) || (node_(id) && node_(id)->gate().passed() != 0);
+    }
+
+    /// Without budgets, only the packs count, and a running node must also know of the chunk.
+    bool holds(node_id id, const content_hash& chunk) {
+        if (has_budgets(tuned_)) return chunks_on(id).has_or_is_excused(chunk);
+        const Node* const node = node_(id);
+        if (node && node->core() && node->chunks().works()) return node->chunks().holds(chunk);
+        return chunks_on(id).has(chunk, disk_chunks::reach::packs);
+    }
+
+    bool must_keep(node_id id, const content_hash& hash) {
+        if (!sound_member(id)) return false;
+        bool is_needed = std::ranges::any_of(contents_.find(hash)->versions,
+                                             [&](log_index version) { return past_.must_remember(id, version); });
+        contents_.tree().for_each([&, applied = machines_.at(id).applied](const folder::entry& e) {
+            is_needed = is_needed || (e.hash == hash && e.content_version <= applied);
+        });
+        return is_needed;
+    }
+
+    std::vector<content_view> views() {
+        std::vector<content_view> all;
+        for (const auto& [id, w] : machines_) {
+            const Node* const node = node_(id);
+            content_view& v = all.emplace_back();
+            v.node = id;
+            v.damaged = atlas_.is_damaged(id);
+            v.known = node && node->core() && node->chunks().works();
+            v.durable = members_.record().log(id).last();
+            if (v.known) v.base = node->core()->base().index;
+            v.stored = [this, on = id](const content_hash& chunk) { return holds(on, chunk); };
+        }
+        return all;
+    }
+
+    const tunables& tuned_;
+    const census& members_;
+    const fault_atlas& atlas_;
+    const past_states& past_;
+    find_node node_;
+    bool is_thin_run_ = has_thin_sizes(tuned_);
+    needed_chunks needed_;
+    chunked_contents contents_{needed_};
+    std::map<node_id, watched> machines_;
+    /// The nodes whose earlier processes took committed entries without their contents.
+    std::shared_ptr<std::set<node_id>> let_entries_pass_ = std::make_shared<std::set<node_id>>();
+    log_index committed_;  ///< before the log write that is being observed
+    log_index last_configuration_;
+    content_checker on_majority_;
+    authors_copy authors_;
+    chunks_before_apply before_apply_{
+        world_, [this](node_id id, const content_hash& chunk) { return holds(id, chunk); },
+        [this](node_id id) { return atlas_.is_damaged(id); }, needed_,
+        [this](node_id id, std::uint64_t size) {
+            return has_let_entries_pass(id) || (has_budgets(tuned_) && size >= thin_bytes_min());
+        }};
+};
+
+}  // namespace lockstep::sim
