@@ -8,11 +8,13 @@ import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
+import disks
 import plot
 import sides
 import table
 import turns
 from options import Options, file_system_of, parse, size_text
+from processes import Failure
 from results import OWN_SIDES, Measure, Results
 
 
@@ -37,7 +39,14 @@ def take_all_turns(options: Options, results: Results) -> None:
         found = sides.find(options, new_directory(options.directory), results)
         for row in options.rows:
             parent = options.tmpfs if row in ("tmpfs", "cpu") else options.directory
-            turns.take(row, found, options, new_directory(parent), results)
+            if row not in turns.MOUNTED_ROWS:
+                turns.take(row, found, options, new_directory(parent), results)
+                continue
+            try:
+                with disks.mounted(row, new_directory(parent), 16 * options.large) as top:
+                    turns.take(row, found, options, top, results)
+            except Failure as failure:
+                results.notes.append(f"{row}: left out, because {failure}")
 
 
 def main() -> int:

@@ -15,14 +15,14 @@ FileSide = Callable[[Processes, Sequence[Path]], None]
 RETRY_SECONDS = 0.05
 
 
-def lockstep(program: Path, processes: Processes, directories: Sequence[Path]) -> None:
+def lockstep(program: Path, processes: Processes, directories: Sequence[Path], more: Sequence[str] = ()) -> None:
     """An open cluster with admin ports, which every release can run."""
     addresses = free_addresses(2 * NODES)
     for_peers, for_admins = addresses[:NODES], addresses[NODES:]
     for node, directory in enumerate(directories):
         own = [f"--id={node + 1}", f"--dir={directory}", f"--listen={for_peers[node]}", f"--admin={for_admins[node]}"]
         peers = [f"--peer={peer + 1}={address}" for peer, address in enumerate(for_peers) if peer != node]
-        processes.start([program, "run", *own, *peers])
+        processes.start([program, "run", *own, *peers, *more])
 
 
 def lockstep_with_keys(program: Path, processes: Processes, directories: Sequence[Path]) -> None:
@@ -38,13 +38,13 @@ def lockstep_with_keys(program: Path, processes: Processes, directories: Sequenc
     _ask_until(processes, [program, "members", founder, "--json"], _all_vote, f"cluster of {NODES} voters")
 
 
-def lacks_invitations(program: Path) -> bool:
-    """True for a release from before clusters had keys."""
+def lacks_option(program: Path, option: str) -> bool:
+    """True for a release from before `run` had the option."""
     try:
         said = subprocess.run([program, "run", "--help"], capture_output=True)
     except OSError:  # the rows of commits need no program, and the other rows report the error
         return False
-    return said.returncode == 0 and b"--join" not in said.stdout
+    return said.returncode == 0 and option.encode() not in said.stdout
 
 
 def _all_vote(members_json: str) -> bool:

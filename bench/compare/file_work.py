@@ -2,6 +2,7 @@
 
 import os
 import statistics
+import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -9,6 +10,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 from arrivals import BLOCK_BYTES, Arrival, Arrivals, has_unwritten_pages, shows_unwritten_pages
+from disks import stored_bytes
 from file_sides import FileSide
 from options import Options
 from processes import NODES, Failure, Processes
@@ -16,6 +18,7 @@ from results import Measure, Sample
 
 SLOWEST_BYTES_PER_SECOND = 2 << 20  # a large file gets more patience
 MAX_FILES_A_TURN = 2000
+TRIM_PAUSE_SECONDS = 0.5  # a node drops a spare only after its peers have reported the file
 PAUSE_SECONDS = 0.1  # rsync lingers after a copy, and lsyncd starts no other meanwhile
 
 
@@ -98,10 +101,35 @@ def large_on_tmpfs(folders: Folders, options: Options) -> list[Sample]:
 
 
 def append(folders: Folders, options: Options) -> list[Sample]:
-    first_copy = folders.add("growing", options.base)
-    folders.processes.settle()
-    appended = folders.write("growing", options.base, options.appended)
-    return [summary(Measure.FIRST_COPY, [first_copy]), summary(Measure.APPEND, [appended])]
+    samples = [summary(Measure.FIRST_COPY, [folders.add("growing", options.base)])]
+    for earlier, measure in enumerate((Measure.APPEND, Measure.SECOND_APPEND)):
+        folders.processes.settle()
+        end = options.base + earlier * options.appended
+        samples.append(summary(measure, [folders.write("growing", end, options.appended)]))
+    return samples
+
+
+def disk_use(measure: Measure, folders: Folders, options: Options) -> list[Sample]:
+    """Counts the bytes for a second large file. The first has made the log's segments and the reserve."""
+    processes = folders.processes
+    counted = processes.directory if measure is Measure.STORED else processes.directory.parent
+    stored, written = [], []
+    for name in ("earlier", "large"):
+        if folders.add(name, options.large) is None:
+            return [Sample(measure, None, edits=1, lost=1)]
+        processes.settle()
+        time.sleep(TRIM_PAUSE_SECONDS)
+        for node in range(NODES):
+            trim = [str(options.lockstep), "history", "trim"]
+            inside = processes.directory / f"node{node + 1}"
+            done = subprocess.run(trim, cwd=inside, env=processes.environment(), capture_output=True, text=True)
+            if done.returncode != 0:
+                raise Failure(f"history trim: {done.stderr.strip()}")
+        processes.settle()
+        stored.append(stored_bytes(counted) / NODES)
+        written.append(statistics.mean(map(processes.written_bytes, range(1, NODES))))
+    counts = {measure: stored, Measure.WRITTEN: written} if measure is Measure.STORED else {measure: stored}
+    return [Sample(each, (after - before) / options.large, edits=1) for each, (before, after) in counts.items()]
 
 
 def cpu(folders: Folders, options: Options) -> list[Sample]:
@@ -113,7 +141,7 @@ def cpu(folders: Folders, options: Options) -> list[Sample]:
 
 
 def bare_copies(measure: Measure, directory: Path, size: int) -> Sample:
-    """The floor: three writers side by side. Each writes and syncs the file twice, as a node does."""
+    """The floor: three writers side by side. Each writes and syncs the file twice, as a node with spares does."""
     block = next(blocks(size))
     pairs = [[directory / f"{kind}{node}" for kind in ("chunks", "file")] for node in range(NODES)]
 

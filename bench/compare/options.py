@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NoReturn
 
 LIBRARY_ROWS = ("commit", "load", "read", "reads")
-ROWS = (*LIBRARY_ROWS, "small", "large", "tmpfs", "append", "cpu")
+ROWS = (*LIBRARY_ROWS, "small", "large", "tmpfs", "append", "cpu", "bytes", "xfs", "btrfs")
 PEERS = ("libraft", "etcd", "lsyncd", "syncthing")
 UNITS = {"G": 1 << 30, "M": 1 << 20, "K": 1 << 10, "": 1}
 MAX_BYTES, MAX_TURNS, MAX_SECONDS = 64 << 30, 100, 3600

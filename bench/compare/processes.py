@@ -102,6 +102,11 @@ class Processes:
                     total += cpu_seconds_of(pid)
         return total
 
+    def written_bytes(self, number: int) -> int:
+        """Returns how much one process has written to disks so far."""
+        counts = Path(f"/proc/{self._started[number].pid}/io").read_text()
+        return int(counts.partition("write_bytes:")[2].split()[0])
+
     def settle(self) -> None:
         """Waits until the processes are idle and the disks are clean, so that earlier work is not measured."""
         step_seconds, idle_share = 0.1, 0.1

@@ -11,10 +11,13 @@ CLUSTER = "Lockstep, cluster"
 ON_LOOP = "Lockstep, cluster on the loop"
 TLS = "Lockstep, cluster with TLS"
 KEYS = "Lockstep, keys"
-OWN_SIDES = (LOCKSTEP, CLUSTER, ON_LOOP, TLS, KEYS)
+NO_SPARES = "Lockstep, no spares"
+ALL_SPARES = "Lockstep, all spares"
+OWN_SIDES = (LOCKSTEP, CLUSTER, ON_LOOP, TLS, KEYS, NO_SPARES, ALL_SPARES)
 BASELINE = "Lockstep, baseline"
 LIBRAFT = "libraft"
 TUNED = "libraft, tuned"
+RSYNC = "lsyncd, rsync"
 SYNCTHING = "Syncthing"
 FLOOR = "six bare copies"
 
@@ -33,7 +36,16 @@ class Measure(Enum):
     TMPFS = "a file of {large}, tmpfs"
     FIRST_COPY = "the first copy of {base}"
     APPEND = "{appended} appended to {base}"
+    SECOND_APPEND = "{appended} appended to {base} again"
     CPU = "processor time for a file of {small}, tmpfs"
+    STORED = "bytes on a node, for each byte of a file"
+    WRITTEN = "bytes that a receiver writes, for each byte of a file"
+    STORED_XFS = "bytes on a node, for each byte of a file, XFS"
+    STORED_BTRFS = "bytes on a node, for each byte of a file, Btrfs"
+
+    @property
+    def counts_bytes(self) -> bool:
+        return self in (Measure.STORED, Measure.WRITTEN, Measure.STORED_XFS, Measure.STORED_BTRFS)
 
     @property
     def is_rate(self) -> bool:
@@ -45,7 +57,7 @@ class Sample:
     """The outcome of one turn. For files, the counts are of edits."""
 
     measure: Measure
-    value: float | None  # seconds, or commits a second; None if no edit arrived
+    value: float | None  # seconds, commits a second, or bytes for each byte; None if no edit arrived
     edits: int = 0
     lost: int = 0
     inspected: int = 0  # edits whose copies could be checked for unwritten pages
@@ -97,7 +109,7 @@ def rounded(value: float, digits: int = 3) -> str:
 
 
 def with_unit(measure: Measure, value: float) -> str:
-    if measure.is_rate:
+    if measure.is_rate or measure.counts_bytes:
         return rounded(value)
     factor, unit = (1e6, "µs") if value < 1e-3 else (1e3, "ms") if value < 1 else (1, "s")
     return f"{rounded(value * factor)} {unit}"

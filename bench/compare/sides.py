@@ -10,7 +10,8 @@ import commit_sides
 import file_sides
 from options import Options
 from processes import Failure
-from results import BASELINE, CLUSTER, KEYS, LIBRAFT, LOCKSTEP, ON_LOOP, SYNCTHING, TLS, TUNED, Results
+from results import ALL_SPARES, BASELINE, CLUSTER, KEYS, LIBRAFT, LOCKSTEP, NO_SPARES, ON_LOOP, RSYNC, SYNCTHING
+from results import TLS, TUNED, Results
 
 # The Debian packages of each peer. The first gives its version.
 PACKAGES = {
@@ -45,10 +46,15 @@ def find(options: Options, directory: Path, results: Results) -> Sides:
     sides.commits[TLS] = partial(commit_sides.embedded_with_keys, [options.latency, "--node", "cluster-tls"])
     sides.reads[CLUSTER] = partial(commit_sides.embedded, [options.latency, "--node", "cluster"], verb="read")
     sides.files[LOCKSTEP] = partial(file_sides.lockstep, options.lockstep)
-    if file_sides.lacks_invitations(options.lockstep):
+    if file_sides.lacks_option(options.lockstep, "--join"):
         results.notes.append(f"{KEYS}: left out, because this build of lockstep has no --join")
     else:
         sides.files[KEYS] = partial(file_sides.lockstep_with_keys, options.lockstep)
+    for side, budget in ((NO_SPARES, "0"), (ALL_SPARES, "all")):
+        if file_sides.lacks_option(options.lockstep, "--spare-max"):
+            results.notes.append(f"{side}: left out, because this build of lockstep has no --spare-max")
+        else:
+            sides.files[side] = partial(file_sides.lockstep, options.lockstep, more=[f"--spare-max={budget}"])
     if options.baseline is not None:
         sides.files[BASELINE] = partial(file_sides.lockstep, options.baseline)
     for peer, packages in PACKAGES.items():
@@ -76,6 +82,6 @@ def _add(peer: str, sides: Sides, directory: Path) -> None:
             sides.reads["etcd"] = partial(commit_sides.etcd, reads=True)
         case "lsyncd":
             sides.files["lsyncd, cp"] = partial(file_sides.lsyncd, file_sides.LSYNCD_CP)
-            sides.files["lsyncd, rsync"] = partial(file_sides.lsyncd, file_sides.LSYNCD_RSYNC)
+            sides.files[RSYNC] = partial(file_sides.lsyncd, file_sides.LSYNCD_RSYNC)
         case "syncthing":
             sides.files[SYNCTHING] = file_sides.syncthing

@@ -25,7 +25,7 @@ from arrivals import Arrival, Arrivals
 from commit_sides import Commits
 from file_work import summary
 from processes import Failure, Processes
-from results import CLUSTER, FLOOR, KEYS, LOCKSTEP, TUNED, Measure, Results, Sample
+from results import ALL_SPARES, CLUSTER, FLOOR, KEYS, LOCKSTEP, NO_SPARES, TUNED, Measure, Results, Sample
 
 PROGRAM, PARENT, *LATENCY = sys.argv[1:]
 SKIPPED = 77
@@ -57,13 +57,20 @@ class Program(InDirectory):
             self.assertEqual((done.returncode, done.stderr), (0, ""))
             bars = ElementTree.parse(plot.name).findall("{*}rect[@x]")
         rows = cells(done.stdout)
-        self.assertEqual((len(rows), len(bars)), (16, 16))
+        self.assertEqual((len(rows), len(bars)), (26, 26))
         for _, side, median, _, _, durable, lost in rows:
             self.assertRegex(median, r"^[0-9.,]+ [µm]?s$")
             self.assertNotEqual(durable, "no")
             self.assertRegex(lost, "^$" if side == FLOOR else "^0 of [1-9]")
         self.assertEqual([row[1] for row in cells(done.stdout, 2)], ["a directory with keys"] * 2)
         self.assertIn("- syncthing: left out by --peers", done.stdout)
+
+    def test_spares_show_in_the_bytes_on_a_node(self) -> None:
+        done = self.compare("--rows=bytes", "--peers=none", "--large=8M")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        stored = {row[1]: float(row[2]) for row in cells(done.stdout)[:3]}
+        self.assertGreater(stored[ALL_SPARES], 1.9)
+        self.assertIn(NO_SPARES, stored)
 
     def test_the_side_with_keys_begins_with_tls_and_three_voters(self) -> None:
         processes = Processes(self.directory.absolute(), 120)
@@ -155,10 +162,11 @@ class Judging(InDirectory):
 
 class Peers(InDirectory):
     def test_every_side_has_a_figure_in_each_row(self) -> None:
-        done = self.compare(f"--latency={LATENCY[0]}", "--seconds=0.5")
+        timed = [row for row in options.ROWS if row not in ("bytes", *turns.MOUNTED_ROWS)]
+        done = self.compare(f"--latency={LATENCY[0]}", "--seconds=0.5", "--rows=" + ",".join(timed))
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         medians = [row[2] for row in cells(done.stdout)]
-        self.assertEqual(len(medians), 3 * 7 + 2 * 2 + 7 * 5 + 2)  # commits, reads, files, floors
+        self.assertEqual(len(medians), 3 * 7 + 2 * 2 + 8 * 5 + 4 * 2 + 2)  # commits, reads, files, budgets, floors
         self.assertNotIn("none arrived", medians)
 
 

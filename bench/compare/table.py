@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from results import BASELINE, CLUSTER, FLOOR, KEYS, LOCKSTEP, ON_LOOP, OWN_SIDES, SYNCTHING, TLS, TUNED
-from results import Measure, Results, Sample, ratio, rounded, with_unit
+from results import NO_SPARES, RSYNC, Measure, Results, Sample, ratio, rounded, with_unit
 
 COMMITS = (Measure.COMMIT, Measure.RATE, Measure.TAIL)
 HEADLINE_MEASURES = (Measure.COMMIT, Measure.RATE, Measure.READ_RATE, Measure.SMALL, Measure.LARGE)
@@ -14,12 +14,12 @@ HEADLINE_SIDES = {CLUSTER: "`cluster`, without TLS", KEYS: "a directory with key
 
 @dataclass(frozen=True)
 class Goal:
-    """A bound on Lockstep's figure, as a multiple of another figure."""
+    """A bound on Lockstep's figure, as a multiple of the figure `beside` if there is one."""
 
     text: str
     measure: Measure
     bound: float
-    beside: tuple[Measure, str]
+    beside: tuple[Measure, str] | None
     side: str = LOCKSTEP
 
 
@@ -30,9 +30,15 @@ GOALS = (
     Goal("with TLS: ahead of tuned libraft", Measure.RATE, 1, (Measure.RATE, TUNED), TLS),
     Goal("cluster: a third of tuned libraft", Measure.TAIL, 1 / 3, (Measure.TAIL, TUNED), CLUSTER),
     Goal("at most 1.1 × the bare copies", Measure.LARGE, 1.1, (Measure.LARGE, FLOOR)),
-    Goal("below Syncthing", Measure.LARGE, 1, (Measure.LARGE, SYNCTHING)),
+    Goal("at most 0.7 × Syncthing", Measure.LARGE, 0.7, (Measure.LARGE, SYNCTHING)),
+    Goal("no spares: at most 2.5 × lsyncd with rsync", Measure.LARGE, 2.5, (Measure.LARGE, RSYNC), NO_SPARES),
     Goal("at most 2 × the bare copies", Measure.TMPFS, 2, (Measure.TMPFS, FLOOR)),
-    Goal("under 0.2 × the first copy", Measure.APPEND, 0.2, (Measure.FIRST_COPY, LOCKSTEP)),
+    Goal("under 0.2 × the first copy", Measure.SECOND_APPEND, 0.2, (Measure.FIRST_COPY, LOCKSTEP)),
+    Goal("no spares: the same", Measure.SECOND_APPEND, 0.2, (Measure.FIRST_COPY, NO_SPARES), NO_SPARES),
+    Goal("no spares: at most 1.05", Measure.STORED, 1.05, None, NO_SPARES),
+    Goal("no spares: at most 1.1", Measure.WRITTEN, 1.1, None, NO_SPARES),
+    Goal("at most 1.05", Measure.STORED_XFS, 1.05, None),
+    Goal("at most 1.05", Measure.STORED_BTRFS, 1.05, None),
     Goal("at most 0.5 × the baseline", Measure.CPU, 0.5, (Measure.CPU, BASELINE)),
 )
 
@@ -40,7 +46,7 @@ GOALS = (
 def durability(measure: Measure, samples: Sequence[Sample]) -> str:
     if measure in COMMITS:
         return "by design"
-    if measure in (Measure.READ, Measure.READ_RATE, Measure.TMPFS, Measure.CPU):
+    if measure in (Measure.READ, Measure.READ_RATE, Measure.TMPFS, Measure.CPU) or measure.counts_bytes:
         return ""
     inspected, durable = sum(each.inspected for each in samples), sum(each.durable for each in samples)
     if inspected == 0:
@@ -68,7 +74,7 @@ def _figures(results: Results) -> Iterator[list[str]]:
 
 def _goals(results: Results) -> Iterator[list[str]]:
     for goal in (goal for goal in GOALS if goal.measure in results.samples):
-        value = ratio(results.median(goal.measure, goal.side), results.median(*goal.beside))
+        value = ratio(results.median(goal.measure, goal.side), results.median(*goal.beside) if goal.beside else 1)
         if value is None:
             yield [results.titles[goal.measure], goal.text, "not measured", ""]
             continue

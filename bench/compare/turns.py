@@ -13,7 +13,7 @@ from commit_sides import CommitSide
 from file_sides import FileSide
 from options import Options
 from processes import Failure, Processes
-from results import FLOOR, Measure, Results, Sample
+from results import ALL_SPARES, FLOOR, LOCKSTEP, NO_SPARES, Measure, Results, Sample
 from sides import Sides
 
 Turn = Callable[[Processes], list[Sample]]
@@ -25,7 +25,11 @@ FILE_WORK: dict[str, FileWork] = {
     "tmpfs": file_work.large_on_tmpfs,
     "append": file_work.append,
     "cpu": file_work.cpu,
+    "bytes": partial(file_work.disk_use, Measure.STORED),
+    "xfs": partial(file_work.disk_use, Measure.STORED_XFS),
+    "btrfs": partial(file_work.disk_use, Measure.STORED_BTRFS),
 }
+MOUNTED_ROWS = ("xfs", "btrfs")
 FLOORS = {"large": Measure.LARGE, "tmpfs": Measure.TMPFS}
 MAX_KEPT_FILE_BYTES = 64 << 10
 
@@ -75,8 +79,14 @@ def _turns_of(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
     if row not in FILE_WORK:
         work = one_client if row == "commit" else many_clients
         return {name: partial(work, side) for name, side in sides.commits.items()}
-    turns: dict[str, Turn] = {name: partial(files, side) for name, side in sides.files.items()}
+    turns: dict[str, Turn] = {name: partial(files, side) for name, side in sides.files.items() if _does(name, row)}
     return turns | {FLOOR: floor} if row in FLOORS else turns
+
+
+def _does(side: str, row: str) -> bool:
+    if row in ("bytes", *MOUNTED_ROWS):
+        return side in (LOCKSTEP, NO_SPARES, ALL_SPARES)
+    return row in ("large", "append") or side not in (NO_SPARES, ALL_SPARES)
 
 
 def _remove_large_files(directory: Path) -> None:
