@@ -156,6 +156,8 @@ protected:
     virtual standing standing_of(node_id id) { return {core_of(id), 0, 0}; }
     /// Whether a node that stops itself for this reason is right to do so, and must stay down.
     virtual bool is_meant_to_stop(machine&, const std::string& /*why*/) { return false; }
+    /// Whether users have destroyed something that only the nodes that are left out still have.
+    virtual bool needs_left_out() { return false; }
     /// The number that an expectation about files asks for, or nothing if the node is down.
     virtual std::optional<std::uint64_t> count_files(const expectation&) const { return std::nullopt; }
     /// Whether a client received the answer to the operation with this number.
@@ -262,6 +264,7 @@ private:
         const time_point end = w_.now() + what_.calm;
         quiet_since_ = w_.now();
         if (w_.run_until([this] { return is_settled(); }, end)) return;
+        if (are_some_left_out() && needs_left_out()) return;
         const std::string why = stuck();
         const std::string kind = std::string("not settled") + (left_out_.empty() ? "" : " without some") + ": " + why;
         std::string all = standings();

@@ -396,6 +396,13 @@ private:
         return p && has_files(id) && p->core() && !p->node.failed() ? &p->node.history() : nullptr;
     }
 
+    bool needs_left_out() override {
+        std::vector<node_id> rest;
+        for (auto& m : machines())
+            if (takes_part(m->id()) && members().has_data(m->id())) rest.push_back(m->id());
+        return contents_.lack_destroyed_chunk(rest);
+    }
+
     std::optional<std::uint64_t> count_files(const expectation& e) const override {
         if (!history_of(e.node)) return std::nullopt;
         node_type& node = program_of(e.node)->node;

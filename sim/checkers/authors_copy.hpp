@@ -9,6 +9,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 namespace lockstep::sim {
@@ -32,13 +33,17 @@ public:
         for (const auto& [id, disk] : c.voters) voter_since_.emplace(id, index);
     }
 
+    /// Call when the process that proposed an entry applies it. One that ends before may never log the entry, and the
+    /// majority is then complete without it.
+    void applied_by_author(log_index index) { authored_.insert(index); }
+
     void after_event(world& w) override {
         if (++events_ % every == 0) at_end(w);
     }
     void at_end(world& w) override {
         contents_.for_each_current([&](const folder::entry& e, const chunked_content& c) {
             disk_chunks* const author = disk_(c.author);
-            if (!author || e.content_version != c.first) return;
+            if (!author || e.content_version != c.first || !authored_.contains(c.first)) return;
             for (const content_hash& chunk : c.new_data)
                 if (!author->has(chunk, disk_chunks::reach::private_copies)) check_voters(w, c, chunk);
         });
@@ -60,6 +65,7 @@ private:
     const chunked_contents& contents_;
     find_disk disk_;
     std::map<node_id, log_index> voter_since_;
+    std::set<log_index> authored_;
     std::uint64_t events_ = 0;
 };
 

@@ -49,13 +49,20 @@ public:
     }
     /// Whether a user of this disk has changed or removed a file of thin size that had the chunk.
     bool is_excused(const content_hash& chunk) const {
-        return std::ranges::any_of(contents_.with(chunk), [this](const auto& hash) { return changed_.contains(hash); });
+        return destroyed_.contains(chunk) ||
+               std::ranges::any_of(contents_.with(chunk), [this](const auto& hash) { return changed_.contains(hash); });
     }
     bool has_or_is_excused(const content_hash& chunk) { return has(chunk) || is_excused(chunk); }
     /// By the serial numbers of their inodes.
     const std::map<std::uint64_t, known_file>& files() {
         survey();
         return files_;
+    }
+    /// Whether a new draft or clone has this content durably, and lacks only its final name.
+    bool has_part(const content_hash& hash) {
+        survey();
+        return std::ranges::any_of(parts_,
+                                   [&](const disk_inode* part) { return sha256(part->synced_bytes()) == hash; });
     }
     /// Whether files() may list the inode. It is much cheaper.
     bool may_count(const disk_inode& file) const {
@@ -72,6 +79,10 @@ public:
     void altering(const disk_inode& file, alteration) override {
         if (disk_.actor() != sim_disk::user || file.content.size() < thin_bytes_min_) return;
         changed_.insert(sha256(byte_view(file.content)));
+        // A file that was never committed may have had chunks of one that is.
+        if (const byte_view durable = file.synced_bytes();
+            durable.size() >= thin_bytes_min_ && cut_.insert(sha256(durable)).second)
+            for (const content_hash& chunk : chunks_of(durable, cuts_)) destroyed_.insert(chunk);
         is_stale_ = true;
     }
 
@@ -81,6 +92,7 @@ private:
         is_stale_ = false;
         power_losses_ = disk_.power_losses();
         ++surveys_;
+        parts_.clear();
         walk(*disk_.root(), reach::everything);
         disk_.for_each_hidden([this](const disk_inode& top) { walk(top, reach::everything); });
         for (auto& [serial, file] : files_)
@@ -92,7 +104,8 @@ private:
         for (const auto& [name, inode] : directory.entries) {
             if (name == ".lockstep" || (name == "state" && &directory == disk_.root().get())) walk_own(*inode);
             else if (inode->is_directory()) walk(*inode, reach::everything);
-            else if (may_count(*inode) && !name.starts_with("part-")) read(*inode, in);
+            else if (name.starts_with("part-")) parts_.push_back(inode.get());
+            else if (may_count(*inode)) read(*inode, in);
         }
     }
     void walk_own(const disk_inode& directory) {
@@ -158,6 +171,8 @@ private:
     std::map<std::uint64_t, known_file> files_;
     std::map<content_hash, std::array<std::size_t, 4>> counts_;  ///< for each reach
     std::set<content_hash> changed_;
+    std::set<content_hash> cut_, destroyed_;  ///< durable contents that users have changed, and their chunks
+    std::vector<const disk_inode*> parts_;
     std::uint64_t surveys_ = 0, power_losses_ = 0, user_changes_ = 0;
     bool is_stale_ = true;
 };

@@ -1,7 +1,7 @@
 // Checks that a follower's commit index exceeds neither its leader's nor the verified part of its own log. A
 // heartbeat's commit index must not exceed the follower's acknowledgements in that term. A follower may apply an entry
 // only if it is on its disk, and a leader whose messages reached that index reported it committed.
-// After a restart, it may also apply again what it had applied before.
+// After a restart, it may also apply what an earlier process was allowed to.
 // Source: Ongaro 3.5; docs/traps.md 18 (etcd-io/raft #139).
 #pragma once
 
@@ -19,7 +19,7 @@ public:
     follower_commit(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void started(node_id node, log_position snapshot) override {
-        nodes_[node] = {std::max(snapshot.index, applied_[node]), false, {}, {}};
+        nodes_[node] = {std::max({snapshot.index, applied_[node], nodes_[node].told}), false, {}, {}};
     }
     void wiped(node_id node) override { applied_.erase(node); }
 

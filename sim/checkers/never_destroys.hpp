@@ -33,7 +33,8 @@ public:
         if (found == chunks_.files().end()) return;
         const disk_chunks::known_file& file = found->second;
         const bool is_pack = file.in == disk_chunks::reach::packs;
-        if (is_pack && how != alteration::unlink) return;  // only a tail that never counted is cut off
+        if (is_pack && how != alteration::unlink) return;     // only a tail that never counted is cut off
+        if (!is_pack && chunks_.has_part(file.hash)) return;  // a rename replaces it by its equal
         for (const content_hash& chunk : file.chunks)
             if (chunks_.count(chunk) == 1 && !chunks_.is_excused(chunk)) check(chunk, is_pack ? "a pack" : "a file");
     }

@@ -9,6 +9,7 @@
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/content/pull_options.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -42,7 +43,10 @@ public:
         std::erase_if(w.open,
                       [this](const auto& open) { return open.second + options_.answer_within / 2 < world_.now(); });
         w.open[q.id] = world_.now();
-        if (w.open.size() > per_peer()) wrong(by, w.open.size(), "queries", of, per_peer());
+        // Packs and drafts have a window each.
+        const auto is_alike = [&](const auto& open) { return ((open.first ^ q.id) & chunk_query::unstored) == 0; };
+        const auto count = static_cast<std::size_t>(std::ranges::count_if(w.open, is_alike));
+        if (count > per_peer()) wrong(by, count, "queries", of, per_peer());
     }
     void answered(node_id by, node_id to, const chunk_answer& a) {
         const auto found = ways_.find({to, by});

@@ -55,6 +55,7 @@ public:
         if (is_thin_run_) contents_.applied(e);
         if (e.kind == raft::entry_kind::configuration && e.index >= last_configuration_)
             authors_.committed(e.index, raft::decode_configuration(e.data.view()).value());
+        if (is_thin_run_ && is_own(id, e)) authors_.applied_by_author(e.index);
         on_majority_.applied(e);
         before_apply_.applied(id, e);
     }
@@ -71,6 +72,8 @@ public:
     }
     void heard_other(node_id from, node_id to, const envelope_body& what) {
         if (is_thin_run_ && machines_.contains(to)) machines_.at(to).answers->heard(from, what);
+        if (const auto* query = std::get_if<chunk_query>(&what); query && has_budgets(tuned_))
+            for (const content::chunk_ref& chunk : query->chunks) asked_at_[chunk.hash] = world_.now();
     }
     void purged(node_id id, const content_hash& hash) {
         if (disk_chunks* const disk = sound_member(id)) check_purged(world_, id, *disk, contents_, hash);
@@ -99,9 +102,11 @@ public:
 
     /// Empty once each node has the spares that its budget asks for. Precondition: all members are in step.
     std::string wrong_spares() {
-        // A node that lacks a name never reports the later versions as synced.
+        // A node that lacks a name may lack its file.
         if (!has_budgets(tuned_) || tuned_.disks_without_case != 0) return {};
         const raft::configuration& c = members_.committed();
+        if (std::ranges::any_of(c.voters, [this](const auto& voter) { return !members_.is_present(voter.first); }))
+            return {};
         const bool may_be_thin = c.log_format >= shapes_log_format && c.count(member_kind::data, c.members) > 1;
         for (auto& [id, w] : machines_) {
             if (!sound_member(id) || !node_(id)) continue;
@@ -111,6 +116,15 @@ public:
             if (!why.empty()) return "node " + std::to_string(id.value) + " has " + why + "; ";
         }
         return {};
+    }
+
+    /// Whether nodes still ask for a chunk that none of `nodes` has, because one of their users has destroyed it.
+    bool lack_destroyed_chunk(const std::vector<node_id>& nodes) {
+        return std::ranges::any_of(asked_at_, [&](const auto& asked) {
+            return world_.now() - asked.second < std::chrono::seconds(30) &&
+                   std::ranges::any_of(nodes, [&](node_id id) { return chunks_on(id).is_excused(asked.first); }) &&
+                   std::ranges::none_of(nodes, [&](node_id id) { return chunks_on(id).has(asked.first); });
+        });
     }
 
     std::uint64_t majority_looks() const noexcept { return on_majority_.looks(); }
@@ -133,6 +147,11 @@ private:
         }
     };
 
+    bool is_own(node_id id, const raft::entry& e) const {
+        if (e.kind != raft::entry_kind::command || !node_(id)->sync()) return false;
+        const auto command = decode_command(e.data);
+        return command && command->session == node_(id)->sync()->tracker().session();
+    }
     std::uint64_t thin_bytes_min() const { return tuned_.node.spares.thin_bytes_min; }
     disk_chunks& chunks_on(node_id id) { return *machines_.at(id).chunks; }
     disk_chunks* sound_member(node_id id) {
@@ -155,7 +174,7 @@ private:
         bool is_needed = std::ranges::any_of(contents_.find(hash)->versions,
                                              [&](log_index version) { return past_.must_remember(id, version); });
         contents_.tree().for_each([&, applied = machines_.at(id).applied](const folder::entry& e) {
-            is_needed = is_needed || (e.hash == hash && e.content_version <= applied);
+            is_needed = is_needed || (e.hash == hash && !e.manifest.empty() && e.content_version <= applied);
         });
         return is_needed;
     }
@@ -188,6 +207,7 @@ private:
     std::shared_ptr<std::set<node_id>> let_entries_pass_ = std::make_shared<std::set<node_id>>();
     log_index committed_;  ///< before the log write that is being observed
     log_index last_configuration_;
+    std::map<content_hash, time_point> asked_at_;
     content_checker on_majority_;
     authors_copy authors_;
     chunks_before_apply before_apply_{

@@ -74,6 +74,8 @@ private:
         } else if (damaged && (says(errc::corrupt) || says(errc::truncated) || says(errc::io_error))) {
             ++counts_.stops_for_damage;
             wipes = at_start && ++refusals_[m.id()] >= refusals_max && !m.damage().rots_reads();
+        } else if (damaged && says(errc::no_content)) {
+            ++counts_.stops_for_damage;
         } else if (plan_.was_rolled_back(m.id()) && why.find("was rolled back") != why.npos) {
             ++counts_.stops_for_damage;
         } else {

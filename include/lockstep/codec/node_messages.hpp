@@ -119,6 +119,9 @@ struct machine_digest {
 
 /// Requests chunks. The answer is sent on the bulk channel.
 struct chunk_query {
+    /// Set in the id if the chunks are not for the asker's packs. It means nothing to the peer.
+    static constexpr std::uint64_t unstored = std::uint64_t{1} << 62;
+
     std::uint64_t id = 0;
     std::vector<content::chunk_ref> chunks;
     friend bool operator==(const chunk_query&, const chunk_query&) = default;

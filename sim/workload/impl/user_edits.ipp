@@ -277,6 +277,7 @@ LOCKSTEP_DECL void sim_user::decay(const std::string& path) {
     queue([=, this] {
         const inode_ptr file = disk_.find(options_.root + "/" + path);
         if (!file || file->type != file_type::regular) return false;
+        give_up(*file, file->content);
         disk_.decay(*file);
         history_.stood(file->content);
         return true;
