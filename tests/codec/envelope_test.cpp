@@ -92,6 +92,8 @@ std::vector<golden> one_of_each() {
         {chunk_answer{6, {shared_bytes::copy_of("hello"), {}}},
          "0a 0600000000000000 02000000 05000000 68656c6c6f 00000000"},
         {prepare_query{7, shared_bytes::copy_of("m")}, "0b 0700000000000000 01000000 6d"},
+        {prepare_query{7, shared_bytes::copy_of("m"), {"f", 9}},
+         "0b 0700000000000000 01000000 6d 01000000 66 0900000000000000", "05"},
         {prepare_answer{8}, "0c 0800000000000000"},
         {snapshot_query{{log_index(7), term(2)}}, "0d 0700000000000000 0200000000000000", "02"},
         {snapshot_answer{{log_index(7), term(2)}, shared_bytes::copy_of("m")},

@@ -5,7 +5,7 @@ set(dependency_dir ${CMAKE_CURRENT_BINARY_DIR}/reached)
 file(MAKE_DIRECTORY ${dependency_dir})
 file(GLOB_RECURSE all_files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.hpp ${PROJECT_SOURCE_DIR}/include/*.ipp)
 set(rules "")
-foreach(area base concepts raft content folder codec storage transport watch member transfer history snapshot machine mirror node)
+foreach(area base concepts raft content folder codec storage transport watch member transfer history spares snapshot machine mirror node)
     file(GLOB headers CONFIGURE_DEPENDS
         RELATIVE ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/include/lockstep/${area}/*.hpp)
     if(NOT headers)

@@ -106,6 +106,18 @@ TEST_CASE("a message passes at once if none of its contents is missing") {
     CHECK(c.gate.waiting() == 0);
 }
 
+TEST_CASE("only the fetches of committed entries may end without their data") {
+    guarded_core c;
+    c.append(0, {naming(1, 1), naming(2, 2)});
+    CHECK(c.host.excused.empty());
+    c.commit = 1;
+    c.append(2, {});
+    CHECK(c.host.excused == std::set<std::uint64_t>{1});
+    c.commit = 3;
+    c.append(2, {naming(3, 3), naming(4, 4)});
+    CHECK(c.host.excused == std::set<std::uint64_t>{1, 2, 3});
+}
+
 TEST_CASE("on a full disk, only committed entries pass without their contents") {
     guarded_core c;
     c.append(0, {naming(1, 1)});

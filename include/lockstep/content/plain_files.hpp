@@ -54,7 +54,7 @@ public:
     virtual std::shared_ptr<file_reads> locate(std::span<const content_hash> chunks) = 0;
 
     // --- arriving contents ---
-    /// Whether a content that is not here yet would get no spare.
+    /// Whether a content that is not here yet would arrive without a spare.
     virtual bool would_be_thin(const file_label& file) = 0;
 
     /// Call before a file's content is fetched. Other contents, such as snapshots, always go into packs.

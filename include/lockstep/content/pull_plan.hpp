@@ -88,6 +88,10 @@ public:
         });
     }
 
+    bool has_silent_peer() const {
+        return std::ranges::any_of(peers_, [](const auto& peer) { return peer.second.is_silent; });
+    }
+
     void reachable(node_id peer) { peers_[peer]; }
     /// Forgets the peer. The chunks in its unanswered queries will be requested from other peers.
     void unreachable(node_id peer) {

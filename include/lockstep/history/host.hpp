@@ -87,6 +87,10 @@ public:
     virtual bool may_be_thin(std::uint64_t size) const = 0;
     /// What it costs to keep a chunk of such a content. 0 if the node lacks it, or a thin file of the tree has it.
     virtual std::uint64_t old_bytes_of(const content_hash& chunk) const = 0;
+    /// The part of store_bytes() that was in the directory before, and took no new room.
+    virtual std::uint64_t retired_bytes() const = 0;
+    /// How much of that part its disks can spare.
+    virtual std::uint64_t retired_bytes_max() const = 0;
     virtual std::set<node_id> data_peers() const = 0;
     virtual bool is_connected(node_id peer) const = 0;
     virtual void find_holdings(const holdings_query& query, unique_function<void(holdings_answer)> done) = 0;

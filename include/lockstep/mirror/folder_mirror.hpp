@@ -462,6 +462,7 @@ private:
 
     void changed(entry_id id, log_index index) {
         tracker_.set_holds_ignored(id, false);
+        tracker_.gone_everywhere().forget(id);
         if (const folder::entry* const e = committed_.find(id)) ignore_.changed(*e);
         writer_.add(id, index);
         names_.changed(id, committed_.find(id), tracker_.session().node, context_.now());
@@ -559,8 +560,8 @@ private:
         context_.node.progress();
     }
 
-    void large_file_built(entry_id entry, error_code error) {
-        writer_.built(entry, error);
+    void large_file_built(const wanted_large_file& file, error_code error) {
+        writer_.built(file, error);
         turn();
     }
 
@@ -575,7 +576,8 @@ private:
     displaced_edits<context_type> displaced_{context_, large_reader_};
     folder_reader<context_type> reader_{context_, large_reader_, ignore_};
     folder_writer<context_type> writer_{context_, large_reader_, builder_, displaced_};
-    large_file_builder<context_type> builder_{context_, [this](entry_id id, error_code e) { large_file_built(id, e); }};
+    large_file_builder<context_type> builder_{context_,
+                                              [this](const auto& file, error_code e) { large_file_built(file, e); }};
 
     std::vector<sync::local_record> distrusted_;  ///< until the next turn
     bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet

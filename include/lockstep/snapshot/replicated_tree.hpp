@@ -154,7 +154,7 @@ public:
         keeper_.snapshots().logged().keep_asked_for(q.chunks, [this, from, q] { keeper_.handle(from, q); });
     }
     /// Returns false if the message is neither about purges nor about spares.
-    bool takes(node_id from, const synced_query& q) { return history_.handle(from, q); }
+    bool takes(node_id from, const synced_query& q) { return history_.handle(from, q) || spares_.handle(from, q); }
     bool takes(node_id from, const synced_report& r) { return history_.handle(from, r) || spares_.handle(from, r); }
     void handle(node_id from, const chunk_answer& a) { keeper_.handle(from, a); }
     void handle(node_id from, const holdings_query& q) { history_.handle(from, q); }

@@ -173,6 +173,8 @@ private:
     std::uint64_t old_bytes_of(const content_hash& chunk) const override {
         return spares_.covers(chunk) ? 0 : std::max(bytes_of(chunk), spares_.bytes_of(chunk));
     }
+    std::uint64_t retired_bytes() const override { return spares_.old_bytes(); }
+    std::uint64_t retired_bytes_max() const override { return spares_.old_bytes_max(); }
     std::set<node_id> data_peers() const override { return member_.peers(); }
     bool is_connected(node_id peer) const override { return member_.is_connected(peer); }
     void find_holdings(const holdings_query& query, unique_function<void(holdings_answer)> done) override {

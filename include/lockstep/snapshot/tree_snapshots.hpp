@@ -140,13 +140,13 @@ private:
     void read_files(const folder::tree& tree, const std::set<content_hash>& small, missing_handler done) {
         missing_contents missing;
         std::vector<sync::source_file> files;
-        std::uint64_t copied = 0;  // beyond the budget for spares, the first scan finds the files
+        std::uint64_t copied = 0;  // a scan finds the files that would be too many for the packs
         diff(state_.committed(), tree, [&](entry_id, const folder::entry*, const folder::entry* e) {
             if (!e || e->manifest == content_hash{} || !missing.manifests.insert(e->manifest).second) return;
             const content::file_label file{tree.path_of(e->id).value_or(std::string()), e->size};
             exchange_.expect(e->manifest, file);
-            if (!exchange_.would_be_thin({file.path, copied + file.size}) || !exchange_.may_be_thin(file.size))
-                files.push_back({file.path, std::nullopt});
+            if (exchange_.may_be_thin(file.size) && exchange_.would_be_thin({file.path, copied + file.size})) return;
+            files.push_back({file.path, std::nullopt});
             copied += file.size;
         });
         tree.for_each([&](const folder::entry& e) {

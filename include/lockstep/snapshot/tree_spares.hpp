@@ -14,7 +14,7 @@ namespace lockstep {
 template <class Member, class State, runtime Runtime, file_system FileSystem, class Keeper>
 class tree_spares final : spares::host {
 public:
-    /// The id of a synced_query that asks how far a peer's directory has come.
+    /// The id of a synced_query that asks up to which index a peer has the large contents.
     static constexpr std::uint64_t spares_query = ~std::uint64_t{0} - 8;
 
     tree_spares(Member& member, State& state, Runtime& rt, FileSystem& fs, Keeper& keeper, spares::directory& mirror,
@@ -66,9 +66,15 @@ public:
         diff(committed(), next, [this](entry_id, const auto* before, const auto*) { service_->removed(before); });
     }
 
-    /// Returns false if the report answers another query.
+    /// Returns false if the message is not about spares.
+    bool handle(node_id from, const synced_query& q) {
+        if (q.id != spares_query) return false;
+        const spares::held_versions held = service_->held();
+        member_.send(from, synced_report{q.id, held.up_to, held.lacking_text()}, channel::urgent);
+        return true;
+    }
     bool handle(node_id from, const synced_report& r) {
-        if (r.id == spares_query) service_->peer_synced(from, r.synced);
+        if (r.id == spares_query) service_->peer_synced(from, spares::held_versions::parse(r.synced, r.unwritable));
         return r.id == spares_query;
     }
 

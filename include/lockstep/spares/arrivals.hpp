@@ -24,7 +24,8 @@ public:
         const std::uint64_t budget = keeper_.budget();
         if (budget == all_spares || promised_.contains(file.path)) return false;
         const std::uint64_t wanted = keeper_.offered() + promised_bytes_ + (is_in_tree ? 0 : file.size);
-        return file.size > budget || wanted > budget || context_.can_clone(volume_of(file));
+        return file.size > budget || context_.is_very_large(file.size) || wanted > budget ||
+               context_.can_clone(volume_of(file));
     }
 
     bool take_ahead(node_id peer, const content::file_label& file, std::optional<std::uint64_t> first,

@@ -59,6 +59,7 @@ public:
     struct news {
         std::set<content_hash> to_list;  ///< manifests whose chunks should be looked up in the packs
         std::set<content_hash> unused;   ///< manifests that may be forgotten
+        std::set<place> restored;        ///< content files whose content is in the directory again
         bool has_changed = false;
         bool has_lost_place = false;
         bool needs_sweep = false;
@@ -153,6 +154,8 @@ public:
             known_content* const c = find_by_hash(after->hash);
             if (!c) return;
             std::erase_if(c->failed, [](const place& p) { return p.in == area::directory; });
+            for (const place& at : c->extras)
+                if (is_new && extras_.at(at).what == role::shelved) fresh.restored.insert(at);
             if (is_new && !c->is_packed && !c->is_released) fresh.to_list.insert(c->manifest);
             touch(*c);
         });
@@ -233,6 +236,10 @@ public:
     }
     bool is_here(const known_content& c) const {
         return is_in_directory(c) || has_extra(c, [](const place&, role) { return true; });
+    }
+    bool is_whole(const known_content& c) const {
+        return c.is_packed || is_in_directory(c) ||
+               has_extra(c, [](const place&, role what) { return is_private(what); });
     }
     bool is_thin(const known_content& c) const {
         return c.list != 0 && !c.entries.empty() && !c.is_packed && has_record(c.hash) && !has_clone(c);

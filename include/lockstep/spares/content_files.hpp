@@ -5,6 +5,8 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/spares/inventory.hpp>
 #include <lockstep/spares/reads.hpp>
+#include <map>
+#include <set>
 
 namespace lockstep::spares {
 
@@ -15,6 +17,7 @@ public:
     void begin_collection() {
         began_at_ = known_.tick();
         retired_.emplace();
+        count();
         inventory_.sweep_all_soon();
     }
     void collect(std::vector<content_hash> live, bool scrubs, unique_function<void(bool)> done) {
@@ -23,6 +26,8 @@ public:
 
     /// The size of the private files that the tree does not need, as last counted.
     std::uint64_t old_bytes() const noexcept { return old_bytes_; }
+    /// The part of it that leaves free an eighth of the space that each disk would have without them.
+    std::uint64_t old_bytes_max() const noexcept { return old_bytes_max_; }
 
     void turn() {
         packer_.turn();
@@ -50,15 +55,25 @@ private:
 
     void count() {
         const time_point began = context_.now();
-        old_bytes_ = 0;
+        std::map<std::string, std::uint64_t> by_volume;
         for (const auto& [at, file] : known_.extras()) {
             const known_content& c = *known_.find(file.manifest);
-            if (is_private(file.what) && (file.what == role::shelved || c.entries.empty())) old_bytes_ += c.size;
+            if (is_private(file.what) && (file.what == role::shelved || c.entries.empty()))
+                by_volume[at.volume] += c.size;
+        }
+        old_bytes_ = old_bytes_max_ = 0;
+        for (const auto& [volume, bytes] : by_volume) {
+            const auto free = context_.free_bytes.find(volume);
+            old_bytes_ += bytes;
+            old_bytes_max_ +=
+                free == context_.free_bytes.end() ? bytes : std::min(bytes, (free->second / 8 + bytes / 8) * 7);
         }
         count_at_ = began + std::max<duration>(std::chrono::milliseconds(200), 1000 * (context_.now() - began));
     }
 
     std::optional<place> next_retired() {
+        if (auto& restored = known_.fresh.restored; !restored.empty())
+            return restored.extract(restored.begin()).value();
         if (context_.now() < retire_at_) return std::nullopt;
         for (const auto& [at, file] : known_.extras()) {
             if (at.in > area::staging) break;
@@ -97,11 +112,20 @@ private:
         return file.what == role::draft && !known_.has_record(c.hash);
     }
 
-    bool is_elsewhere(const content_hash& chunk, const place& here) {
-        return known_.any_with(chunk, [&](known_content& other) {
-            return known_.is_in_directory(other) ||
-                   known_.has_extra(other, [&](const place& at, role what) { return is_private(what) && at != here; });
-        }) || context_.node.is_packed(chunk);
+    /// Files that stand in for another, by their manifests and places, with the stat result that a user's file must have.
+    using stand_ins = std::map<content_hash, std::pair<place, std::optional<file_status>>>;
+
+    bool is_elsewhere(const content_hash& chunk, const place& here, stand_ins& others) {
+        const auto stands_in = [&](const known_content& c) {
+            if (others.contains(c.manifest)) return true;
+            for (const catalog::user_file& file : known_.user_files(c.hash))
+                if (!catalog::has_failed(c, file.at))
+                    return others.try_emplace(c.manifest, file.at, file.record.disk).second;
+            return known_.has_extra(c, [&](const place& at, role what) {
+                return is_private(what) && at != here && others.try_emplace(c.manifest, at, std::nullopt).second;
+            });
+        };
+        return known_.any_with(chunk, stands_in) || context_.node.is_packed(chunk);
     }
 
     /// Looks first whether the file exists, and whether a user can still write to it through another link.
@@ -120,6 +144,7 @@ private:
         file_status seen{};
         bool is_shared = false;
         bool has_packed = false;
+        std::set<content_hash> confirmed{};  ///< the manifests of stand-ins that were found on the disk
     };
 
     void decide(judgement j) {
@@ -130,13 +155,15 @@ private:
         if (j.collects ? !is_candidate(c) : c.list == 0) return keep(j, c, /*has_garbage=*/c.entries.empty());
         const chunk_list all = without_runs(known_.index.chunks(c.list));
         chunk_list sole;
+        stand_ins others;
         bool has_garbage = false;
         for (const content::chunk_ref& chunk : all) {
             const bool is_needed = !j.collects || !c.entries.empty() || collection_->needs(chunk.hash);
             if (!is_needed) has_garbage = has_garbage || !collection_->needs(c.manifest);
-            else if (!is_elsewhere(chunk.hash, j.at)) sole.push_back(chunk);
+            else if (!is_elsewhere(chunk.hash, j.at, others)) sole.push_back(chunk);
         }
-        if (sole.empty()) return remove(j, c, all);
+        std::erase_if(others, [&](const auto& other) { return j.confirmed.contains(other.first); });
+        if (sole.empty()) return others.empty() ? remove(j, c, all) : confirm(j, others);
         const bool must_go = j.collects && (j.is_shared || (collection_->scrubs && has_garbage));
         if (j.has_packed || (!must_go && size_of(sole) > size_of(all) / 2)) return keep(j, c, has_garbage);
         sometimes(probe::content_file_packed);
@@ -144,11 +171,31 @@ private:
         packer_.pack(std::move(sole), [this, j](error_code) { decide(j); });
     }
 
+    /// A user may have changed a stand-in some time before a scan tells that.
+    void confirm(judgement j, const stand_ins& others) {
+        auto job = [changed = others](files& disk) mutable -> result<stand_ins> {
+            std::erase_if(changed, [&](const auto& other) {
+                const auto& [at, expected] = other.second;
+                const auto now = status_of(disk, at);
+                return now && (!expected || sync::same_state_but_ctime(*now, *expected));
+            });
+            return changed;
+        };
+        context_.run(lane::files, std::move(job), [this, j, others](const result<stand_ins>& changed) mutable {
+            for (const auto& [manifest, file] : others) {
+                if (changed->contains(manifest)) context_.failed(manifest, file.first);
+                else j.confirmed.insert(manifest);
+            }
+            decide(j);
+        });
+    }
+
     void keep(const judgement& j, const known_content& c, bool has_garbage) {
         if (j.collects) {
             collection_->left_garbage = collection_->left_garbage || has_garbage;
             return end();
         }
+        if (j.at.in != area::staging) return end();
         context_.run(
             lane::files, [j, name = c.manifest.to_string()](files& disk) { return disk.shelve(j.at, name); },
             [this, j, manifest = c.manifest](const result<place>& shelved) {
@@ -176,12 +223,13 @@ private:
         const sync::retired_file old{j.at.volume, j.at.name, c.hash, c.manifest, c.size};
         known_.remove_extra(j.at);
         context_.vanishing.insert(j.at);
+        if (!j.collects && j.at.in != area::staging) context_.node.released(c.size);  // the history has shrunk
         if (!j.collects && retired_) {
             // The running collection has not seen that other files now stand in for this one.
             for (const content::chunk_ref& chunk : chunks) known_.use(chunk.hash);
             if (retired_->size() < retired_max) retired_->push_back(old.manifest);
         }
-        const bool is_last = c.extras.empty() && !known_.has_record(c.hash);
+        const bool is_last = j.at.in == area::staging && c.extras.empty() && !known_.has_record(c.hash);
         const bool is_twin = !j.collects && is_last && !may_be_purged(c) && context_.mirror.adopt_twin(old);
         context_.run(
             lane::files, [j, is_twin](files& disk) { return is_twin ? result<>() : remove_seen(disk, j); },
@@ -218,6 +266,7 @@ private:
     std::uint64_t began_at_ = 0;                        ///< catalog::tick() when the last collection began
     std::optional<std::vector<content_hash>> retired_;  ///< the manifests of files deleted during a collection
     std::uint64_t old_bytes_ = 0;
+    std::uint64_t old_bytes_max_ = 0;
     time_point count_at_{};
     time_point retire_at_{};
     bool is_working_ = false;

@@ -13,15 +13,28 @@ struct context {
     settings limits;
     std::shared_ptr<files> disk{};
     catalog known{limits.thin_bytes_min};
-    std::map<std::string, bool> clones{};  ///< for each volume that was tried, whether it can clone files
-    std::set<content_hash> suspects{};     ///< the manifests of contents with a failed place
-    std::set<place> vanishing{};           ///< files that are being deleted; a sweep may still find them
-    bool is_active = false;                ///< the cluster allows thin files
+    std::map<std::string, bool> clones{};               ///< for each volume that was tried, whether it can clone files
+    time_point try_clones_at = never;                   ///< on the volumes that could not
+    std::map<std::string, std::uint64_t> free_bytes{};  ///< of each volume, at the last sweep
+    std::set<content_hash> suspects{};                  ///< the manifests of contents with a failed place
+    std::set<place> vanishing{};                        ///< files that are being deleted; a sweep may still find them
+    bool is_active = false;                             ///< the cluster allows thin files
     bool follows_mirror = false;
     lifetime alive{};
 
     time_point now() const { return node.now(); }
+    /// Such a file arrives as a draft even within the budget, and gets its spare just after. It appears a third sooner.
+    bool is_very_large(std::uint64_t size) const { return size / limits.piece_bytes >= 32; }
     bool can_clone(const std::string& volume) const { return clones.contains(volume) && clones.at(volume); }
+
+    /// After any error, the volume's spares go into packs. A full or absent disk is tried again.
+    void tried_clone(const std::string& volume, error_code why) {
+        clones[volume] = !why;
+        known.fresh.has_changed = true;
+        const bool may_pass = why == errc::no_space || why == errc::not_found || why == errc::io_error ||
+                              why == errc::too_many_open_files || why == errc::permission_denied;
+        if (may_pass) try_clones_at = std::min(try_clones_at, now() + std::chrono::seconds(30));
+    }
 
     /// Brings the catalog up to date with the local tree.
     void follow() {

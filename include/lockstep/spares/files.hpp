@@ -53,19 +53,20 @@ public:
     virtual result<std::unique_ptr<source_file>> open(const place& file) = 0;
     /// The names of the regular files in an area of the node. Fails with not_found if its disk is absent.
     virtual result<std::vector<std::string>> list(const place& folder) = 0;
+    virtual result<std::uint64_t> free_bytes(const place& folder) = 0;
     /// Does no I/O.
     virtual std::shared_ptr<draft_file> new_draft(const place& file) = 0;
     /// Moves a file from staging to the content files, durably.
     virtual result<place> shelve(const place& file, const std::string& name) = 0;
     virtual result<> remove(const place& file, bool is_durable) = 0;
 
-    virtual bool can_clone(const std::string& volume) = 0;
+    virtual result<> try_clone(const std::string& volume) = 0;
     /// Clones a user's file to the content files, durably. Fails with busy if its stat result is not `expected`.
     virtual result<place> clone(const place& file, const file_status& expected, const std::string& name) = 0;
     /// Makes a user's file and its path durable. Fails with not_found if its inode is not that of `expected`.
     virtual result<> sync(const std::string& path, const file_status& expected) = 0;
 
-    // Small files in the state directory.
+    // Small files in the state directory. A write may draw on the reserve: without it, no spare could go.
     virtual result<byte_buffer> read_note(std::string_view name) = 0;
     virtual result<> write_note(std::string_view name, byte_view bytes) = 0;
 };

@@ -6,6 +6,7 @@
 #include <lockstep/mirror/local/volumes.hpp>
 #include <lockstep/spares/files.hpp>
 #include <lockstep/storage/durable_file.hpp>
+#include <lockstep/storage/reserve.hpp>
 
 namespace lockstep::spares {
 
@@ -35,6 +36,11 @@ public:
         return names;
     }
 
+    result<std::uint64_t> free_bytes(const place& folder) override {
+        auto opened = open_folder(folder);
+        return opened ? fs_.available_bytes(*opened) : opened.error();
+    }
+
     std::shared_ptr<draft_file> new_draft(const place& file) override { return std::make_shared<draft>(*this, file); }
 
     result<place> shelve(const place& file, const std::string& name) override {
@@ -55,14 +61,15 @@ public:
         return is_durable ? synced(fs_.sync_directory(*folder)) : result<>();
     }
 
-    bool can_clone(const std::string& volume) override {
+    result<> try_clone(const std::string& volume) override {
         auto staging = open_folder({area::staging, volume});
-        if (!staging) return false;
+        if (!staging) return staging.error();
         const std::string name = std::string(sync::staged_prefix) + "clone-trial", second = name + "-2";
         auto from = fs_.open_file(*staging, name, open_mode::create_or_open, 0600);
-        const bool can = from && fs_.write_at(*from, 0, as_bytes(name)) && clone_to(*from, *staging, second);
+        error_code why = from ? fs_.write_at(*from, 0, as_bytes(name)).error() : from.error();
+        if (!why) why = clone_to(*from, *staging, second).error();
         for (const std::string& made : {name, second}) (void)fs_.remove_file(*staging, made);
-        return can;
+        return why ? why : result<>();
     }
 
     result<place> clone(const place& file, const file_status& expected, const std::string& name) override {
@@ -105,7 +112,9 @@ public:
     result<> write_note(std::string_view name, byte_view bytes) override {
         auto state = open_own_directory(fs_, state_);
         if (!state) return state.error();
-        const auto written = storage::replace_file_durably(fs_, *state, name, bytes);
+        const auto written =
+            storage::write_drawing([&] { return storage::replace_file_durably(fs_, *state, name, bytes); },
+                                   [&] { return storage::draw_on_reserve(fs_, *state); });
         return written.error() == errc::io_error ? synced(written) : written;
     }
 

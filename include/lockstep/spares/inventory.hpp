@@ -53,6 +53,11 @@ public:
                 list(known_.fresh.to_list.extract(known_.fresh.to_list.begin()).value());
             is_loaded_ = is_loaded_ || (swept_all_at_ != 0 && !is_listing());
         }
+        if (context_.try_clones_at <= context_.now()) {
+            context_.try_clones_at = never;
+            std::erase_if(context_.clones, [](const auto& volume) { return !volume.second; });
+            known_.fresh.needs_sweep = true;
+        }
         if (known_.fresh.needs_sweep && !is_sweeping_) sweep();
         if (context_.mirror.works()) forget_unused();
     }
@@ -76,7 +81,8 @@ private:
     struct listing {
         std::set<place> files;
         std::set<place> unread;  ///< the folders that may have other files too
-        std::map<std::string, bool> clones;
+        std::map<std::string, error_code> clones;
+        std::map<std::string, std::uint64_t> free_bytes;
     };
 
     std::set<std::string> volumes() const {
@@ -109,16 +115,18 @@ private:
             for (const place& folder : folders) {
                 const auto names = disk.list(folder);
                 if (!names && names.error() != errc::not_found) found.unread.insert(folder);
-                if (!names) continue;
-                for (const std::string& name : *names) found.files.insert({folder.in, folder.volume, name});
                 if (folder.in == area::staging && untried.contains(folder.volume))
-                    found.clones[folder.volume] = disk.can_clone(folder.volume);
+                    found.clones[folder.volume] = disk.try_clone(folder.volume).error();
+                if (!names) continue;
+                if (const auto free = disk.free_bytes(folder)) found.free_bytes[folder.volume] = *free;
+                for (const std::string& name : *names) found.files.insert({folder.in, folder.volume, name});
             }
             return found;
         };
         context_.run(lane::files, std::move(job), [this, is_full, began = known_.tick()](result<listing> found) {
             is_sweeping_ = false;
-            context_.clones.merge(found->clones);
+            for (const auto& [volume, why] : found->clones) context_.tried_clone(volume, why);
+            context_.free_bytes = found->free_bytes;
             swept(*found, is_full, began);
         });
     }
@@ -219,6 +227,7 @@ private:
         known_content& c = known_.add(has_manifest ? sha256(content::encode(built->what)) : *found.hash, *found.hash);
         weigh(c, found.chunks, /*must_list=*/true);
         if (what && !context_.vanishing.contains(at)) known_.add_extra(at, c, *what);
+        if (what) context_.node.collect_soon();  // a purge may have taken its manifest while its disk was absent
     }
 
     void forget_unused() {

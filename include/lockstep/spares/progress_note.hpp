@@ -1,4 +1,4 @@
-// Knows up to which index all voters have the directory, and records durably which log entries are committed.
+// Knows up to which index all voters have the large contents, and records durably which log entries are committed.
 // Format: docs/formats/spares.md.
 //
 // A user can destroy the chunks of a committed entry. A restarted leader that took the entry for an open one would wait
@@ -7,6 +7,7 @@
 
 #include <lockstep/base/byte_reader.hpp>
 #include <lockstep/spares/context.hpp>
+#include <lockstep/spares/held_versions.hpp>
 
 #include <deque>
 
@@ -43,26 +44,48 @@ public:
         return !of_term || want({index, *of_term});
     }
 
-    /// Whether every voter, and two nodes at least, have synced this version. If not, asks them.
+    /// Whether every voter, and two nodes at least, have had this version. If not, asks them.
     bool is_settled(log_index version) {
         if (version <= wanted_.settled && is_of_present_members()) return true;
         if (version > awaited_) {
             awaited_ = version;
             ask_again_now();
         }
-        return false;
+        return is_of_present_members() && least_of_voters([version](const held_versions& h) {
+                                              return h.has(version) ? version : log_index{};
+                                          }) == version;
     }
     void ask_again_now() noexcept {
         pause_ = pause_min;
         ask_at_ = {};
     }
-    void peer_synced(node_id peer, log_index index) { synced_[peer] = index; }
+    /// What this node has had. Unlike the progress of the directory, that does not wait for a path that is unwritable.
+    held_versions held() {
+        const catalog& known = context_.known;
+        complete_ = std::max(complete_, context_.mirror.synced());
+        if (!context_.is_active) return {complete_};
+        held_versions own{context_.node.applied().index};
+        std::size_t count = 0;
+        for (auto at = known.by_age().lower_bound({complete_ + 1, {}}); at != known.by_age().end(); ++at) {
+            if (own.lacking.size() == held_versions::lacking_max || ++count == looked_at_max) {
+                own.up_to = at->first - 1;
+                break;
+            }
+            if (!known.is_whole(*known.find(at->second))) own.lacking.insert(at->first);
+        }
+        complete_ = own.complete_up_to();
+        return own;
+    }
+
+    void heard(node_id member, const held_versions& versions) {
+        if (std::exchange(held_[member], versions) != versions) context_.known.fresh.has_changed = true;
+    }
 
     void turn() {
         if (const log_index members = context_.node.committed_members().index; members != wanted_.members) {
             wanted_.members = members;
             wanted_.settled = {};
-            synced_.clear();
+            held_.clear();
             context_.known.fresh.has_changed = true;
         }
         if (awaited_ > wanted_.settled && is_of_present_members()) settle();
@@ -74,6 +97,7 @@ public:
 private:
     static constexpr std::string_view file_name = "committed";
     static constexpr std::size_t terms_max = 64;
+    static constexpr std::size_t looked_at_max = 1 << 16;  ///< contents, for one answer
     static constexpr duration pause_min = std::chrono::milliseconds(20);
     static constexpr duration pause_max = std::chrono::seconds(2);
 
@@ -124,20 +148,31 @@ private:
 
     bool is_of_present_members() const { return context_.node.committed_members().index == wanted_.members; }
 
-    void settle() {
+    /// The highest index that `of(held_versions)` reaches for every voter with data, and for two members at least.
+    template <class F>
+    log_index least_of_voters(F of) {
         const raft::configuration& members = context_.node.newest_members();
-        const bool asks = ask_at_ <= context_.now();
-        if (asks) ask_at_ = context_.now() + std::exchange(pause_, std::min(2 * pause_, pause_max));
-        log_index settled = synced_[context_.node.self()] = context_.mirror.synced();
-        std::vector<log_index> of_data(2);
+        log_index least(~std::uint64_t{0}), first, second;
         for (const auto& [id, member] : members.members) {
             if (member.kind != member_kind::data) continue;
-            if (asks && id != context_.node.self() && synced_[id] < awaited_) context_.node.ask_synced(id);
-            if (members.is_voter(id)) settled = std::min(settled, synced_[id]);
-            of_data.push_back(synced_[id]);
+            const log_index index = of(held_[id]);
+            if (members.is_voter(id)) least = std::min(least, index);
+            second = std::max(second, std::min(first, index));
+            first = std::max(first, index);
         }
-        std::ranges::sort(of_data, std::greater{});
-        settled = std::min(settled, of_data[1]);
+        return std::min(least, second);
+    }
+
+    void settle() {
+        if (ask_at_ <= context_.now()) {
+            ask_at_ = context_.now() + std::exchange(pause_, std::min(2 * pause_, pause_max));
+            for (const auto& [id, member] : context_.node.newest_members().members) {
+                if (member.kind != member_kind::data || held_[id].complete_up_to() >= awaited_) continue;
+                if (id == context_.node.self()) heard(id, held());
+                else context_.node.ask_synced(id);
+            }
+        }
+        const log_index settled = least_of_voters([](const held_versions& h) { return h.complete_up_to(); });
         if (settled <= wanted_.settled) return;
         wanted_.settled = settled;
         context_.known.fresh.has_changed = true;
@@ -169,7 +204,8 @@ private:
     std::deque<unique_function<void()>> waiting_;
     time_point write_at_{};  ///< `never` during a write
 
-    std::map<node_id, log_index> synced_;
+    std::map<node_id, held_versions> held_;
+    log_index complete_;  ///< of this node
     log_index awaited_;
     time_point ask_at_{};
     duration pause_ = pause_min;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <lockstep/base/config.hpp>
+#include <lockstep/spares/held_versions.hpp>
 #include <lockstep/spares/host.hpp>
 #include <lockstep/spares/options.hpp>
 
@@ -21,12 +22,15 @@ public:
     virtual void recall(cluster_id cluster, unique_function<void(std::vector<log_position>)> done) = 0;
     virtual void close() = 0;
     virtual void turn() = 0;
+    /// Call when another program may have removed files of the node.
+    virtual void doubt_files() = 0;
 
     /// Call with the new states of all entries that have changed, and then with their old ones. `e` may be null.
     virtual void added(const folder::entry* e) = 0;
     virtual void removed(const folder::entry* e) = 0;
 
-    virtual void peer_synced(node_id peer, log_index index) = 0;
+    virtual held_versions held() = 0;
+    virtual void peer_synced(node_id peer, const held_versions& versions) = 0;
 
     virtual void set_budget(std::optional<std::uint64_t> bytes) = 0;
     /// Drops and makes spares without the usual pauses, and removes twins. `done` may run inside the call.
@@ -37,6 +41,8 @@ public:
     virtual spares::status status() const = 0;
     /// Whether this content of the tree is in the directory, and has no spare.
     virtual bool is_thin(const content_hash& manifest) const = 0;
+    /// How much of old_bytes() the disks can spare.
+    virtual std::uint64_t old_bytes_max() const = 0;
     /// The size of the files of the tree whose contents the packs need not keep.
     virtual std::uint64_t unpacked_bytes() const = 0;
 };

@@ -88,6 +88,7 @@ private:
     static constexpr duration hurry_max = std::chrono::seconds(30);
     /// For this long after the node has read or built a file, its timestamps vouch for its bytes.
     static constexpr duration fresh_for = std::chrono::minutes(10);
+    static constexpr duration trusted_within = std::chrono::seconds(5);  ///< unless the file stays open for writing
 
     enum class action : std::uint8_t { release, pack, clone };
     struct job {
@@ -110,8 +111,9 @@ private:
         time_point began;
         catalog::age next{log_index(~std::uint64_t{0}), {}};  ///< the older contents are still to come
         totals sums{};
-        std::deque<job> releases{};  ///< the oldest comes first
-        std::deque<job> copies{};    ///< the newest comes first
+        bool exceeds_budget = false;  ///< a thin file will get no spare
+        std::deque<job> releases{};   ///< the oldest comes first
+        std::deque<job> copies{};     ///< the newest comes first
     };
     struct failure {
         time_point again_at;
@@ -128,7 +130,7 @@ private:
             s.next = *--at;
             consider(*known_.find(at->second), s);
         }
-        if (s.sums.thin_files != 0 && s.sums.budget != all_spares && !std::exchange(has_told_, true))
+        if (s.exceeds_budget && !std::exchange(has_told_, true))
             context_.node.observe({report::level::info, "files beyond the budget for spares are stored once on this "
                                                         "node: their undo and their repair need another node"});
         totals_ = s.sums;
@@ -161,6 +163,7 @@ private:
         if ((c.is_packed || !context_.is_active) && c.closed_files == 0) s.sums.spare_bytes += c.size;
         if (c.is_released) s.sums.unpacked_bytes += c.size * c.entries.size();
         if (!known_.is_thin(c)) return;
+        s.exceeds_budget = s.exceeds_budget || (!is_wanted && !is_cloned);
         s.sums.thin_files += c.entries.size();
         s.sums.thin_bytes += c.size * c.entries.size();
     }
@@ -181,7 +184,9 @@ private:
     void plan_spare(known_content& c, bool must_keep, survey& s) {
         if (c.is_packed && c.extras.empty()) known_.unlist(c);
         if (c.is_packed) return;
-        const bool is_urgent = c.closed_files != 0 || ((must_keep || !hurried_.empty()) && known_.has_record(c.hash));
+        const bool follows_draft = context_.is_very_large(c.size) && offered_ <= s.sums.budget;
+        const bool is_urgent =
+            c.closed_files != 0 || ((must_keep || follows_draft || !hurried_.empty()) && known_.has_record(c.hash));
         if (!is_urgent && context_.now() < refill_at_)
             s.sums.look_again_at = std::min(s.sums.look_again_at, refill_at_);
         else if (s.copies.size() < jobs_max) s.copies.push_back({action::pack, c.manifest, c.version});
@@ -189,13 +194,15 @@ private:
 
     /// A majority is too early: users could then destroy a version on all nodes that have it, with one node away.
     bool may_release(const known_content& c) {
-        return !c.entries.empty() && c.closed_files == 0 && progress_.is_settled(c.version) &&
-               progress_.is_recorded(c.version) && known_.is_in_directory(c);
+        return context_.mirror.works() && !c.entries.empty() && c.closed_files == 0 &&
+               progress_.is_settled(c.version) && progress_.is_recorded(c.version) && known_.is_in_directory(c);
     }
 
     void plan_release(known_content& c, survey& s) {
         if (!may_release(c)) {
             s.sums.waits = true;
+            if (!context_.mirror.works())
+                s.sums.look_again_at = std::min(s.sums.look_again_at, context_.now() + retry_after / 25);
         } else if (c.list != 0 && !c.has_packed_part) {
             c.is_released = true;
         } else {
@@ -243,25 +250,34 @@ private:
     void check_file(const job& j, const known_content& c, const chunk_list& chunks) {
         const auto file = file_of(c);
         if (!file) return end(j, errc::not_found);
-        if (!file->record.stamps_trusted) return end(j, errc::would_block);
-        const bool is_fresh = file->read_at && context_.now() - *file->read_at < fresh_for;
+        const duration age = file->read_at ? context_.now() - *file->read_at : fresh_for;
+        if (!file->record.stamps_trusted && age < trusted_within) return end(j, errc::would_block);
+        const bool is_fresh = file->record.stamps_trusted && age < fresh_for;
         compare(context_, {file->at, file->record.disk, is_fresh ? chunk_list() : chunks},
                 [this, j, chunks, file](error_code why) {
                     known_content* const still = content_of(j);
                     if (still) known_.list(*still, chunks);
                     if (why == errc::corrupt) context_.failed(j.manifest, file->at);
                     if (why || !still) return end(j, why);
-                    if (j.what == action::clone) return clone(j, *file);
-                    if (budget() != all_spares && may_release(*still)) release(*still);
-                    end(j, {});
+                    if (j.what == action::clone) clone(j, *file);
+                    else release(j, *file);
                 });
     }
 
-    void release(known_content& c) {
-        c.is_released = c.is_spread = true;
-        c.is_packed = false;
-        sometimes(probe::spare_dropped);
-        context_.node.released(c.size);
+    /// A user may have written the file, and nobody may have synced it yet.
+    void release(const job& j, const catalog::user_file& file) {
+        if (file.at.in != area::directory) return end(j, errc::not_found);
+        context_.run(
+            lane::large, [file](files& disk) { return disk.sync(file.at.name, file.record.disk); },
+            [this, j](const result<>& synced) {
+                end(j, synced.error());
+                known_content* const c = content_of(j);
+                if (!synced || !c || budget() == all_spares || !may_release(*c)) return;
+                sometimes(probe::spare_dropped);
+                c->is_released = c->is_spread = true;
+                c->is_packed = false;
+                context_.node.released(c->size);
+            });
     }
 
     void clone(const job& j, const catalog::user_file& file) {
@@ -272,7 +288,7 @@ private:
             [this, j, volume = file.at.volume](const result<place>& made) {
                 if (made && !context_.vanishing.contains(*made))
                     known_.add_extra(*made, known_.add(j.manifest), role::clone);
-                if (!made && made.error() != errc::busy) context_.clones[volume] = false;
+                if (!made && made.error() != errc::busy) context_.tried_clone(volume, made.error());
                 end(j, made.error());
             });
     }

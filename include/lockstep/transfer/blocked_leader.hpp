@@ -5,6 +5,7 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/content/manifest.hpp>
 #include <lockstep/content/plain_files.hpp>
 #include <lockstep/raft/entry.hpp>
 #include <lockstep/transfer/named_manifest.hpp>

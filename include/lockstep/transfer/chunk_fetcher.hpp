@@ -149,6 +149,7 @@ public:
             }));
     }
 
+    bool has_silent_peer() const { return plan_.has_silent_peer(); }
     void reachable(node_id peer) { plan_.reachable(peer); }
     void unreachable(node_id peer) { plan_.unreachable(peer); }
     void interrupted(node_id peer) { plan_.interrupted(peer); }

@@ -19,9 +19,6 @@ using gathered_handler = unique_function<void(std::optional<std::vector<shared_b
 template <class Member, runtime Runtime, class Reader>
 class chunk_gatherer {
 public:
-    /// Set in the ids of this class's queries, and in none of the chunk_fetcher's.
-    static constexpr std::uint64_t query_mark = std::uint64_t{1} << 62;
-
     chunk_gatherer(Member& member, Runtime& rt, Reader& reader, content::pull_options pulls)
         : member_(member), rt_(rt), reader_(reader), plan_(pulls) {}
 
@@ -53,7 +50,7 @@ public:
     void handle(node_id from, const chunk_answer& a) {
         const auto had = std::make_unique<bool[]>(a.chunks.size());
         for (std::size_t i = 0; i < a.chunks.size(); ++i) had[i] = !a.chunks[i].empty();
-        auto refs = plan_.answered(from, a.id & ~query_mark, {had.get(), a.chunks.size()}, rt_.now());
+        auto refs = plan_.answered(from, a.id & ~chunk_query::unstored, {had.get(), a.chunks.size()}, rt_.now());
         member_.turn_soon();
         if (refs.empty()) return;
         offload(
@@ -75,10 +72,12 @@ public:
         for (const node_id peer : plan_.peers())
             plan_.measured(peer, member_.round_trip(peer), member_.arriving_at(peer, channel::bulk));
         for (auto& query : plan_.take_queries(rt_.now()))
-            member_.send(query.to, chunk_query{query.id | query_mark, std::move(query.chunks)}, channel::urgent);
+            member_.send(query.to, chunk_query{query.id | chunk_query::unstored, std::move(query.chunks)},
+                         channel::urgent);
     }
     time_point deadline() const { return requests_.empty() ? never : plan_.deadline(); }
 
+    bool has_silent_peer() const { return plan_.has_silent_peer(); }
     void reachable(node_id peer) { plan_.reachable(peer); }
     void unreachable(node_id peer) { plan_.unreachable(peer); }
     void interrupted(node_id peer) { plan_.interrupted(peer); }

@@ -10,22 +10,27 @@
 #include <chrono>
 #include <cstdint>
 #include <span>
+#include <string>
+#include <utility>
 #include <vector>
 
 namespace lockstep {
 
-/// A query does not say which content its chunks belong to. So a content counts as theirs if it is large enough. After
-/// a wrong guess, chunks are fetched twice, or kept a little longer.
+/// A query names the path of its file only once the log format is raised. A content of that path counts as theirs if it
+/// is large enough. After a wrong guess, chunks are fetched twice, or kept a little longer.
 class chunks_ahead {
 public:
     static constexpr std::size_t chunks_max = 1 << 18;  ///< for each peer; about 16 GiB
+    static constexpr std::size_t files_max = 1024;
     static constexpr duration kept_for = std::chrono::seconds(60);
 
     /// Returns false if there are too many. The chunks should then not be fetched yet.
-    bool add(node_id peer, std::span<const content::chunk_ref> chunks, time_point now) {
+    bool add(node_id peer, std::span<const content::chunk_ref> chunks, time_point now, const std::string& path = {}) {
         forget_old(now);
-        of_peer& kept = peers_[peer];
-        if (kept.chunks.size() + chunks.size() > chunks_max) return false;
+        std::size_t count = chunks.size();
+        for (const auto& [key, other] : files_) count += key.first == peer ? other.chunks.size() : 0;
+        if (count > chunks_max || files_.size() >= files_max) return false;
+        of_file& kept = files_[{peer, path}];
         kept.until = now + kept_for;
         for (const content::chunk_ref& chunk : chunks) {
             kept.chunks.push_back(chunk.hash);
@@ -34,34 +39,34 @@ public:
         return true;
     }
     /// Call when the peer asks for a whole content of this size.
-    void asked(node_id peer, std::uint64_t bytes, time_point now) {
-        const auto at = peers_.find(peer);
-        if (at != peers_.end() && at->second.bytes <= bytes) at->second.until = now + kept_for;
+    void asked(node_id peer, std::uint64_t bytes, time_point now, const std::string& path = {}) {
+        const auto at = files_.find({peer, path});
+        if (at != files_.end() && at->second.bytes <= bytes) at->second.until = now + kept_for;
     }
     /// Call when that content is here. Its manifest keeps its chunks from then on.
-    void arrived(node_id peer, std::uint64_t bytes) {
-        const auto at = peers_.find(peer);
-        if (at != peers_.end() && at->second.bytes <= bytes) peers_.erase(at);
+    void arrived(node_id peer, std::uint64_t bytes, const std::string& path = {}) {
+        const auto at = files_.find({peer, path});
+        if (at != files_.end() && at->second.bytes <= bytes) files_.erase(at);
     }
-    void clear() noexcept { peers_.clear(); }
+    void clear() noexcept { files_.clear(); }
 
     void add_roots(std::vector<content_hash>& chunks, time_point now) {
         forget_old(now);
-        for (const auto& [peer, kept] : peers_) chunks.insert(chunks.end(), kept.chunks.begin(), kept.chunks.end());
+        for (const auto& [key, kept] : files_) chunks.insert(chunks.end(), kept.chunks.begin(), kept.chunks.end());
     }
 
 private:
-    struct of_peer {
+    struct of_file {
         std::vector<content_hash> chunks;
         std::uint64_t bytes = 0;
         time_point until{};
     };
 
     void forget_old(time_point now) {
-        thin::erase_if(peers_, [now](const auto& peer) { return peer.second.until <= now; });
+        thin::erase_if(files_, [now](const auto& file) { return file.second.until <= now; });
     }
 
-    thin::map<node_id, of_peer> peers_;
+    thin::map<std::pair<node_id, std::string>, of_file> files_;
 };
 
 }  // namespace lockstep

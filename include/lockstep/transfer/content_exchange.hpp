@@ -160,11 +160,12 @@ public:
 
     void handle(node_id from, const chunk_query& q) { server_.handle(from, q); }
     void handle(node_id from, const chunk_answer& a) {
-        if ((a.id & gatherer::query_mark) != 0) gatherer_.handle(from, a);
+        if ((a.id & chunk_query::unstored) != 0) gatherer_.handle(from, a);
         else fetcher_.handle(from, a);
     }
     void handle(node_id from, const prepare_query& q) { preparer_.handle(from, q); }
     void handle(node_id from, const prepare_answer& a) { preparer_.handle(from, a); }
+    bool has_silent_peer() const { return fetcher_.has_silent_peer() || gatherer_.has_silent_peer(); }
     bool has_peers() const { return !member_.peers().empty(); }
     void drained(node_id peer) { server_.drained(peer); }
     /// Call when a bulk connection to or from the peer has ended.

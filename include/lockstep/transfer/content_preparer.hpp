@@ -71,8 +71,8 @@ public:
         if (!list) return;
         if (q.is_ahead()) return fetch_ahead(from, q, list->refs);
         if (auto* const files = fetcher_.files()) files->expect(sha256(q.manifest.view()), {q.file.path, list->bytes});
-        ahead_.asked(from, list->bytes, rt_.now());
-        fetch_for(from, q.manifest, q.id);
+        ahead_.asked(from, list->bytes, rt_.now(), q.file.path);
+        fetch_for(from, q.manifest, q.id, q.file.path);
     }
     /// Fetches a content that a peer is about to propose. Precondition: the bytes are a well-formed manifest.
     void hint(const shared_bytes& manifest, node_id from) { fetch_for(from, manifest, std::nullopt); }
@@ -156,11 +156,12 @@ private:
         time_point renew_at;
     };
 
-    void fetch_for(node_id peer, const shared_bytes& manifest, std::optional<id> question) {
+    void fetch_for(node_id peer, const shared_bytes& manifest, std::optional<id> question,
+                   const std::string& path = {}) {
         const auto key = std::pair(peer, sha256(manifest.view()));
-        fetch(key, manifest, question, [this, key, bytes = content::decode_manifest(manifest.view())->bytes] {
+        fetch(key, manifest, question, [this, key, path, bytes = content::decode_manifest(manifest.view())->bytes] {
             const auto had = for_peers_.extract(key);
-            ahead_.arrived(key.first, bytes);
+            ahead_.arrived(key.first, bytes, path);
             if (pins_.size() < pins_max) pins_[key.second] = rt_.now() + pinned_for;
             for (const id q : had.mapped().questions) member_.send(key.first, prepare_answer{q}, channel::urgent);
         });
@@ -169,7 +170,7 @@ private:
         std::optional<std::uint64_t> first;
         if (q.id != prepare_query::ahead) first = q.id - prepare_query::ahead_in_order;
         if (auto* const files = fetcher_.files(); files && files->take_ahead(peer, q.file, first, chunks)) return;
-        if (for_peers_.size() >= fetches_ahead_max || !ahead_.add(peer, chunks, rt_.now())) return;
+        if (for_peers_.size() >= fetches_ahead_max || !ahead_.add(peer, chunks, rt_.now(), q.file.path)) return;
         const auto key = std::pair(peer, sha256(content::encode_piece(chunks)));
         fetch(key, chunks, std::nullopt, [this, key] { for_peers_.erase(key); });
         if (first && announced_) announced_(peer, *first, chunks);

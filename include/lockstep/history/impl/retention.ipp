@@ -63,16 +63,22 @@ LOCKSTEP_DECL void retention::weigh_needed(const std::shared_ptr<choice>& c) {
 }
 
 /// Records may take half of the limit. Those that the log still has stay, since a start would add them again. While
-/// the disk is full, each collection halves the old contents.
+/// the disk is full, each collection halves the old contents. Thin files may have filled more than half of a disk, and
+/// their removal must still have an undo.
 LOCKSTEP_DECL void retention::drop_records(const std::shared_ptr<choice>& c) {
     const std::uint64_t spare = c->spare;
     const bool spares = !limits_.bytes_doubt.empty() && spared_ != log_index{};
     const log_index last_kept = spares ? spared_ : log_index(UINT64_MAX);
     auto job = [c, spare, last_kept, given = spares ? std::nullopt : limits_.bytes_max, snapshot = host_.snapshot(),
-                is_full = gives_way(), half = chunk_bytes_.value_or(spare) / 2](archive& a) {
+                is_full = gives_way(), retired = host_.retired_bytes(), retired_max = host_.retired_bytes_max(),
+                last_choice = chunk_bytes_.value_or(spare)](archive& a) {
         std::uint64_t limit = given.value_or(std::max(default_bytes_min, c->found.largest_tree_bytes()));
         const auto free = a.place().free_bytes();
-        if (free && (!given || is_full)) limit = std::min(limit, std::max((*free + spare) / 2, 2 * little_bytes));
+        if (free && (!given || is_full)) {
+            const std::uint64_t room = *free + spare - std::min(spare, retired);
+            limit = std::min(limit, std::max(room / 2 + retired_max, 2 * little_bytes));
+        }
+        const std::uint64_t half = std::max(last_choice, retired) / 2;
         const log_index last = c->found.last_to_drop(limit / 2);
         a.drop_up_to(std::min(last, snapshot));
         c->bytes_max = limit - std::min(limit, a.range().bytes);

@@ -7,6 +7,7 @@
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/folder/command.hpp>
 #include <lockstep/mirror/edits/delayed_moves.hpp>
+#include <lockstep/mirror/edits/gone_versions.hpp>
 #include <lockstep/mirror/local/disk_types.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/local/skip_reason.hpp>
@@ -170,6 +171,8 @@ public:
     /// commands keep the old base version. Otherwise they could destroy the only copy of the content.
     LOCKSTEP_DECL void adopted(const local_record& record);
 
+    gone_versions& gone_everywhere() noexcept { return gone_; }
+
     /// Call when a file differs from `record`, although its timestamps do not. The next scan treats it as after a power
     /// failure. Does nothing if the record has changed since.
     void distrust(local_record record) {
@@ -294,6 +297,7 @@ private:
     LOCKSTEP_DECL void find_moved(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void find_vanished(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL bool propose_removal(entry_id entry, const std::string& path, std::uint64_t generation);
+    LOCKSTEP_DECL void remove_gone_at(const folder::placement& where, std::uint64_t generation);
     LOCKSTEP_DECL void hold_missing(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void end_hold(entry_id entry);
     LOCKSTEP_DECL std::uint64_t files_below(entry_id entry) const;
@@ -406,6 +410,7 @@ private:
     std::set<entry_id> freed_;                    // entries that were blocked before the current scan
     std::map<std::string, skip_reason> skipped_;  // by path
     std::set<entry_id> with_ignored_;
+    gone_versions gone_;
 
     std::vector<folder::command> commands_;
     std::vector<requested_scan> scans_;

@@ -43,7 +43,7 @@ class large_file_builder {
 
 public:
     /// `built` is called whenever a build ends. If there is no error, take() returns the finished file.
-    large_file_builder(Context& context, unique_function<void(entry_id, error_code)> built)
+    large_file_builder(Context& context, unique_function<void(const wanted_large_file&, error_code)> built)
         : context_(context), built_(std::move(built)), nonce_(context.rt.random()) {}
     large_file_builder(const large_file_builder&) = delete;
     large_file_builder& operator=(const large_file_builder&) = delete;
@@ -289,7 +289,7 @@ private:
         if (checksum) context_.recent_contents.add_checksum(b.what.hash, *checksum);
         end_turn(b);
         b.whole = true;
-        built_(b.what.entry, {});
+        built_(wanted_large_file(b.what), {});  // the callback may end the build
         start_waiting();
     }
 
@@ -300,13 +300,14 @@ private:
         if ((why == errc::corrupt || why == errc::not_found) && at->second.mends < (may_be_thin ? 3 : 1)) {
             mend(at->second);
         } else {
+            const wanted_large_file failed = at->second.what;
             drop(at);
             if (why == errc::no_space) {
                 drafts_.discard_all();
                 twins_.drop_all();
             }
             if (may_be_thin && why == errc::not_found) why = errc::no_content;
-            if (why != errc::halted) built_(entry, why);
+            if (why != errc::halted) built_(failed, why);
         }
         start_waiting();
     }
@@ -360,7 +361,7 @@ private:
 
     Context& context_;
     const mirror_options& options_ = context_.options;
-    unique_function<void(entry_id, error_code)> built_;
+    unique_function<void(const wanted_large_file&, error_code)> built_;
     std::uint64_t nonce_;  ///< part of the file names in staging; unique for each run
     drafts_type drafts_{context_.rt,   context_.fs,          context_.exchange,
                         context_.root, name_prefix("draft"), options_.piece_bytes};

@@ -112,7 +112,13 @@ public:
     }
 
     /// Call when the large file of an entry was built in staging, or could not be built.
-    void built(entry_id entry, error_code error) {
+    void built(const wanted_large_file& file, error_code error) {
+        const entry_id entry = file.entry;
+        const folder::entry* const e = committed_.find(entry);
+        const bool is_gone = error == errc::no_content && e && e->content_version == file.version &&
+                             context_.node.thin->reaches_all_members() && !context_.exchange.has_silent_peer();
+        if (is_gone) tracker_.gone_everywhere().lacked(*e);
+        else tracker_.gone_everywhere().forget(entry);
         if (error) cannot_write(entry, committed_.path_of(entry).value_or(""), error);
         else plan_again(entry);
     }
@@ -336,6 +342,7 @@ private:
         context_.proposals.recorded(id);
         unwritable_.erase(id);
         context_.unconfirmed.done(id);
+        tracker_.gone_everywhere().forget(id);
         builder_.forget(id);
     }
 

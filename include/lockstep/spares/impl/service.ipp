@@ -22,6 +22,9 @@ public:
         progress_.recall(cluster, std::move(done));
     }
     void close() override { context_.alive.end(); }
+    void doubt_files() override {
+        if (context_.is_active) inventory_.sweep_all_soon();
+    }
 
     void turn() override {
         if (!context_.is_active && node_.allows_thin_files()) {
@@ -57,8 +60,9 @@ public:
     void record_committed(log_position at, unique_function<void()> done) override {
         progress_.record(at, std::move(done));
     }
-    void peer_synced(node_id peer, log_index index) override {
-        progress_.peer_synced(peer, index);
+    held_versions held() override { return progress_.held(); }
+    void peer_synced(node_id peer, const held_versions& versions) override {
+        progress_.heard(peer, versions);
         node_.turn_soon();
     }
 
@@ -183,6 +187,7 @@ public:
 
     bool is_ready() const override { return !node_.allows_thin_files() || inventory_.is_loaded(); }
     std::uint64_t old_bytes() const override { return files_.old_bytes(); }
+    std::uint64_t old_bytes_max() const override { return files_.old_bytes_max(); }
     void begin_collection() override {
         collects_ = context_.is_active;
         if (collects_) files_.begin_collection();

@@ -189,6 +189,7 @@ LOCKSTEP_DECL void edit_tracker::adopted(const local_record& record) {
 }
 
 LOCKSTEP_DECL folder::version edit_tracker::version_seen(const local_record& record) const {
+    if (const folder::entry* const gone = gone_.find(record.id)) return gone->content_version;
     const auto unseen = unseen_.find(record.id);
     return unseen == unseen_.end() ? record.content_version : unseen->second;
 }

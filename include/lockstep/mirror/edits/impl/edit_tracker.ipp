@@ -167,6 +167,7 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
     }
     if (const auto leaving = delayed_.leaving(*where); leaving && !arrived)
         return scan_when_decided(*leaving, found.path, generation);
+    remove_gone_at(*where, generation);
     folder::command command = describe(found, operation::create);
     command.entry = next_id();
     command.where = *where;

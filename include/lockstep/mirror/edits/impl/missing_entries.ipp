@@ -73,6 +73,16 @@ LOCKSTEP_DECL bool edit_tracker::propose_removal(entry_id entry, const std::stri
     return true;
 }
 
+/// Makes room for a new file in the place of one that can never be written.
+LOCKSTEP_DECL void edit_tracker::remove_gone_at(const folder::placement& where, std::uint64_t generation) {
+    const folder::entry* const gone = gone_.find(where);
+    if (!gone || local_.find(gone->id) || has_edit(gone->id)) return;
+    folder::command command = move_to(where, *gone);
+    command.what = operation::remove;
+    command.content_base = gone->content_version;
+    propose(std::move(command), generation);
+}
+
 /// Keeps a missing entry in the cluster and in the local tree. Nothing is written at or below its path until a scan
 /// finds the entry again.
 LOCKSTEP_DECL void edit_tracker::hold_missing(const finding& found, std::uint64_t generation) {
