@@ -179,7 +179,7 @@ TEST_CASE("the message decoder survives random bytes") {
 }
 
 TEST_CASE("unknown messages are rejected as corrupt") {
-    CHECK(decode_envelope(from_hex("05 0100000000000000 12")).error() == errc::corrupt);
+    CHECK(decode_envelope(from_hex("05 0100000000000000 14")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("04 0100000000000000 10 7f")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("01 0100000000000000 ff")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("04 0100000000000000" LOCKSTEP_TEST_RAFT "0d")).error() == errc::corrupt);

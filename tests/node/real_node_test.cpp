@@ -60,7 +60,8 @@ public:
 
 private:
     void run() {
-        const lockstep::hello self{options_.id, lockstep::disk_id::from(1, 2), {}};
+        lockstep::hello self{options_.id, lockstep::disk_id::from(1, 2), {}};
+        self.log_format = options_.log_format;
         if (transport_.start(self, options_.listen, options_.peers, {})) babble();
         rt_.run();
     }

@@ -30,10 +30,12 @@ set_tests_properties(program_locks PROPERTIES TIMEOUT 600 LABELS program COST 19
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
 add_to_suites(long program_locks NEEDS lockstep_main)
 
-add_test(NAME program_spares COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/web/spares_test.py)
-set_tests_properties(program_spares PROPERTIES TIMEOUT 600 LABELS program
-    ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
-add_to_suites(long program_spares NEEDS lockstep_main)
+foreach(name spares spares_room)
+    add_test(NAME program_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/web/${name}_test.py)
+    set_tests_properties(program_${name} PROPERTIES TIMEOUT 600 LABELS program
+        ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
+    add_to_suites(long program_${name} NEEDS lockstep_main)
+endforeach()
 
 # Several users on one machine, the rights of the system's unit, and unusual settings of a machine.
 foreach(name users system)

@@ -101,6 +101,8 @@ public:
         return n;
     }
     std::size_t left() const noexcept { return from_.size() - at_; }
+    /// The first byte of the input. Precondition: it was read.
+    std::uint8_t version() const { return std::to_integer<std::uint8_t>(from_.view().front()); }
 
 private:
     shared_bytes from_;

@@ -5,6 +5,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/slices.hpp>
 #include <lockstep/concepts/log_storage.hpp>
+#include <lockstep/content/plain_files.hpp>
 #include <lockstep/mirror/local/local_source.hpp>
 #include <lockstep/snapshot/missing_contents.hpp>
 #include <lockstep/transfer/log_contents.hpp>

@@ -5,8 +5,10 @@
 #include <lockstep/codec/command.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/raft/message.hpp>
 #include <lockstep/spares/files_on.hpp>
 #include <lockstep/spares/service.hpp>
+#include <variant>
 
 namespace lockstep {
 

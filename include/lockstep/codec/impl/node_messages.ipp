@@ -111,9 +111,7 @@ inline void save(codec::output_archive& ar, const prepare_query& q) {
 }
 inline void load(codec::input_archive& ar, prepare_query& q) {
     ar(q.id, q.manifest);
-    if (ar.left() == 0) return;
-    ar(codec::text_field{q.file.path}, q.file.size);
-    if (q.file.path.empty()) throw codec::malformed{};
+    if (ar.version() >= 5) ar(codec::text_field{q.file.path}, q.file.size);
 }
 template <class Archive>
 void serialize(Archive& ar, holdings_query& q) {

@@ -11,6 +11,7 @@
 #include <lockstep/mirror/large/twins.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
+#include <lockstep/mirror/local/thin_files.hpp>
 
 #include <deque>
 #include <map>

@@ -10,6 +10,7 @@
 #include <lockstep/mirror/large/large_file.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
+#include <lockstep/mirror/local/thin_files.hpp>
 
 #include <algorithm>
 #include <chrono>
