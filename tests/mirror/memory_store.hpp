@@ -3,6 +3,7 @@
 
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/content/chunk.hpp>
+#include <lockstep/storage/chunk_store.hpp>
 
 #include <functional>
 #include <map>
@@ -31,6 +32,7 @@ public:
 
     explicit memory_store(Runtime& rt) : rt_(rt) {}
 
+    static lockstep::storage::chunk_store_status status() { return {}; }
     bool has(const lockstep::content_hash& hash) const { return chunks.contains(hash); }
     void put(std::vector<lockstep::content::named_chunk> more,
              lockstep::unique_function<void(lockstep::storage_error)> done) {

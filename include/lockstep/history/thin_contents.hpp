@@ -2,6 +2,7 @@
 // is stored. All chunks are located first, so that a reader gets the whole content or nothing. Runs on the event loop.
 #pragma once
 
+#include <lockstep/base/byte_reader.hpp>
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/history/chunk_search.hpp>
