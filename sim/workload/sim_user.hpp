@@ -151,6 +151,7 @@ private:
     user_options options_;
     random_generator random_;  ///< generator of the current edit
     random_generator at_calls_;
+    bool only_reads_ = false;  ///< the node's calls then do not end a pause early
     std::deque<planned_edit> due_;
     std::vector<planned_edit> at_calls_due_;  ///< each `call` counts down the node's remaining calls
     bool awake_ = false;

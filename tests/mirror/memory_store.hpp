@@ -34,6 +34,7 @@ public:
 
     static lockstep::storage::chunk_store_status status() { return {}; }
     bool has(const lockstep::content_hash& hash) const { return chunks.contains(hash); }
+    bool holds(const lockstep::content_hash& hash) const { return has(hash); }
     void put(std::vector<lockstep::content::named_chunk> more,
              lockstep::unique_function<void(lockstep::storage_error)> done) {
         rt_.post([this, more = std::move(more), done = std::move(done)]() mutable {

@@ -104,7 +104,7 @@ public:
 
 private:
     std::shared_ptr<content::file_reads> locate_in_files(std::vector<content_hash> hashes) {
-        const auto is_packed = [this](const content_hash& chunk) { return store_.has(chunk); };
+        const auto is_packed = [this](const content_hash& chunk) { return store_.holds(chunk); };
         if (!files_ || std::ranges::all_of(hashes, is_packed)) return nullptr;
         std::ranges::replace_if(hashes, is_packed, content_hash{});
         return files_->locate(hashes);

@@ -55,6 +55,7 @@ LOCKSTEP_DECL void sim_user::come_again() {
 LOCKSTEP_DECL void sim_user::begin(const planned_edit& edit) {
     random_ = world_.fork("edit", node_.value * 1'000'000'007 + edit.number);
     hold_ = edit.what.held;
+    only_reads_ = edit.what.verb == edit_verb::read;
     if (edit.what.verb == edit_verb::any) choose();
     else obey(edit);
 }
@@ -73,13 +74,14 @@ LOCKSTEP_DECL void sim_user::before_call() {
 }
 
 LOCKSTEP_DECL void sim_user::act() {
-    if (world_.now() >= held_until_ || at_calls_.one_in(16)) run_step();
+    if (world_.now() >= held_until_ || (at_calls_.one_in(16) && !only_reads_)) run_step();
 }
 
 LOCKSTEP_DECL void sim_user::race(const std::string& path) {
     if (!idle()) return;
     random_ = world_.fork("race", node_.value * 1'000'000'007 + edits_);
     hold_ = {};
+    only_reads_ = false;
     choose_race(path);
     run_first_step();
 }

@@ -91,11 +91,7 @@ public:
     /// Later writes of the identity are dropped, since they would bring the old id back.
     void retire_disk(disk_id fresh, bool has_files, unique_function<void()> done) {
         node_identity changed = identities_.empty() ? identity_ : identities_.newest();
-        const disk_id retired = std::exchange(changed.disk, fresh);
-        // A rescue may have retired the voting disk just before.
-        if (changed.copied_from.empty() || !files_.members ||
-            !files_.members->value.is_voter(changed.node, changed.copied_from))
-            changed.copied_from = retired;
+        changed.copied_from = std::exchange(changed.disk, fresh);
         changed.unmatched = has_files;
         write(std::move(changed), std::move(done));
         is_retired_ = true;

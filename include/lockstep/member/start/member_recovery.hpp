@@ -128,7 +128,11 @@ private:
         if (lists_only_itself(identity(), with_.files))
             return member_.refuse_start({errc::corrupt, lost_log_text() + lost_state_advice});
         node_identity changed = identity();
-        changed.copied_from = std::exchange(changed.disk, random_id<disk_id>());
+        const disk_id retired = std::exchange(changed.disk, random_id<disk_id>());
+        // A rescue may have retired the voting disk just before.
+        const auto& members = with_.files.members;
+        if (changed.copied_from.empty() || !members || !members->value.is_voter(changed.node, changed.copied_from))
+            changed.copied_from = retired;
         records_.write(std::move(changed), [this] {
             with_.copy_reported = true;
             member_.observe(report::level::warning,

@@ -217,7 +217,8 @@ public:
     /// to the local tree, instead of being proposed as new.
     void start_without_records() {
         lacks_records_ = true;
-        began_without_tree_ = committed_.size() == 0;
+        constexpr std::size_t head_start_max = 4096;  // entries that quicker founders have committed
+        may_be_founder_ = committed_.size() < head_start_max;
     }
     /// Call once the first full scan has ended, and its large files are read too.
     void all_files_read() { lacks_records_ = false; }
@@ -292,7 +293,7 @@ private:
     /// puts only tiny contents into the log. The others go by their hashes, and travel only to nodes that lack them.
     std::uint64_t inline_max() const {
         const bool founds =
-            began_without_tree_ && !context_.scanned_once && !options_.is_reader && context_.exchange.has_peers();
+            may_be_founder_ && !context_.scanned_once && !options_.is_reader && context_.exchange.has_peers();
         const std::uint64_t tiny = context_.root.thin_bytes_min / 128;  // 8 KiB, except in simulations
         return founds ? std::min(options_.inline_max, tiny) : options_.inline_max;
     }
@@ -545,7 +546,7 @@ private:
     bool finds_unseen_ = false;
     /// True from start_without_records() until every file has been read once.
     bool lacks_records_ = false;
-    bool began_without_tree_ = false;  ///< there were no records at the start, and no committed entries
+    bool may_be_founder_ = false;  ///< there were no records at the start, and few committed entries
     /// Directories that a scan may open; fewer after the process has run out of open files.
     std::size_t open_max_ = sync::open_directories_max;
     time_point open_more_at_{};

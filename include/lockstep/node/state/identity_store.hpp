@@ -4,6 +4,7 @@
 
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/node_names.hpp>
+#include <lockstep/member/roster.hpp>
 #include <lockstep/node/state/copied_state.hpp>
 #include <lockstep/node/state/member_files.hpp>
 #include <lockstep/node/state/state_files.hpp>
@@ -97,7 +98,11 @@ protected:
     start_result check(const state_request& request) {
         if (identity_.configured && home_)
             if (auto why = read_member_files(fs_, home(), path_, files_); why.code) return why;
-        return request.check(identity_);
+        // A raised log format alone does not free the options from naming all founders.
+        node_identity checked = identity_;
+        if (files_.members ? only_raises_format(files_.members->value) : identity_.has_budget && !files_.is_keyed())
+            checked.configured = false;
+        return request.check(checked);
     }
 
     /// `moved` is the option state_moved. Unless the result is `none`, the caller must call store_identity().
