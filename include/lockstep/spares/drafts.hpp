@@ -68,7 +68,10 @@ public:
             bytes += d.is_wanted ? d.label.size - std::min(d.label.size, d.bytes) : 0;
         return bytes;
     }
-    bool empty() const noexcept { return drafts_.empty(); }
+    /// A draft whose chunks no peer has may wait for ever, and does not count.
+    bool are_growing() const {
+        return std::ranges::any_of(drafts_, [](const auto& numbered) { return numbered.second.is_writing; });
+    }
     std::vector<outcome> take_outcomes() { return std::exchange(outcomes_, {}); }
 
     /// Call with an incomplete file that is on the disk. A draft of the same path and size resumes it.

@@ -203,7 +203,7 @@ private:
             s.sums.waits = true;
             if (!context_.mirror.works())
                 s.sums.look_again_at = std::min(s.sums.look_again_at, context_.now() + retry_after / 25);
-        } else if (c.list != 0 && !c.has_packed_part) {
+        } else if (c.list != 0 && !c.has_packed_part && !c.is_packed) {
             c.is_released = true;
         } else {
             s.releases.push_front({action::release, c.manifest, c.version});

@@ -41,10 +41,10 @@ public:
         drafts_.remove_idle(node_.is_full() ? duration() : context_.limits.draft_kept_for);
         drafts_.turn();  // before new drafts begin: a fetch that may go without its draft ends first
         if (inventory_.knows_drafts()) arrivals_.turn();
-        if (!drafts_.empty()) keeper_.postpone_refill();
+        if (drafts_.are_growing()) keeper_.postpone_refill();
         keeper_.turn();
         files_.turn();
-        if (context_.is_active) check_.turn(/*is_quiet=*/drafts_.empty());
+        if (context_.is_active) check_.turn(/*is_quiet=*/!drafts_.are_growing());
     }
 
     void added(const folder::entry* e) override {
