@@ -251,7 +251,7 @@ concept tells_other_handles = requires(F& fs, typename F::file& file) {
 };
 
 /// Optional: a `file_system` may take the hint that a range of a file will not be read soon. It starts to write the
-/// range to the disk, and frees the memory of what is written already. This makes nothing durable.
+/// range to the disk, and frees the memory of the pages that are written. This makes nothing durable.
 template <class F>
 concept releases_cache = requires(F& fs, typename F::file& file, std::uint64_t at, std::uint64_t bytes) {
     fs.release_cache(file, at, bytes);

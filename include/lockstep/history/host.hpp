@@ -85,7 +85,7 @@ public:
 
     // --- contents that may be stored once ---
     virtual bool may_be_thin(std::uint64_t size) const = 0;
-    /// What it costs to keep a chunk of such a content. 0 if the node lacks it, or a thin file of the tree has it.
+    /// The bytes that keeping a chunk costs. 0 if the node lacks it, or a thin file of the tree has it.
     virtual std::uint64_t old_bytes_of(const content_hash& chunk) const = 0;
     /// The part of store_bytes() that was in the directory before, and took no new room.
     virtual std::uint64_t retired_bytes() const = 0;

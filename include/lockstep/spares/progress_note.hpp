@@ -59,7 +59,7 @@ public:
         pause_ = pause_min;
         ask_at_ = {};
     }
-    /// What this node has had. Unlike the progress of the directory, that does not wait for a path that is unwritable.
+    /// The contents that this node has had. A content counts even if its path is unwritable.
     held_versions held() {
         const catalog& known = context_.known;
         complete_ = std::max(complete_, context_.mirror.synced());

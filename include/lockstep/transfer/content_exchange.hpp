@@ -200,7 +200,7 @@ public:
     }
 
 private:
-    /// Earlier releases read no labels. None is a member where any file may be thin.
+    /// Earlier releases read no labels. So labels are sent only once the log format is raised.
     content::file_label label_to_send(const content::file_label& file) const {
         return may_be_thin(UINT64_MAX) ? file : content::file_label{};
     }
