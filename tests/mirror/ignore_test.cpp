@@ -305,6 +305,8 @@ TEST_CASE("a left-over directory makes way for a committed entry, and its files 
     project w;
     const bool by_file = GENERATE(true, false);
     w.write(1, by_file ? "next" : "next/file", "next");
+    const std::string usual_name = lockstep::sync::left_over_name("app", w[1].committed.resolve("app").value());
+    if (GENERATE(false, true)) native::create_directory(w.path(1, usual_name));
     w.settle();
     native::remove_all(w.path(1, "app"));
     if (GENERATE(true, false)) w.settle();

@@ -89,7 +89,10 @@ public:
             aside.mode = record.mode;
             aside.content_version = record.content_version;
             aside.placement_version = record.placement_version;
-            if (!next.child(aside.where.parent, aside.where.name)) next.put(aside);
+            // Another node may have given its own left-over directory to the cluster, under the same name.
+            for (int number = 2; next.child(aside.where.parent, aside.where.name); ++number)
+                aside.where.name = sync::left_over_name(name, record.id) + "-" + std::to_string(number);
+            next.put(aside);
         }
         return next;
     }
