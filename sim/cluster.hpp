@@ -154,7 +154,7 @@ protected:
     virtual void before_end() {}
     /// Returns a node's state for traces and expectations.
     virtual standing standing_of(node_id id) { return {core_of(id), 0, 0}; }
-    /// Whether a node that stops itself for this reason is right to do so, and must stay down.
+    /// Whether a node that stops itself for this reason is right to do so. The attendant then leaves it alone.
     virtual bool is_meant_to_stop(machine&, const std::string& /*why*/) { return false; }
     /// Whether users have destroyed something that only the nodes that are left out still have.
     virtual bool needs_left_out() { return false; }

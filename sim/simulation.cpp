@@ -327,7 +327,11 @@ private:
     }
 
     bool is_meant_to_stop(machine& m, const std::string& why) override {
-        return admin_.is_told_of_removal(m.id(), why);
+        const bool lacks_content = why.find(error_code(errc::no_content).message()) != why.npos;
+        if (!lacks_content || !contents_.lack_destroyed_chunk(data_nodes()))
+            return admin_.is_told_of_removal(m.id(), why);
+        begin_anew(m);
+        return true;
     }
 
     /// Retries the start of a node that refused to start because its root directory was missing.
@@ -396,11 +400,23 @@ private:
         return p && has_files(id) && p->core() && !p->node.failed() ? &p->node.history() : nullptr;
     }
 
-    bool needs_left_out() override {
-        std::vector<node_id> rest;
-        for (auto& m : machines())
-            if (takes_part(m->id()) && members().has_data(m->id())) rest.push_back(m->id());
-        return contents_.lack_destroyed_chunk(rest);
+    std::vector<node_id> data_nodes() const {
+        std::vector<node_id> nodes;
+        for (const auto& m : machines())
+            if (takes_part(m->id()) && members().has_data(m->id())) nodes.push_back(m->id());
+        return nodes;
+    }
+
+    bool needs_left_out() override { return contents_.lack_destroyed_chunk(data_nodes()); }
+
+    /// Follows the manual: a user saves a file anew once `status` lists it, if users have destroyed it on all nodes.
+    void replace_destroyed_versions(const node_type& node) {
+        if (are_some_left_out() || w_.now() < std::max(workload_ended_, replaced_at_) + replace_after) return;
+        replaced_at_ = w_.now();
+        const node_status s = node.status();
+        for (const std::string& path : contents_.destroyed_versions(data_nodes()))
+            if (std::ranges::count(s.unwritable.first, path, &skipped_path::path) != 0)
+                users_[s.id.value - 1]->user.start({{{}, s.id, --last_edit_, 0, {edit_verb::write, path, {}, 100}}});
     }
 
     std::optional<std::uint64_t> count_files(const expectation& e) const override {
@@ -466,6 +482,7 @@ private:
         for (auto& m : machines())
             if (const auto& user = users_[m->id().value - 1]->privately; user && takes_part(m->id()) && node_of(*m))
                 user->release_withheld(node_of(*m)->status());
+        if (const node_type* const node = running(leader())) replace_destroyed_versions(*node);
         if (std::string why = admin_.stuck(); !why.empty() && !are_some_left_out()) return why;
         std::vector<node_status> all;
         std::string state;
@@ -559,10 +576,13 @@ private:
         r.content_looks = contents_.majority_looks() + whole_.looks();
     }
 
+    static constexpr duration replace_after = std::chrono::seconds(20);
     static constexpr duration look_max = std::chrono::seconds(10);
     static constexpr duration kept_look_max = std::chrono::seconds(35);  ///< kept_files::pause_max plus a margin
 
     time_point workload_ended_;
+    time_point replaced_at_;
+    std::uint64_t last_edit_ = ~std::uint64_t{0};  ///< counts down, away from the numbers of the scenario's edits
 
     upgrade_plan upgrades_{w_, what_};
     std::map<node_id, time_point> looked_;  ///< when each node was last seen without pending hints

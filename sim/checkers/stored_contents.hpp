@@ -121,10 +121,23 @@ public:
     /// Whether nodes still ask for a chunk that none of `nodes` has, because one of their users has destroyed it.
     bool lack_destroyed_chunk(const std::vector<node_id>& nodes) {
         return std::ranges::any_of(asked_at_, [&](const auto& asked) {
-            return world_.now() - asked.second < std::chrono::seconds(30) &&
-                   std::ranges::any_of(nodes, [&](node_id id) { return chunks_on(id).is_excused(asked.first); }) &&
-                   std::ranges::none_of(nodes, [&](node_id id) { return chunks_on(id).has(asked.first); });
+            return world_.now() - asked.second < std::chrono::seconds(30) && is_destroyed(asked.first, nodes);
         });
+    }
+
+    /// The paths of current versions that none of `nodes` has. Only those count that the author's own user has changed
+    /// since, unless the author has lost its disk.
+    std::vector<std::string> destroyed_versions(const std::vector<node_id>& nodes) {
+        std::vector<std::string> paths;
+        contents_.for_each_current([&](const folder::entry& e, const chunked_content& c) {
+            const disk_chunks* const author = sound_member(c.author);
+            const auto is_gone = [&](const content_hash& chunk) {
+                return is_destroyed(chunk, nodes) && (!author || author->is_excused(chunk));
+            };
+            if (has_budgets(tuned_) && std::ranges::any_of(c.data, is_gone))
+                paths.push_back(contents_.tree().path_of(e.id).value());
+        });
+        return paths;
     }
 
     std::uint64_t majority_looks() const noexcept { return on_majority_.looks(); }
@@ -146,6 +159,18 @@ private:
             return chunks->has(chunk, is_scanned ? disk_chunks::reach::everything : disk_chunks::reach::content_files);
         }
     };
+
+    bool is_destroyed(const content_hash& chunk, const std::vector<node_id>& nodes) {
+        return std::ranges::none_of(nodes, [&](node_id id) { return chunks_on(id).has(chunk); }) &&
+               std::ranges::any_of(nodes, [&](node_id id) { return chunks_on(id).is_excused(chunk); });
+    }
+
+    bool is_destroyed_on_members(const content_hash& chunk) {
+        std::vector<node_id> nodes;
+        for (const auto& [id, w] : machines_)
+            if (sound_member(id)) nodes.push_back(id);
+        return has_budgets(tuned_) && is_destroyed(chunk, nodes);
+    }
 
     bool is_own(node_id id, const raft::entry& e) const {
         if (e.kind != raft::entry_kind::command || !node_(id)->sync()) return false;
@@ -211,7 +236,8 @@ private:
     content_checker on_majority_;
     authors_copy authors_;
     chunks_before_apply before_apply_{
-        world_, [this](node_id id, const content_hash& chunk) { return holds(id, chunk); },
+        world_,
+        [this](node_id id, const content_hash& chunk) { return holds(id, chunk) || is_destroyed_on_members(chunk); },
         [this](node_id id) { return atlas_.is_damaged(id); }, needed_,
         [this](node_id id, std::uint64_t size) {
             return has_let_entries_pass(id) || (has_budgets(tuned_) && size >= thin_bytes_min());
