@@ -34,6 +34,10 @@ struct contents {
         wishes.emplace(++last, wish{manifest, source, std::move(done)});
         return last;
     }
+    int ensure_unless_gone(const shared_bytes& manifest, node_id source, unique_function<void()> done) {
+        ++asked_unless_gone;
+        return ensure(manifest, source, std::move(done));
+    }
     void cancel(int w) { REQUIRE(wishes.erase(w) == 1); }
     void excuse(int, log_position at) { excused.insert(at.index.value); }
     void hint(const shared_bytes& manifest, node_id source) { hints.emplace_back(sha256(manifest.view()), source); }
@@ -71,6 +75,7 @@ struct contents {
     std::vector<std::pair<content_hash, node_id>> hints;
     int last = 0;
     int asked = 0;
+    int asked_unless_gone = 0;
     bool at_once = false;
     bool has_room = true;
 };
@@ -106,7 +111,7 @@ TEST_CASE("a message passes at once if none of its contents is missing") {
     CHECK(c.gate.waiting() == 0);
 }
 
-TEST_CASE("only the fetches of committed entries may end without their data") {
+TEST_CASE("the fetches of committed entries may end without their data") {
     guarded_core c;
     c.append(0, {naming(1, 1), naming(2, 2)});
     CHECK(c.host.excused.empty());
@@ -116,6 +121,19 @@ TEST_CASE("only the fetches of committed entries may end without their data") {
     c.commit = 3;
     c.append(2, {naming(3, 3), naming(4, 4)});
     CHECK(c.host.excused == std::set<std::uint64_t>{1, 2, 3});
+}
+
+TEST_CASE("an undecided entry may go without data that is gone only after two terms without a commit") {
+    guarded_core c;
+    c.append(0, {naming(1, 1)}, 1);
+    c.append(1, {naming(2, 2)}, 1);
+    c.append(0, {naming(1, 1)}, 2);
+    CHECK(c.host.asked_unless_gone == 0);
+    c.append(0, {naming(1, 1)}, 3);
+    CHECK(c.host.asked_unless_gone == 1);
+    c.commit = 1;
+    c.append(1, {naming(2, 2)}, 4);
+    CHECK(c.host.asked_unless_gone == 1);
 }
 
 TEST_CASE("on a full disk, only committed entries pass without their contents") {

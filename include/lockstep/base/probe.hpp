@@ -154,6 +154,7 @@ namespace lockstep {
     X(store_failed_in_collection)                                                                                      \
     /* spares */                                                                                                       \
     X(committed_content_passed)                                                                                        \
+    X(undecided_content_passed)                                                                                        \
     X(draft_resumed)                                                                                                   \
     X(earlier_draft_taken)                                                                                             \
     X(draft_returned)                                                                                                  \

@@ -44,13 +44,16 @@ public:
 
     /// Calls `done` once the manifest and every chunk that it lists are durable here. `source` probably has them, and
     /// is asked first. Retries until success or cancel(). Precondition: the bytes are a well-formed manifest.
-    id ensure(const shared_bytes& manifest, node_id source, unique_function<void()> done) {
+    /// With `may_be_gone`, the fetch of a content that may be thin also ends once all members lack the rest of it.
+    id ensure(const shared_bytes& manifest, node_id source, unique_function<void()> done, bool may_be_gone = false) {
         const auto list = content::decode_manifest(manifest.view());
         LOCKSTEP_ASSERT(list.has_value());
         const id ticket = begin(source, std::move(done));
         wish& w = wishes_.at(ticket);
         w.list = *list;
         w.manifest = sha256(manifest.view());
+        w.may_be_gone = may_be_gone && may_be_thin(w);
+        if (w.may_be_gone) excused_[ticket] = {};
         if (store_.has(*w.manifest)) {
             advance(ticket);
         } else {
@@ -86,9 +89,10 @@ public:
     /// Lets the fetch of a committed content end without its data, if that would go into a draft or no reachable peer
     /// has it. A user may have destroyed it. The log entry `at`, if there is one, is first recorded as committed.
     void excuse(id ticket, log_position at) {
-        if (const auto w = wishes_.find(ticket);
-            w != wishes_.end() && w->second.now != stage::passing && reader_.files())
-            excused_[ticket] = at;
+        const auto w = wishes_.find(ticket);
+        if (w == wishes_.end() || w->second.now == stage::passing || !reader_.files()) return;
+        w->second.may_be_gone = false;
+        excused_[ticket] = at;
     }
 
     void cancel(id ticket) {
@@ -199,6 +203,7 @@ private:
         thin::map<content_hash, std::uint32_t> awaited;  ///< with their sizes
         std::uint64_t awaited_bytes = 0;
         bool may_draw = false;
+        bool may_be_gone = false;
         unique_function<void()> done;
     };
 
@@ -245,6 +250,11 @@ private:
     void request_data(id ticket, const std::vector<content::chunk_ref>& refs) {
         const wish& w = wishes_.at(ticket);
         if (!may_be_thin(w)) return request(ticket, refs);
+        if (w.may_be_gone) {  // a draft would end at the first gap
+            std::vector<content::chunk_ref> missing = refs;
+            std::erase_if(missing, [this](const content::chunk_ref& ref) { return reader_.files()->holds(ref.hash); });
+            return request(ticket, missing);
+        }
         reader_.files()->receive(
             ticket, *w.manifest, refs, w.source,
             [this, ticket](const std::vector<content::chunk_ref>& rest) { request(ticket, rest); });
@@ -267,7 +277,10 @@ private:
         const wish& w = wishes_.at(ticket);
         if (w.now != stage::chunks || !may_be_thin(w)) return false;
         if (w.awaited.empty()) return reader_.files()->drafted(ticket).has_value();
-        return member_.peers().empty() || plan_.is_absent(w.awaited.begin()->first);
+        if (!w.may_be_gone) return member_.peers().empty() || plan_.is_absent(w.awaited.begin()->first);
+        const bool all_answer = std::ranges::includes(plan_.peers(), member_.peers()) && !plan_.has_silent_peer();
+        return all_answer && std::all_of(w.awaited.begin(), w.awaited.end(),
+                                         [this](const auto& chunk) { return plan_.is_absent(chunk.first); });
     }
 
     void let_excused_pass() {
@@ -280,7 +293,7 @@ private:
     }
 
     void pass(id ticket, log_position at) {
-        sometimes(probe::committed_content_passed);
+        sometimes(wishes_.at(ticket).may_be_gone ? probe::undecided_content_passed : probe::committed_content_passed);
         stop_fetching(ticket);
         wishes_.at(ticket).now = stage::passing;
         member_.turn_soon();

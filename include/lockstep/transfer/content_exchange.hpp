@@ -107,6 +107,10 @@ public:
     id ensure(What&& what, node_id source, unique_function<void()> done) {
         return fetcher_.ensure(std::forward<What>(what), source, std::move(done));
     }
+    /// Like ensure(), but goes without the chunks of a thin file that all members lack.
+    id ensure_unless_gone(const shared_bytes& manifest, node_id source, unique_function<void()> done) {
+        return fetcher_.ensure(manifest, source, std::move(done), /*may_be_gone=*/true);
+    }
     /// Call before the content of a file is fetched.
     void expect(const content_hash& manifest, const content::file_label& file) {
         if (files()) files()->expect(manifest, file);

@@ -35,6 +35,10 @@ public:
         const auto* append = std::get_if<raft::append_request>(&m.body);
         if (!append) return let_through_(std::move(m));
         forget_before(m.term);
+        if (append->commit > highest_commit_) {
+            highest_commit_ = append->commit;
+            fruitless_terms_ = 0;
+        }
         const log_position committed{append->commit, m.term};
         if (std::exchange(excused_for_, committed) != committed)
             for (const auto& [from, queued] : queues_)
@@ -61,13 +65,17 @@ public:
         waiting->message = std::move(m);
         bytes_ += bytes;
         queue.push_back(waiting);
-        for (missing_content& wanted : waiting->missing)
-            wanted.wish = exchange_.ensure(wanted.manifest, from, [this, from, &wanted, w = std::weak_ptr(waiting)] {
+        for (missing_content& wanted : waiting->missing) {
+            auto arrived = [this, from, &wanted, w = std::weak_ptr(waiting)] {
                 if (const auto still = w.lock()) {
                     wanted.here = true;
                     release(from);
                 }
-            });
+            };
+            wanted.wish = blocks_all_leaders(wanted.index)
+                              ? exchange_.ensure_unless_gone(wanted.manifest, from, arrived)
+                              : exchange_.ensure(wanted.manifest, from, arrived);
+        }
         excuse(*waiting, committed.index);
         release(from);
     }
@@ -136,6 +144,8 @@ public:
     }
 
 private:
+    static constexpr std::size_t fruitless_terms_max = 2;
+
     struct missing_content {
         log_index index;  ///< index of the log entry that references the content
         term of_term;
@@ -165,6 +175,12 @@ private:
             if (wanted.index <= commit && !wanted.here) exchange_.excuse(wanted.wish, {wanted.index, wanted.of_term});
     }
 
+    /// A leader yields if the data of an undecided entry is gone (blocked_leader.hpp). But perhaps only nodes with that
+    /// entry can lead. It must then pass, as if users had destroyed the data just after the commit.
+    bool blocks_all_leaders(log_index index) const noexcept {
+        return index > highest_commit_ && fruitless_terms_ >= fruitless_terms_max;
+    }
+
     /// Truncates a forwarded proposal at the first command whose chunks are missing, since a session's commands must be
     /// applied in order. The proposer resends the dropped commands. The chunks for all of them are fetched now;
     /// otherwise each resend would advance by only one command.
@@ -183,6 +199,7 @@ private:
 
     /// Drops queued appends of earlier terms. The new leader sends the entries of its own log.
     void forget_before(term now) {
+        const std::size_t waited = bytes_;
         for (auto& [from, queue] : queues_)
             while (!queue.empty() && queue.front()->message.term < now) {
                 sometimes(probe::waiting_append_dropped_by_term);
@@ -190,6 +207,7 @@ private:
                     if (!wanted.here) exchange_.cancel(wanted.wish);
                 pop(queue);
             }
+        if (bytes_ != waited) ++fruitless_terms_;
     }
 
     void release(node_id from) {
@@ -218,7 +236,9 @@ private:
     std::map<node_id, std::deque<std::shared_ptr<waiting_message>>> queues_;
     std::size_t bytes_ = 0;
     std::size_t passed_ = 0;
-    log_position excused_for_;  ///< the commit index and the term of the last append
+    log_index highest_commit_;
+    std::size_t fruitless_terms_ = 0;  ///< terms that have ended with waiting appends since the last commit
+    log_position excused_for_;         ///< the commit index and the term of the last append
 };
 
 }  // namespace lockstep
