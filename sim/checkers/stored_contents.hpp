@@ -199,7 +199,9 @@ private:
         bool is_needed = std::ranges::any_of(contents_.find(hash)->versions,
                                              [&](log_index version) { return past_.must_remember(id, version); });
         contents_.tree().for_each([&, applied = machines_.at(id).applied](const folder::entry& e) {
-            is_needed = is_needed || (e.hash == hash && !e.manifest.empty() && e.content_version <= applied);
+            if (e.hash != hash || e.manifest.empty() || e.content_version > applied) return;
+            // A full disk may have taken the entry without its manifest. It cannot know which chunks that lists.
+            is_needed = is_needed || !has_let_entries_pass(id) || chunks_on(id).has(e.manifest);
         });
         return is_needed;
     }
