@@ -40,7 +40,7 @@ int run_file_node(const std::vector<std::string>& arguments) {
     });
     const orders input(rt, [&](const std::string& line) {
         if (line == "status") return say(lockstep::to_json(node->status()));
-        if (line == "invite") return say(node->invite(lockstep::no_node).invitation);
+        if (line == "invite") return say(node->invite(lockstep::no_node, lockstep::newcomer_role::member).invitation);
         if (line == "voters")
             return say(
                 std::to_string(std::ranges::count(node->status().members.list, true, &lockstep::member_status::voter)));
