@@ -490,6 +490,20 @@ TEST_CASE("the temporary mode of a directory between two batches is not proposed
     CHECK(w.same());
 }
 
+TEST_CASE("a write that must wait in a read-only directory is repeated only after a pause") {
+    world w(2);
+    w.write(1, "d/f", "text");
+    native::permissions(w.path(1, "d"), native::perms::owner_write, native::perm_options::remove);
+    w.look(1);
+    w.contents_to_be_had = false;
+    w.deliver(2);
+    CHECK(w.contents_asked_for < 10);
+    w.contents_to_be_had = true;
+    w.pass_seconds(2);
+    CHECK(w.read(2, "d/f") == "text");
+    for (const std::size_t i : {1u, 2u}) native::permissions(w.path(i, "d"), native::perms::owner_all);
+}
+
 TEST_CASE("files below directories with mode 0 are written without privileges") {
     world w(2);
     const unprivileged user(w);

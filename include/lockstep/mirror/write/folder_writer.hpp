@@ -189,6 +189,12 @@ private:
     /// Whether the file or directory must be left alone, for example because a user's edit of it is not committed yet.
     bool is_busy(entry_id id) const { return tracker_.is_busy(id) || large_reader_.is_read(id); }
 
+    /// A read-only directory is opened and closed for each attempt inside it. That must not cause the next attempt.
+    bool is_opened_for_steps(entry_id id) const {
+        const folder::entry* const e = committed_.find(id);
+        return e && e->type == folder::entry_type::directory && (e->mode & 0300) != 0300;
+    }
+
     bool is_retrying() const {
         return context_.now() < retry_ends_at_ && (is_writing_ || backlog_.has_ready() || !builder_.idle());
     }
@@ -249,13 +255,15 @@ private:
             todo.erase(action.entry);
             plan_again(action.entry);  // the entry may need further steps after this one
         }
-        const std::size_t behind = backlog_.size();
+        bool has_arrived = false;
         for (entry_id id : todo) {
+            const std::size_t behind = backlog_.size();
             if (publishes && publications_.is_delayed(id)) backlog_.defer(id);
             else confirm_or_forget(id, actions);
+            has_arrived = has_arrived || (publishes && backlog_.size() < behind && !is_opened_for_steps(id));
         }
         // A delayed link or directory move may have waited for an entry that has just left the backlog.
-        if (publishes && backlog_.size() < behind) plan_deferred();
+        if (has_arrived) plan_deferred();
         keep_one_volume(actions);
         if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, context_.now() + options_.retry_after);
         if (actions.empty()) {
@@ -496,7 +504,7 @@ private:
         const auto* wanted = committed_.find(action.entry);
         if (action.what == kind::write && wanted && wanted->where == outcome.record.where)
             backlog_.reached(action.entry, outcome.record.content_version);
-        plan_deferred();
+        if (action.what != kind::set_attributes || !is_opened_for_steps(action.entry)) plan_deferred();
     }
 
     /// Hands over a replaced file in staging that may be edited or still open.
