@@ -64,6 +64,27 @@ TEST_CASE("a new directory and a new file in it become two create commands") {
     CHECK(t.tracker.take_unconfirmed().size() == 2);
 }
 
+TEST_CASE("scans that wait for an undecided edit do not pile up") {
+    tracked t;
+    t.appears("f", 10, "content");
+    sync::finding again;
+    again.what = kind::changed;
+    again.path = "f";
+    again.entry = t.local("f").id;
+    t.tracker.find(again, 1);
+    for (int round = 0; round < 1000; ++round) {
+        t.appears("d/f", 11, "in an unknown directory");
+        t.appears("e/f", 12, "in another");
+    }
+    (void)t.tracker.take_scans();
+    (void)t.decide();
+    const auto scans = t.tracker.take_scans();
+    std::set<std::string> paths;
+    for (const auto& scan : scans) paths.insert(scan.target.path);
+    CHECK(paths == std::set<std::string>{"d", "e", "f"});
+    CHECK(scans.size() <= 128);
+}
+
 TEST_CASE("a file that appears in an unknown directory causes a deep scan of that directory") {
     tracked t;
     t.appears("d/f", 11, "content");

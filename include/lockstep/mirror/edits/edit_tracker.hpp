@@ -367,6 +367,7 @@ private:
     }
     LOCKSTEP_DECL void scan_when_decided(entry_id entry, scan_target target, std::uint64_t generation);
     LOCKSTEP_DECL void release_scans(entry_id entry);
+    LOCKSTEP_DECL static void merge_equal(std::vector<requested_scan>& scans);
     bool has_edit(entry_id entry) const { return by_entry_.contains(entry) || delayed_.contains(entry); }
     LOCKSTEP_DECL void scan_when_parent_known(const std::string& path, std::uint64_t generation);
 

@@ -132,8 +132,30 @@ LOCKSTEP_DECL std::string edit_tracker::written_without_end() const {
     return at == skipped_.end() ? std::string{} : at->first + ": " + explain(at->second);
 }
 
+/// Keeps the first of equal scans, with the oldest generation.
+LOCKSTEP_DECL void edit_tracker::merge_equal(std::vector<requested_scan>& scans) {
+    std::multimap<std::string, std::size_t> by_path;
+    for (requested_scan& scan : std::exchange(scans, {})) {
+        const auto [first, last] = by_path.equal_range(scan.target.path);
+        const auto same =
+            std::find_if(first, last, [&](const auto& at) { return scans[at.second].target == scan.target; });
+        if (same != last) {
+            scans[same->second].generation = std::min(scans[same->second].generation, scan.generation);
+        } else {
+            by_path.emplace(scan.target.path, scans.size());
+            scans.push_back(std::move(scan));
+        }
+    }
+}
+
 LOCKSTEP_DECL void edit_tracker::scan_when_decided(entry_id entry, scan_target target, std::uint64_t generation) {
     auto& scans = waiting_[entry];
+    // Without a leader, the same paths may be found again and again.
+    constexpr std::size_t merged_from = 64;
+    if (scans.size() >= merged_from && scans.size() == scans.capacity()) {
+        merge_equal(scans);
+        scans.reserve(2 * scans.size());
+    }
     if (scans.empty() || scans.back().target != target) return scans.push_back({std::move(target), {}, generation});
     scans.back().generation = std::min(scans.back().generation, generation);
 }
