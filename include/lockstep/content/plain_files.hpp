@@ -67,7 +67,7 @@ public:
                          node_id source, unique_function<void(std::vector<chunk_ref>)> done) = 0;
     /// How many bytes the draft has that receive() waits for. Nothing if it waits for no draft.
     virtual std::optional<std::uint64_t> drafted(std::uint64_t ticket) const = 0;
-    /// How many bytes the wanted drafts still lack.
+    /// How many bytes the wanted drafts still lack, with the chunks that peers have announced.
     virtual std::uint64_t bytes_missing() const = 0;
     virtual void cancel(std::uint64_t ticket) = 0;
     /// Calls `done` once the next start would know that this entry is committed. It may run inside the call.

@@ -64,8 +64,10 @@ public:
     }
     std::uint64_t bytes_missing() const {
         std::uint64_t bytes = 0;
-        for (const auto& [number, d] : drafts_)
-            bytes += d.is_wanted ? d.label.size - std::min(d.label.size, d.bytes) : 0;
+        for (const auto& [number, d] : drafts_) {
+            if (d.manifest.empty()) bytes += size_of(std::span(d.chunks).subspan(d.written));
+            else if (d.is_wanted) bytes += d.label.size - std::min(d.label.size, d.bytes);
+        }
         return bytes;
     }
     /// A draft whose chunks no peer has may wait for ever, and does not count.
