@@ -171,14 +171,15 @@ private:
         packer_.pack(std::move(sole), [this, j](error_code) { decide(j); });
     }
 
-    /// A user may have changed a stand-in some time before a scan tells that.
+    /// A user may have changed a stand-in some time before a scan tells that. And nobody may have synced a new one yet.
     void confirm(judgement j, const stand_ins& others) {
-        auto job = [changed = others](files& disk) mutable -> result<stand_ins> {
-            std::erase_if(changed, [&](const auto& other) {
-                const auto& [at, expected] = other.second;
-                const auto now = status_of(disk, at);
-                return now && (!expected || sync::same_state_but_ctime(*now, *expected));
-            });
+        auto job = [others](files& disk) -> result<stand_ins> {
+            stand_ins changed;
+            for (const auto& [manifest, file] : others) {
+                const error_code why = make_sure_of(disk, file.first, file.second).error();
+                if (why == failed_sync) return why;
+                if (why) changed.emplace(manifest, file);
+            }
             return changed;
         };
         context_.run(lane::files, std::move(job), [this, j, others](const result<stand_ins>& changed) mutable {
@@ -188,6 +189,14 @@ private:
             }
             decide(j);
         });
+    }
+
+    /// Blocking.
+    static result<> make_sure_of(files& disk, const place& at, const std::optional<file_status>& expected) {
+        const auto now = status_of(disk, at);
+        if (!now) return now.error();
+        if (expected && !sync::same_state_but_ctime(*now, *expected)) return make_error_code(errc::busy);
+        return at.in == area::directory ? disk.sync(at.name, *now) : result<>();
     }
 
     void keep(const judgement& j, const known_content& c, bool has_garbage) {
