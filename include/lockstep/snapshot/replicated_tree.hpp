@@ -255,6 +255,7 @@ private:
     void damaged() {
         blocked_leader_.doubt();
         audit_.doubt();
+        spares().doubt_packs();
         rt_.post(alive_.guard([this] { callbacks_.damaged(); }));
     }
     void room_changed(bool has_room) {

@@ -31,6 +31,7 @@ public:
 
     /// An ordinary sweep leaves out the content files, which are many.
     void sweep_all_soon() noexcept { known_.fresh.needs_sweep = sweeps_all_ = true; }
+    void weigh_spares_soon() noexcept { weighs_spares_ = true; }
     /// Whether the catalog has once had all that names and manifests tell.
     bool is_loaded() const noexcept { return is_loaded_; }
     /// False for a moment after recovery or a mount, which may bring drafts back.
@@ -49,6 +50,9 @@ public:
                 outdated_at_ = known_.tick();
                 sweep_all_soon();
             }
+            if (!is_listing() && std::exchange(weighs_spares_, false))
+                for (const auto& [version, manifest] : known_.by_age())
+                    if (known_.find(manifest)->is_packed) known_.fresh.to_list.insert(manifest);
             while (listing_ < listing_max && !known_.fresh.to_list.empty())
                 list(known_.fresh.to_list.extract(known_.fresh.to_list.begin()).value());
             is_loaded_ = is_loaded_ || (swept_all_at_ != 0 && !is_listing());
@@ -257,6 +261,7 @@ private:
     std::deque<std::pair<time_point, content_hash>> to_forget_;
     bool is_sweeping_ = false;
     bool sweeps_all_ = false;
+    bool weighs_spares_ = false;
     bool is_loaded_ = false;
     bool has_cut_directory_ = false;
 };

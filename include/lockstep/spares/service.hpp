@@ -24,6 +24,8 @@ public:
     virtual void turn() = 0;
     /// Call when another program may have removed files of the node.
     virtual void doubt_files() = 0;
+    /// Call when the packs have lost damaged chunks. The files of the affected spares then become sources.
+    virtual void doubt_packs() = 0;
 
     /// Call with the new states of all entries that have changed, and then with their old ones. `e` may be null.
     virtual void added(const folder::entry* e) = 0;

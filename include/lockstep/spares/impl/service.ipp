@@ -25,6 +25,7 @@ public:
     void doubt_files() override {
         if (context_.is_active) inventory_.sweep_all_soon();
     }
+    void doubt_packs() override { inventory_.weigh_spares_soon(); }
 
     void turn() override {
         if (!context_.is_active && node_.allows_thin_files()) {
