@@ -39,7 +39,8 @@ public:
     /// Begins the member's start, whose result goes to `started`. Calls `enrol` once the state directory says which
     /// node this is, or at once without the option `cluster`. Otherwise it refuses the start.
     void start(unique_function<void(start_result)> started, unique_function<void()> enrol) {
-        member_.begin_start([this, tell = std::move(started)](start_result outcome) {
+        // Without keys, clang would warn that a named capture of `this` is unused.
+        member_.begin_start([&, tell = std::move(started)](start_result outcome) {
             if constexpr (member<P>::can_have_keys)
                 if (!outcome.code) serve();
             tell(std::move(outcome));
