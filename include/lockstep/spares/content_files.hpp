@@ -171,7 +171,7 @@ private:
         packer_.pack(std::move(sole), [this, j](error_code) { decide(j); });
     }
 
-    /// A user may have changed a stand-in some time before a scan tells that. And nobody may have synced a new one yet.
+    /// A user may have changed a stand-in some time before a scan tells that. A new one may not be durable yet.
     void confirm(judgement j, const stand_ins& others) {
         auto job = [others](files& disk) -> result<stand_ins> {
             stand_ins changed;
@@ -191,7 +191,7 @@ private:
         });
     }
 
-    /// Blocking.
+    /// Checks that the file is unchanged, and syncs it if it is a user's. Blocking.
     static result<> make_sure_of(files& disk, const place& at, const std::optional<file_status>& expected) {
         const auto now = status_of(disk, at);
         if (!now) return now.error();
