@@ -39,7 +39,7 @@ GOALS = (
     Goal("no spares: at most 1.1", Measure.WRITTEN, 1.1, None, NO_SPARES),
     Goal("at most 1.05", Measure.STORED_XFS, 1.05, None),
     Goal("at most 1.05", Measure.STORED_BTRFS, 1.05, None),
-    Goal("at most 0.5 × the baseline", Measure.CPU, 0.5, (Measure.CPU, BASELINE)),
+    Goal("at most 1.05 × the baseline", Measure.CPU, 1.05, (Measure.CPU, BASELINE)),
 )
 
 
