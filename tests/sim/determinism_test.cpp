@@ -16,10 +16,13 @@ block_hashes hashes_of(std::uint64_t events, std::uint64_t differs_from) {
     return h;
 }
 
+/// Few edits keep the run cheap, since a check repeats it up to 14 times.
 scenario short_run(std::uint64_t seed) {
     drawing how;
     how.faulty = std::chrono::seconds(4);
-    return draw_scenario(seed, how);
+    scenario drawn = draw_scenario(seed, how);
+    drawn.edits.resize(std::min<std::size_t>(drawn.edits.size(), 5));
+    return drawn;
 }
 
 /// Runs `s` as --check-determinism does. `plant` adds events to the world of each run.
