@@ -126,6 +126,7 @@ private:
     void doubt_contents() override { keeper_.exchange().doubt(); }
     std::optional<std::uint64_t> free_bytes() const override { return keeper_.chunks().status().free_bytes; }
     bool is_full() const override { return keeper_.exchange().is_full(); }
+    void set_lacks_room(bool lacks_room) override { keeper_.exchange().set_lacks_room(lacks_room); }
     void released(std::uint64_t bytes) override { keeper_.released(bytes); }
     void collect_soon() override { keeper_.collector().hurry(); }
 

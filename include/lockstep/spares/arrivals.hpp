@@ -3,6 +3,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/spares/drafts.hpp>
+#include <lockstep/spares/room_watch.hpp>
 #include <lockstep/spares/spare_keeper.hpp>
 
 namespace lockstep::spares {
@@ -57,6 +58,7 @@ public:
     void cancel(std::uint64_t ticket) {
         const auto r = requests_.extract(ticket);
         unrouted_.erase(ticket);
+        room_.remove(ticket);
         if (r && drafting_.erase({r.mapped().manifest, ticket}) != 0 && waiting_for(r.mapped().manifest).empty())
             drafts_.unwant(r.mapped().manifest);
     }
@@ -71,6 +73,9 @@ public:
     void turn() {
         for (const drafts::outcome& ended : drafts_.take_outcomes())
             for (const std::uint64_t ticket : waiting_for(ended.manifest)) draft_ended(ticket, ended.error);
+        for (const auto& [ticket, target] : room_.take_found()) found_room(ticket, target);
+        room_.turn();
+        context_.node.set_lacks_room(room_.lacks_room());
         while (!unrouted_.empty()) route(unrouted_.extract(unrouted_.begin()).value());
         if (context_.now() < expire_at_) return;
         expire_at_ = context_.now() + promised_for / 4;
@@ -135,7 +140,8 @@ private:
         const bool is_thin = would_be_thin(file, is_in_tree) && !(c && c->closed_files != 0);
         if (!missing.empty() && (is_begun || (is_mostly_new && is_thin))) {
             drafting_.emplace(r.manifest, ticket);
-            drafts_.want(r.manifest, file, r.taken ? r.volume : volume_of(file), r.chunks, r.source);
+            if (!r.taken) r.volume = volume_of(file);
+            drafts_.want(r.manifest, file, r.volume, r.chunks, r.source);
             return context_.node.turn_soon();
         }
         if (!is_thin && !is_in_tree && !missing.empty()) promise(file);
@@ -153,19 +159,32 @@ private:
         return {};
     }
 
-    /// If the file's disk takes no draft, the packs get the content.
+    /// If the file's disk takes no draft, the packs get the content, once they have room for it.
     void draft_ended(std::uint64_t ticket, error_code why) {
         const auto at = requests_.find(ticket);
         if (at == requests_.end()) return;
         const request& r = at->second;
         if (!why) {
-            drafting_.erase({r.manifest, ticket});
-            unrouted_.insert(ticket);
+            route_again(ticket);
         } else if (r.taken) {
             give(ticket, why);
+        } else if (why == errc::no_space) {
+            room_.add(ticket, r.volume, size_of(without_runs(r.chunks)));
         } else if (why != errc::no_content) {
             receive(ticket, missing_of(r.chunks));
         }
+    }
+
+    void found_room(std::uint64_t ticket, room_watch::target target) {
+        if (!requests_.contains(ticket)) return;
+        if (target == room_watch::target::draft) route_again(ticket);
+        else receive(ticket, missing_of(requests_.at(ticket).chunks));
+    }
+
+    void route_again(std::uint64_t ticket) {
+        room_.remove(ticket);
+        drafting_.erase({requests_.at(ticket).manifest, ticket});
+        unrouted_.insert(ticket);
     }
 
     /// Returns false if there is no draft for the entry. A draft that this run has not just built is hashed first.
@@ -214,6 +233,7 @@ private:
     drafts& drafts_;
     spare_keeper& keeper_;
     progress_note& progress_;
+    room_watch room_{context_};
     std::map<std::uint64_t, request> requests_;
     std::set<std::uint64_t> unrouted_;
     std::set<std::pair<content_hash, std::uint64_t>> drafting_;  ///< manifests, and the tickets that wait for them

@@ -37,7 +37,7 @@ public:
     }
 
     result<std::uint64_t> free_bytes(const place& folder) override {
-        auto opened = open_folder(folder);
+        auto opened = folder.in == area::state ? open_own_directory(fs_, state_) : open_folder(folder);
         return opened ? fs_.available_bytes(*opened) : opened.error();
     }
 

@@ -75,6 +75,8 @@ public:
     /// Of the state's disk.
     virtual std::optional<std::uint64_t> free_bytes() const = 0;
     virtual bool is_full() const = 0;
+    /// While this is set, the disk counts as full.
+    virtual void set_lacks_room(bool lacks_room) = 0;
     /// A collection may find this many bytes unused.
     virtual void released(std::uint64_t bytes) = 0;
     virtual void collect_soon() = 0;

@@ -48,6 +48,12 @@ public:
         without_room_.push_back(std::move(what));
     }
 
+    /// While this is set, the disk counts as full. It is for a content that is too large to be tried.
+    void set_lacks_room(bool lacks_room) {
+        lacks_room_ = lacks_room;
+        if (lacks_room && !full_) wait_for_room(errc::no_space);
+    }
+
     /// Whether chunks wait for room on the disk.
     bool is_full() const noexcept { return full_; }
     /// The error that last made a write wait: no_space or too_many_open_files.
@@ -100,8 +106,12 @@ private:
     }
 
     void no_room_for(stored what, error_code why) {
-        why_full_ = why;
         without_room_.push_back(std::move(what));
+        wait_for_room(why);
+    }
+
+    void wait_for_room(error_code why) {
+        why_full_ = why;
         room_again_at_ = rt_.now() + try_again_after;
         sometimes(probe::chunk_store_full);
         full_ = true;
@@ -114,6 +124,7 @@ private:
         room_again_at_ = never;
         if (without_room_.empty()) {
             if (being_stored_ != 0) return;  // a retry is still in progress, and may fail again
+            if (lacks_room_) return wait_for_room(errc::no_space);
             sometimes(probe::chunk_store_has_room_again);
             full_ = false;
             return callbacks_.room(true);
@@ -129,6 +140,7 @@ private:
     thin::deque<stored> without_room_;
     std::size_t being_stored_ = 0;
     bool full_ = false;
+    bool lacks_room_ = false;
     error_code why_full_;
     time_point room_again_at_ = never;
     lifetime alive_;

@@ -97,6 +97,7 @@ public:
     /// Of the store's disk, as last measured.
     std::optional<std::uint64_t> free_bytes() const { return store_.status().free_bytes; }
     bool is_full() const noexcept { return writer_.is_full(); }
+    void set_lacks_room(bool lacks_room) { writer_.set_lacks_room(lacks_room); }
     error_code why_full() const noexcept { return writer_.why_full(); }
 
     // --- chunks that others have; see chunk_fetcher ------------------------------------------------------------------
