@@ -111,7 +111,15 @@ private:
         const bool is_damaged = why == errc::corrupt || why == errc::io_error;
         if (!is_damaged) context_.suspects.insert(manifest);  // a scan, a sweep or a mount will end this
         else if (!record) known_.find_extra(at)->is_damaged = true;
-        else if (record->stamps_trusted) context_.mirror.distrust(*record);
+        else if (record->stamps_trusted) distrust(at, *record);
+    }
+
+    /// The conflict copy alone would look like a user's edit.
+    void distrust(const place& at, const sync::local_record& record) {
+        context_.node.observe({report::level::warning,
+                               at.name + " seems damaged on this node: its bytes differ, although its timestamps do "
+                                         "not. They go into a conflict copy, and the cluster's version returns"});
+        context_.mirror.distrust(record);
     }
 
     context& context_;
