@@ -208,12 +208,12 @@ public:
         s.leader_changes = leader_changes_;
         s.commit_durations = session_.commit_durations();
         fill_status(s, tree_);
-        budget_.fill(s, tree_.spares().status());
         fill_status(s, watcher_.counters());
         conflict_copies_.fill(s, committed(), fs_.clock_ns());
         barriers_.fill(s);
         rendezvous_.fill(s);
         if (has_mirror()) mirror_->fill(s);
+        budget_.fill(s, tree_.spares().status());
         board_.fill(s, rt_.now());
         return s;
     }

@@ -43,7 +43,7 @@ public:
             member_.observe(report::level::warning, std::move(text));
     }
 
-    /// Call with a status that has its state.
+    /// Call with a status that has its state and its transfers.
     void fill(node_status& s, const spares::status& kept) const {
         s.spare_bytes = kept.spare_bytes;
         s.spare_max = kept.spare_max;
@@ -51,6 +51,9 @@ public:
         s.thin_bytes = kept.thin_bytes;
         if (!member_.core()) return;
         if (s.state_kind == node_state::disk_full && !advice(kept).empty()) s.waiting_for += " (" + advice(kept) + ")";
+        if (const transfer_status* const file = too_large_to_send(s))
+            s.warnings.push_back("sending " + file->path + " needs room for a copy of it in " + state_path(options_) +
+                                 ": make room, or move the file out of the directory");
         if (kept.lacks_room)
             s.warnings.push_back("the disk of " + state_path(options_) +
                                  " has no room for all spares that this node must keep");
@@ -78,6 +81,16 @@ private:
         return options_.names.spare_max + " waits for " + nodes_text(older_peers()) + " to be upgraded and connected";
     }
 
+    /// On a full disk, the large file of which most is still to be read. Otherwise null.
+    static const transfer_status* too_large_to_send(const node_status& s) {
+        if (s.state_kind != node_state::disk_full) return nullptr;
+        const auto unread = [](const transfer_status& t) {
+            return t.kind == transfer_kind::reading ? t.bytes - std::min(t.bytes, t.done) : 0;
+        };
+        const auto most = std::ranges::max_element(s.transfers, {}, unread);
+        return most != s.transfers.end() && unread(*most) != 0 ? &*most : nullptr;
+    }
+
     /// How the spares could take less of a full disk. Empty if they cannot.
     std::string advice(const spares::status& kept) const {
         const std::string& option = options_.names.spare_max;
@@ -88,7 +101,7 @@ private:
         if (wants_format() && !older_peers().empty()) return upgrade_text();
         if (!kept.spare_max) return "this node stores each file twice: " + option + " limits that";
         if (kept.spare_bytes > *kept.spare_max)
-            return "spares beyond " + option + " go once all voters have their files";
+            return "a spare beyond " + option + " goes once its file is written here, and all voters have it";
         return kept.spare_bytes == 0 ? "" : "lower " + option + " to keep fewer spare copies";
     }
 
