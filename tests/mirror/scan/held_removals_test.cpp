@@ -90,6 +90,20 @@ TEST_CASE("a file missing without evidence is held only after repeated scans, an
     CHECK(next.held().size() == 1);
 }
 
+TEST_CASE("a held file whose inode is confirmed at another path is written again, and blocks that path no longer") {
+    held_world w;
+    w.misses("media/photo", hold::unexplained);
+    sync::local_record film = *w.tracker.local().find(w.at("media/film"));
+    film.disk = w.tracker.local().find(w.at("media/photo"))->disk;
+    w.tracker.placed(film);
+    REQUIRE(w.tracker.is_busy(film.id));
+    w.tracker.found_as_known("media/film");
+    CHECK_FALSE(w.tracker.is_busy(film.id));
+    CHECK(w.tracker.held().empty());
+    CHECK(w.tracker.take_stale().contains(w.at("media/photo")));
+    CHECK(w.tracker.take_commands().empty());
+}
+
 TEST_CASE("evidence of a removal from one scan counts even if the next scan has none") {
     held_world w;
     w.finds(sync::finding::kind::vanished, "media/photo", file_type::regular, 0, hold::none);

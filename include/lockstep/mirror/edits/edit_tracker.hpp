@@ -195,7 +195,7 @@ public:
         return record && record->type != folder::entry_type::directory && local_.rival(*record);
     }
     /// Call when a scan found that the file at `path` matches its local record. A second local record with the same
-    /// inode must then be outdated. Erases the second record if no scan can correct it, for example because its
+    /// inode must then be outdated. Erases the second record if no scan can correct it, because it is held or its
     /// directory is in staging. That entry is then written again, or found as a new file.
     LOCKSTEP_DECL void found_as_known(const std::string& path);
     /// If two local records have the same inode and neither has a path to scan, no scan can tell which is right. Then

@@ -203,7 +203,7 @@ LOCKSTEP_DECL void edit_tracker::found_as_known(const std::string& path) {
     unseen_.erase(*there);
     if (!is_contested(*there)) return;
     const entry_id rival = local_.rival(*local_.find(*there))->id;
-    if (!local_.path_of(rival) && !has_edit(rival)) {
+    if ((!local_.path_of(rival) || held_.contains(rival)) && !has_edit(rival)) {
         sometimes(probe::claim_in_parked_directory_given_up);
         forget(rival);
     }
