@@ -717,6 +717,23 @@ TEST_CASE("a new version with unchanged content is the base of edits only after 
     }
 }
 
+TEST_CASE("an edit replaces a version that no node has, also if the file was moved away and back") {
+    tracked t;
+    t.appears("f", 7, "text");
+    t.decide();
+    t.log.add(t.other.move(t.log.committed, t.log.at("f"), "g"));
+    t.log.add(t.other.move(t.log.committed, t.log.at("g"), "f"));
+    t.log.add(t.other.write(t.log.committed, t.log.at("f"), "gone"));
+    t.tracker.gone_everywhere().lacked(t.log.at("f"));
+    t.tracker.gone_everywhere().lacked(t.log.at("f"));
+    SECTION("a save") { t.changes("f", 7, "mine"); }
+    SECTION("a removal") {
+        t.vanishes("f");
+        t.vanishes("f");
+    }
+    CHECK(t.decide() == kinds_t{outcome_kind::applied});
+}
+
 TEST_CASE("a finding in an unknown directory causes a delayed scan, not a busy loop") {
     tracked t;
     SECTION("the directory was moved while its creation is undecided") {

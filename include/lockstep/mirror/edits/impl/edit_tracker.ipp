@@ -438,6 +438,10 @@ LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t 
     command.session = session_;
     command.sequence = next_sequence_++;
     if (command.path.empty()) command.path = local_.path_of(command.where).value_or(command.where.name);
+    // The record of a file whose version is gone cannot follow the cluster, so its placement may be outdated too.
+    const folder::entry* const gone = gone_.find(command.entry);
+    if (gone && gone->where == command.where && gone->content_version == command.content_base)
+        command.placement_base = gone->placement_version;
     undecided proposal;
     proposal.command = command;
     if (command.chunked) proposal.manifest = sha256(command.content.view());
