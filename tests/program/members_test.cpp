@@ -46,7 +46,7 @@ TEST_CASE("a join that cannot work gets one line that says why") {
     two.join(used);
     check_refused(join(used), {"--join", "used"});
     std::string wrong = one.invitation();
-    wrong[wrong.size() - 5] = wrong[wrong.size() - 5] == wrong[wrong.size() - 6] ? '2' : wrong[wrong.size() - 6];
+    wrong[wrong.size() - 5] = wrong[wrong.size() - 5] == '2' ? '3' : '2';
     check_refused(join(wrong), {"--join"});
     for (const char* text : {"", "nonsense", "@missing", "@/dev/null", "@."}) check_refused(join(text), {"--join"});
     const std::string anywhere = wildcard_address();
