@@ -15,6 +15,7 @@ namespace lockstep::detail {
 struct openssl_deleter {
     void operator()(EVP_PKEY* p) const noexcept { EVP_PKEY_free(p); }
     void operator()(X509* p) const noexcept { X509_free(p); }
+    void operator()(X509_NAME* p) const noexcept { X509_NAME_free(p); }
     void operator()(SSL_CTX* p) const noexcept { SSL_CTX_free(p); }
     void operator()(SSL* p) const noexcept { SSL_free(p); }
 };
@@ -82,10 +83,12 @@ private:
         openssl_ptr<X509> certificate(X509_new());
         X509* x = certificate.get();
         LOCKSTEP_ASSERT(x != nullptr);
-        X509_NAME* name = X509_get_subject_name(x);
+        const openssl_ptr<X509_NAME> name(X509_NAME_new());
+        LOCKSTEP_ASSERT(name != nullptr);
         const auto* text = reinterpret_cast<const unsigned char*>("lockstep");
-        LOCKSTEP_ASSERT(X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, text, -1, -1, 0) == 1);
-        LOCKSTEP_ASSERT(X509_set_issuer_name(x, name) == 1);
+        LOCKSTEP_ASSERT(X509_NAME_add_entry_by_txt(name.get(), "CN", MBSTRING_ASC, text, -1, -1, 0) == 1);
+        LOCKSTEP_ASSERT(X509_set_subject_name(x, name.get()) == 1);
+        LOCKSTEP_ASSERT(X509_set_issuer_name(x, name.get()) == 1);
         LOCKSTEP_ASSERT(ASN1_INTEGER_set(X509_get_serialNumber(x), 1) == 1);
         LOCKSTEP_ASSERT(ASN1_TIME_set_string_X509(X509_getm_notBefore(x), "19700101000000Z") == 1);
         LOCKSTEP_ASSERT(ASN1_TIME_set_string_X509(X509_getm_notAfter(x), "99991231235959Z") == 1);
