@@ -5,7 +5,11 @@
 #include <lockstep/os/impl/rename_in_steps.hpp>
 #include <lockstep/os/portable_file_system.hpp>
 
+#ifdef __APPLE__
+#include <sys/mount.h>
+#else
 #include <sys/statvfs.h>
+#endif
 
 #include <climits>
 #include <cstdlib>
@@ -173,11 +177,18 @@ LOCKSTEP_DECL result<> portable_file_system::set_symlink_mtime(const directory& 
 }
 
 LOCKSTEP_DECL result<std::uint64_t> portable_file_system::available_bytes(const directory& dir) {
+#ifdef __APPLE__
+    struct statfs space {};  // statvfs counts blocks in 32 bits there
+    const int status = detail::retry_interrupted([&] { return ::fstatfs(dir.native_handle(), &space); });
+    const std::uint64_t block_bytes = space.f_bsize;
+#else
     struct statvfs space {};
-    if (detail::retry_interrupted([&] { return ::fstatvfs(dir.native_handle(), &space); }) != 0)
-        return file_error(errno);
+    const int status = detail::retry_interrupted([&] { return ::fstatvfs(dir.native_handle(), &space); });
+    const std::uint64_t block_bytes = space.f_frsize;
+#endif
+    if (status != 0) return file_error(errno);
     if (space.f_blocks == 0) return make_error_code(errc::unsupported);  // ramfs and some FUSE servers count no blocks
-    return static_cast<std::uint64_t>(space.f_bavail) * space.f_frsize;
+    return static_cast<std::uint64_t>(space.f_bavail) * block_bytes;
 }
 
 LOCKSTEP_DECL std::int64_t portable_file_system::clock_ns() const noexcept {
