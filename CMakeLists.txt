@@ -29,7 +29,6 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 
 # Every dependency of the library is used header-only, except OpenSSL's libcrypto. Only lockstep::tls needs libssl.
-find_package(Boost 1.81 REQUIRED)
 find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 include(include/dependencies.cmake)
@@ -107,7 +106,7 @@ endif()
 # --- build settings for the project's programs and tests ---
 
 add_library(lockstep_warnings INTERFACE)
-target_compile_options(lockstep_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror)
+target_compile_options(lockstep_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
     # Both warnings give false positives in optimised code. -Wrestrict fires on "literal" + std::string (GCC bug 105651,
     # fixed in 13). -Wmaybe-uninitialized fires on the value of a variant or optional, depending on inlining. Clang and

@@ -1,5 +1,14 @@
-# Sets XXHASH_INCLUDE_DIR and CEREAL_INCLUDE_DIR, unless the user has. The library uses only the headers of both.
-# CMakeLists.txt and the installed package both include this file.
+# Finds the dependencies of which the library uses only the headers: Boost, xxhash and cereal. Sets XXHASH_INCLUDE_DIR and
+# CEREAL_INCLUDE_DIR, unless the user has. CMakeLists.txt and the installed package both include this file.
+
+# Boost's own package comes first, since CMake 3.30 deprecates FindBoost. That module still serves users who set its
+# variables, or who have only Boost's headers.
+if(NOT BOOST_ROOT AND NOT DEFINED ENV{BOOST_ROOT} AND NOT Boost_NO_BOOST_CMAKE)
+    find_package(Boost 1.81 CONFIG QUIET)
+endif()
+if(NOT Boost_FOUND OR Boost_VERSION_STRING VERSION_LESS 1.81)
+    find_package(Boost 1.81 QUIET)
+endif()
 
 # lockstep_find_headers(VARIABLE HEADER PACKAGE TARGET): prefers the CMake package, which not every system has.
 function(lockstep_find_headers variable header package target)
@@ -18,7 +27,9 @@ lockstep_find_headers(XXHASH_INCLUDE_DIR xxhash.h xxHash xxHash::xxhash)
 lockstep_find_headers(CEREAL_INCLUDE_DIR cereal/cereal.hpp cereal cereal::cereal)
 
 set(lockstep_missing_headers "")
-if(NOT XXHASH_INCLUDE_DIR OR NOT CEREAL_INCLUDE_DIR)
+if(NOT Boost_FOUND)
+    set(lockstep_missing_headers "the headers of Boost 1.81 or later are needed")
+elseif(NOT XXHASH_INCLUDE_DIR OR NOT CEREAL_INCLUDE_DIR)
     set(lockstep_missing_headers "the headers of xxhash and cereal are needed \
 (XXHASH_INCLUDE_DIR: ${XXHASH_INCLUDE_DIR}, CEREAL_INCLUDE_DIR: ${CEREAL_INCLUDE_DIR})")
 endif()

@@ -1,7 +1,6 @@
 # find_package(lockstep) reads this file. docs/reference.md lists the targets.
 
 include(CMakeFindDependencyMacro)
-find_dependency(Boost 1.81)
 find_dependency(Threads)
 find_dependency(OpenSSL COMPONENTS Crypto)
 include(${CMAKE_CURRENT_LIST_DIR}/dependencies.cmake)

@@ -71,7 +71,7 @@ struct value_writer {
 }  // namespace
 
 json::object parse_object(std::string_view text, std::initializer_list<std::string_view> known) {
-    json::error_code error;
+    boost::system::error_code error;
     json::value parsed = json::parse(text, error);
     if (error) throw std::invalid_argument("the body is not JSON: " + error.message());
     if (!parsed.is_object()) throw std::invalid_argument("the body must be a JSON object");
