@@ -141,8 +141,9 @@ void add_file_commands(CLI::App& app, command_line& line) {
     barrier.add_flag("--all", line.all, "wait for every member, also for those that are down or cut off");
     barrier.add_flag("--readers", line.readers, "also wait for the reachable readers; with --all, for every reader");
     barrier.footer("Nodes that were not waited for are named on standard error.\n"
-                   "Exit status: 0 all edits are on every reachable node; 1 time-out, or the node does not answer;\n"
-                   "2 wrong usage; 3 the paths in the message could not be replicated, but all other edits were.");
+                   "Exit status: 0 all edits are on every reachable node;\n"
+                   "1 time-out, or the node does not answer; 2 wrong usage;\n"
+                   "3 the paths in the message could not be replicated, but all other edits were.");
 
     for (const auto& [name, help] : {std::pair{"accept-removals", "remove from all nodes"},
                                      std::pair{"restore-removals", "restore from the cluster"}})
@@ -198,7 +199,8 @@ void add_history_commands(CLI::App& app, command_line& line) {
     add_listing(history, "trim", "apply the limits of history and spares now, and give the space back", line);
     CLI::App& purge = add_listing(history, "purge", "destroy the former contents of a path on every node", line);
     add_operand(purge, "PATH", "a file, or a directory with all below it");
-    purge.footer("There is no way back. Backups and free blocks of the disks may still hold a secret: change it.");
+    purge.footer("There is no way back.\n"
+                 "Backups and free blocks of the disks may still hold a secret: change it.");
 
     CLI::App& why = add_listing(app, "why", "say whether a path is in sync, ignored or missing, and why", line);
     add_operand(why, "PATH", "a file or directory; it need not exist");

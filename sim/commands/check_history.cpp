@@ -31,8 +31,9 @@ int exit_of(testing::verdict v) {
 
 int check_history(int argc, char** argv) {
     CLI::App app{"Checks whether histories of operations are linearizable.", "lockstep-sim check-history"};
-    app.footer("Exit status: 0 all histories are linearizable; 1 wrong usage, or a file cannot be read;\n2 a check "
-               "reached --steps or --memory; 129 a history is not linearizable.");
+    app.footer("Exit status: 0 all histories are linearizable;\n"
+               "1 wrong usage, or a file cannot be read;\n"
+               "2 a check reached --steps or --memory; 129 a history is not linearizable.");
     std::vector<std::string> files;
     testing::check_limits limits;
     std::uint64_t megabytes = limits.bytes_max >> 20;

@@ -112,7 +112,8 @@ int find_planted_bug(std::uint64_t first_seed, const std::string& page) {
 int demo(int argc, char** argv) {
     CLI::App app{"Tells one run of a directory cluster. Then finds a planted bug in a state machine, and shrinks it.",
                  "lockstep-sim demo"};
-    app.footer("Exit status: 0 only the planted bug was found; 1 wrong usage, or the page cannot be written;\n"
+    app.footer("Exit status: 0 only the planted bug was found;\n"
+               "1 wrong usage, or the page cannot be written;\n"
                "127 to 129 as for `lockstep-sim run`.");
     std::string seed_text = "0", page = "lockstep-demo.html";
     app.add_option("seed", seed_text, "the seed of the run, and the first seed of the search (default: 0)");

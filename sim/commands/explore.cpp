@@ -180,8 +180,8 @@ std::string out_of_range(const request& r) {
 int explore(int argc, char** argv) {
     CLI::App app{"Checks every state that a small cluster of consensus cores can reach within bounds.",
                  "lockstep-sim explore"};
-    app.footer("Exit status: 0 passed; 1 wrong usage; 2 more states than the limits allow; 127 an assertion failed;\n"
-               "129 a property was violated.");
+    app.footer("Exit status: 0 passed; 1 wrong usage; 2 more states than the limits allow;\n"
+               "127 an assertion failed; 129 a property was violated.");
     request r;
     app.add_option("--nodes", r.within.nodes, "number of nodes, 1 to 5")->capture_default_str();
     for (const named_bound& b : named_bounds)

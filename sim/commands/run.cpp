@@ -429,11 +429,12 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
     app.add_flag("--all-probes", r.all_probes, "fail if no run reached some probe");
     app.add_flag("--verbose", r.verbose, "print options, counts and, for a single run, the nodes' reports");
     app.set_version_flag("--version", version());
-    app.footer("Exit status: 0 all runs passed; 1 wrong usage, or a file cannot be read or written;\n"
-               "127 a node crashed; 128 something did not happen in time; 129 a property was violated.\n\n"
-               "Other commands, each with --help: lockstep-sim demo, consensus, machine, rendezvous, explore, view, "
-               "check-history.\n"
-               "`lockstep-sim run` is the same as `lockstep-sim`.");
+    app.footer("Exit status: 0 all runs passed;\n"
+               "1 wrong usage, or a file cannot be read or written; 127 a node crashed;\n"
+               "128 something did not happen in time; 129 a property was violated.\n\n"
+               "Other commands, each with --help:\n"
+               "lockstep-sim demo, consensus, machine, rendezvous, explore, view,\n"
+               "check-history. `lockstep-sim run` is the same as `lockstep-sim`.");
     try {
         app.parse(argc, argv);
     } catch (const CLI::Success& asked) {  // --help, --version

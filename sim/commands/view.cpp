@@ -52,13 +52,14 @@ int view(int argc, char** argv) {
     CLI::App app{
         "Makes a page for a browser, or input for ShiViz or Mermaid, from a trace that lockstep-sim --trace wrote.",
         "lockstep-sim view"};
-    app.footer("Exit status: 0 all files were written; 1 wrong usage, or a file cannot be read or written.");
+    app.footer("The regular expression for ShiViz: " + std::string(shiviz_expression) +
+               "\n\nExit status: 0 all files were written;\n"
+               "1 wrong usage, or a file cannot be read or written.");
     std::string file, page, shiviz, mermaid, from, to;
     diagram_window window;
     app.add_option("trace", file, "the trace file")->required();
     app.add_option("-o,--page", page, "write the page to this file");
-    app.add_option("--shiviz", shiviz,
-                   "write a log for ShiViz to this file; its regular expression: " + std::string(shiviz_expression));
+    app.add_option("--shiviz", shiviz, "write a log for ShiViz to this file");
     app.add_option("--mermaid", mermaid, "write a Mermaid sequence diagram to this file, without heartbeats");
     app.add_option("--from", from, "start the diagram at this time, such as 12.5s");
     app.add_option("--to", to, "end the diagram at this time");
