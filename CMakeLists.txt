@@ -4,6 +4,9 @@ cmake_minimum_required(VERSION 3.25)
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
     set(CMAKE_BUILD_TYPE Release CACHE STRING "Release, Debug or RelWithDebInfo")
     set(CMAKE_CXX_FLAGS_RELEASE "-O2" CACHE STRING "Flags of Release")
+    # tests/build.sh begins a new cache if it is given other values.
+    set(LOCKSTEP_FIRST_CXX "$ENV{CXX}" CACHE STRING "CXX in the environment that began this cache")
+    set(LOCKSTEP_FIRST_PREFIX_PATH "$ENV{CMAKE_PREFIX_PATH}" CACHE STRING "CMAKE_PREFIX_PATH in that environment")
 endif()
 
 file(STRINGS include/lockstep/version.hpp version_line REGEX "define LOCKSTEP_VERSION ")
@@ -78,15 +81,23 @@ if(LOCKSTEP_DEVELOPER)
         find_package(benchmark REQUIRED)
     endif()
 
-    # Headers and their templates take most of a source's time. An optimised build therefore compiles related sources as
-    # one. The largest of these needs 5 GB. Other builds keep the sources apart, so that an edit compiles little.
-    cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+    # Headers and their templates take most of a source's time. With few cores and much memory, an optimised build
+    # therefore compiles related sources as one. Other builds keep the sources apart.
+    include(tests/jobs.cmake)
+    math(EXPR mib_per_core "${free_mib} / ${cores}")
     set(joins OFF)
-    if(CMAKE_BUILD_TYPE STREQUAL "Release" AND memory_mib GREATER 7000)
+    if(CMAKE_BUILD_TYPE STREQUAL "Release" AND cores LESS_EQUAL joined_cores_max AND mib_per_core GREATER joined_job_mib)
         set(joins ON)
     endif()
     option(LOCKSTEP_JOIN_SOURCES "Compile related sources as one: a quicker first build, and slower edits" ${joins})
     set(lockstep_joined UNITY_BUILD ${LOCKSTEP_JOIN_SOURCES} UNITY_BUILD_BATCH_SIZE 0)
+
+    # Left alone, Ninja starts more compilers than there are cores, whatever the memory.
+    count_jobs(lockstep_jobs_max ${total_mib})
+    set_property(GLOBAL APPEND PROPERTY JOB_POOLS lockstep_compilers=${lockstep_jobs_max})
+    if(NOT CMAKE_JOB_POOL_COMPILE)
+        set(CMAKE_JOB_POOL_COMPILE lockstep_compilers)
+    endif()
 endif()
 
 add_subdirectory(sim)
@@ -105,6 +116,7 @@ endif()
 
 # --- build settings for the project's programs and tests ---
 
+# The developers' presets and .ci/run make these errors, with CMAKE_COMPILE_WARNING_AS_ERROR.
 add_library(lockstep_warnings INTERFACE)
 target_compile_options(lockstep_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
@@ -115,9 +127,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
 endif()
 
 # g++ spends up to a quarter of its time collecting garbage. With enough memory it need not start before 2 GiB.
-cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
-math(EXPR mib_per_core "${memory_mib} / ${cores}")
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND mib_per_core GREATER_EQUAL 4096)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND LOCKSTEP_JOIN_SOURCES)
     target_compile_options(lockstep_warnings INTERFACE --param=ggc-min-heapsize=2097152)
 endif()
 

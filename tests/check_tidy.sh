@@ -9,7 +9,7 @@
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 source tests/changes.sh
-jobs=${LOCKSTEP_JOBS:-2}
+jobs=$(cmake -P tests/jobs.cmake)
 places=(include sim examples)
 flags=(-std=c++20 -Iinclude -I. -DBOOST_ASIO_SEPARATE_COMPILATION -DBOOST_BEAST_SEPARATE_COMPILATION)
 # A source file is checked without the library's implementation files. The build gives these paths to the tests.

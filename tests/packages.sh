@@ -1,41 +1,111 @@
-# Sourced by scripts: the Debian 12 packages that the build needs, and a function that installs them.
+# Sourced by scripts: what each system calls the dependencies, and functions that install packages (docs/building.md).
 
-lockstep_packages=(
-    g++ cmake ninja-build ccache
-    libboost1.81-dev libssl-dev libxxhash-dev libcereal-dev librange-v3-dev
-    libcli11-dev libspdlog-dev libfmt-dev catch2 libbenchmark-dev patch
-)
+# apt takes the first alternative that this release of Debian or Ubuntu has.
+apt_dependencies=('g++ (>= 4:12)' 'cmake (>= 3.25)' ninja-build ccache patch 'libboost-dev (>= 1.81) | libboost1.81-dev'
+    libssl-dev libxxhash-dev libcereal-dev librange-v3-dev libcli11-dev libspdlog-dev libfmt-dev 'libcatch2-dev | catch2'
+    libbenchmark-dev libsqlite3-dev)
+dnf_dependencies=(gcc-c++ cmake ninja-build ccache patch boost-devel openssl-devel xxhash-devel cereal-devel
+    range-v3-devel cli11-devel spdlog-devel catch-devel google-benchmark-devel sqlite-devel)
+pacman_dependencies=(gcc cmake ninja ccache patch boost openssl xxhash cereal range-v3 cli11 spdlog catch2 benchmark sqlite)
+conda_dependencies=(gxx 'sysroot_linux-64>=2.34' cmake ninja ccache patch libboost-devel openssl xxhash cereal range-v3
+    cli11 spdlog catch2 benchmark libsqlite)
+[ "$(uname -m)" != aarch64 ] || conda_dependencies=("${conda_dependencies[@]/linux-64/linux-aarch64}")
 
-# For the tests in tests/program/web. Node.js from other sources brings its own npm.
-lockstep_web_packages=(chromium fonts-inter prometheus python3)
-command -v npm >/dev/null || lockstep_web_packages+=(npm)
+has_command() { command -v "$1" >/dev/null; }
 
-# ensure_packages PACKAGE...: installs any missing packages if the user is root or has passwordless sudo. Otherwise it
-# prints the command to run, and fails. Does nothing if all packages are installed.
+# ask_to_run REASON COMMAND...: prints the command so that a shell can read it, and fails.
+ask_to_run() {
+    local word line=
+    for word in "${@:2}"; do
+        [[ $word =~ ^[[:alnum:]_+./=-]+$ ]] || word=${word@Q}
+        line+=" $word"
+    done
+    printf '%s Run this command, then start again:\n   %s\n' "$1" "$line" >&2
+    return 1
+}
+
+# apt_satisfy REQUIREMENT...: installs the packages as root or with passwordless sudo, and otherwise prints the command.
+# It never removes a package unasked. Returns 2 if this release cannot meet the requirements.
+apt_satisfy() {
+    local sudo=() satisfy=(apt-get satisfy --no-install-recommends "$@") plan
+    if [ "$EUID" != 0 ]; then
+        sudo=(sudo)
+        sudo -n true 2>/dev/null || ask_to_run "Packages are missing." sudo "${satisfy[@]}" || return
+    fi
+    "${sudo[@]}" apt-get update -q >&2 || true   # one broken source need not matter
+    plan=$("${satisfy[@]}" --simulate) || { echo "$plan" >&2; return 2; }
+    if grep -q '^Remv ' <<<"$plan"; then
+        ask_to_run "The missing packages would replace installed ones." "${sudo[@]}" "${satisfy[@]}" || return
+    fi
+    "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive "${satisfy[@]}" --yes --quiet --no-remove >&2
+}
+
+# Prints the conda environment that the user builds with. Many shells activate `base` unasked, so that does not count.
+conda_environment() {
+    local prefix prefixes compiler=${CXX:-c++}
+    IFS=: read -ra prefixes <<<"${CMAKE_PREFIX_PATH:-}"
+    if compiler=$(command -v "${compiler%% *}"); then prefixes+=("${compiler%/bin/*}"); fi
+    [ "${CONDA_DEFAULT_ENV:-}" = base ] || prefixes+=("${CONDA_PREFIX:-}")
+    for prefix in "${prefixes[@]}"; do
+        if [ -d "$prefix/conda-meta" ]; then echo "$prefix"; return; fi
+    done
+    return 1
+}
+
+conda_program() {
+    local program
+    for program in conda mamba micromamba; do
+        if has_command "$program"; then echo "$program"; return; fi
+    done
+    echo conda
+}
+
+ask_for_conda() {
+    ask_to_run "$1 conda-forge has them all: build in an active environment of it." \
+        "$(conda_program)" create --name lockstep -c conda-forge "${conda_dependencies[@]}"
+}
+
+# Installs all that the build needs on Debian and Ubuntu. Elsewhere, it prints the command and fails.
+install_dependencies() {
+    local environment status=0 sudo=()
+    [ "$EUID" = 0 ] || sudo=(sudo)
+    if environment=$(conda_environment); then
+        ask_to_run "Packages are missing." \
+            "$(conda_program)" install --prefix "$environment" -c conda-forge "${conda_dependencies[@]}"
+    elif has_command apt-get && has_command dpkg-query; then
+        apt_satisfy "${apt_dependencies[@]}" || status=$?
+        [ "$status" = 2 ] || return "$status"
+        ask_for_conda "apt cannot provide the dependencies."
+    elif has_command dnf; then
+        ask_to_run "Packages are missing." "${sudo[@]}" dnf install "${dnf_dependencies[@]}"
+    elif has_command pacman; then
+        ask_to_run "Packages are missing." "${sudo[@]}" pacman -S --needed "${pacman_dependencies[@]}"
+    else
+        ask_for_conda "Dependencies are missing; docs/building.md lists them."
+    fi
+}
+
+# ensure_packages PACKAGE...: installs those of Debian's packages that are missing.
 ensure_packages() {
     local missing=() package
-    for package in "$@"; do
+    for package; do
         dpkg-query -W -f '${db:Status-Status}\n' "$package" 2>/dev/null | grep -qx installed || missing+=("$package")
     done
     [ ${#missing[@]} -gt 0 ] || return 0
-
-    local as_root=()
-    if [ "$(id -u)" -ne 0 ]; then
-        if sudo -n true 2>/dev/null; then
-            as_root=(sudo -n)
-        else
-            echo "Packages are missing. Install them with this command, then start again:" >&2
-            echo "    sudo apt-get install --no-install-recommends ${missing[*]}" >&2
-            return 1
-        fi
-    fi
-    echo "Installing: ${missing[*]}"
-    "${as_root[@]}" apt-get update -q
-    "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
-        apt-get install -y -q --no-install-recommends "${missing[@]}"
+    has_command dpkg-query || { echo "Install what Debian calls ${missing[*]}, then start again." >&2; return 1; }
+    apt_satisfy "${missing[@]}"
 }
 
-# ensure_conda DIRECTORY PACKAGE: installs a package from conda-forge in the directory, unless that exists.
+# ensure_commands COMMAND[=PACKAGE]...: installs the package of each missing command. By default it has the same name.
+ensure_commands() {
+    local wanted packages=()
+    for wanted; do has_command "${wanted%=*}" || packages+=("${wanted#*=}"); done
+    ensure_packages "${packages[@]}"
+}
+
+# ensure_conda DIRECTORY PACKAGE...: installs packages from conda-forge in the directory, unless that exists.
 ensure_conda() {
-    [ -d "$1" ] || micromamba create --yes --quiet --prefix "$1" -c conda-forge "$2"
+    [ ! -d "$1" ] || return 0
+    has_command "$(conda_program)" || { echo "This needs conda, mamba or micromamba." >&2; return 1; }
+    "$(conda_program)" create --yes --quiet --prefix "$1" --override-channels -c conda-forge "${@:2}"
 }

@@ -1,13 +1,10 @@
 #!/usr/bin/env bash
-# Builds the programs, the simulator and the everyday tests with g++, and runs these tests (docs/testing.md).
-# Works on a fresh Debian 12; later runs build incrementally. Prints ctest's summary last and exits with its status.
+# Builds the programs, the simulator and the everyday tests, and runs these tests (docs/testing.md).
+# Prints ctest's summary last and exits with its status.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
+source tests/build.sh
 
-# shellcheck source=tests/packages.sh
-source tests/packages.sh
-ensure_packages "${lockstep_packages[@]}"
-
-cmake --preset default
-cmake --build --preset default --target everyday_tests --parallel "${LOCKSTEP_JOBS:-2}"
+build_targets "the programs and the everyday tests" everyday_tests
+ensure_commands patch
 exec ctest --preset default

@@ -22,19 +22,8 @@ log_file() { echo "$data/run/node$1.log"; }
 # Installs the packages that building needs, and builds the program.
 build_program() {
     [ -z "${LOCKSTEP_DEMO_PROGRAM:-}" ] || return 0
-    # shellcheck source=tests/packages.sh
-    source "$top/tests/packages.sh"
-    ensure_packages "${lockstep_packages[@]}"
-    [ -e "$top/build/default/build.ninja" ] || echo "Configuring and building (some minutes the first time) ..."
-    (
-        cd "$top"
-        cmake --preset default &&
-            cmake --build --preset default --target lockstep_main --parallel "${LOCKSTEP_JOBS:-2}"
-    ) >"$data/run/build.log" 2>&1 || {
-        tail -n 20 "$data/run/build.log" >&2
-        echo "The build failed; its output is in $data/run/build.log" >&2
-        return 1
-    }
+    source "$top/tests/build.sh"
+    build_targets "the program lockstep" lockstep_main
 }
 
 # Prints the process id of a node. Fails if the pid file is missing, or if the id no longer belongs to that node.

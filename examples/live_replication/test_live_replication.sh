@@ -106,7 +106,7 @@ remove_data
 mkdir -p "$data/run"
 source "$top/tests/packages.sh"
 source "$top/tests/skip.sh"
-ensure_packages git tar diffutils findutils perl-base || exit 1
+ensure_commands git tar diff=diffutils find=findutils perl=perl-base || exit 1
 build_program || exit 1
 mkdir -p "$work"
 trap stop_all EXIT

@@ -12,9 +12,11 @@ host=${LOCKSTEP_SQL_HOST:-127.0.0.1}
 program=${LOCKSTEP_SQL_PROGRAM:-$top/build/default/examples/lockstep-sqlite}
 
 if [ -z "${LOCKSTEP_SQL_PROGRAM:-}" ]; then
-    source "$top/tests/packages.sh"
-    ensure_packages "${lockstep_packages[@]}" libsqlite3-dev curl
-    (cd "$top" && cmake --preset default && cmake --build --preset default --target lockstep-sqlite --parallel 2)
+    source "$top/tests/build.sh"
+    configure_build
+    [ -f "$(cached SQLite3_INCLUDE_DIR)/sqlite3.h" ] || install_dependencies   # the rest of the build does without SQLite
+    ensure_commands curl
+    build_targets "the SQL example" lockstep-sqlite
 fi
 
 trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT

@@ -12,7 +12,7 @@ export CXX=${CXX:-g++} PATH=$PATH:/usr/sbin:$top/build/conan/bin
 case "$*" in
     debian | pkg-config | conan)
         isolated true || skip "name spaces need root"
-        ensure_packages iproute2 make pkgconf
+        ensure_commands ip=iproute2 make pkgconf
         [ "$1" != conan ] || ensure_conda "$top/build/conan" conan || skip "cannot install Conan"
         isolated "$0" --inside "$1"
         exit ;;

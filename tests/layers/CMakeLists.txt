@@ -4,6 +4,8 @@
 set(dependency_dir ${CMAKE_CURRENT_BINARY_DIR}/reached)
 file(MAKE_DIRECTORY ${dependency_dir})
 file(GLOB_RECURSE all_files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.hpp ${PROJECT_SOURCE_DIR}/include/*.ipp)
+set(directories $<TARGET_PROPERTY:lockstep,INTERFACE_INCLUDE_DIRECTORIES>)
+separate_arguments(compiler_arguments UNIX_COMMAND "${CMAKE_CXX_COMPILER_ARG1}")   # as in CXX="ccache g++"
 set(rules "")
 foreach(area base concepts raft content folder codec storage transport watch member transfer history spares snapshot machine mirror node)
     file(GLOB headers CONFIGURE_DEPENDS
@@ -15,10 +17,10 @@ foreach(area base concepts raft content folder codec storage transport watch mem
     string(JOIN "" lines ${headers})
     file(CONFIGURE OUTPUT ${dependency_dir}/${area}.cpp CONTENT "${lines}" @ONLY)
     add_custom_command(OUTPUT ${dependency_dir}/${area}.d
-        COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -I${PROJECT_SOURCE_DIR}/include -I${Boost_INCLUDE_DIRS}
+        COMMAND ${CMAKE_CXX_COMPILER} ${compiler_arguments} -std=c++20 "-I$<JOIN:${directories},;-I>"
                 -M -MF ${dependency_dir}/${area}.d ${dependency_dir}/${area}.cpp
         DEPENDS ${all_files} ${dependency_dir}/${area}.cpp
-        COMMENT "Listing what ${area}/ reads" VERBATIM)
+        COMMENT "Listing what ${area}/ reads" VERBATIM COMMAND_EXPAND_LISTS)
     list(APPEND rules ${dependency_dir}/${area}.d)
 endforeach()
 add_custom_target(layers_reached DEPENDS ${rules})
