@@ -14,6 +14,15 @@
 
 enum { entry_bytes = 256, max_in_flight = 1024, max_samples = 1 << 24 };
 
+// libraft 0.15 does not define its version. With 0.22, a run that passes several entries to raft_apply() never ends.
+#ifdef RAFT_VERSION_NUMBER
+static const bool can_batch = false;
+static struct raft_uv_transport node_transport = {.version = 1};
+#else
+static const bool can_batch = true;
+static struct raft_uv_transport node_transport;
+#endif
+
 static struct raft node;
 static bool is_tuned;
 static uv_idle_t proposer;
@@ -71,7 +80,8 @@ static void finish(uint64_t now_ns) {
 
 static void refill(uv_idle_t* idle) {
     uv_idle_stop(idle);
-    while (run.is_running && run.in_flight < run.wanted) propose(is_tuned ? run.wanted - run.in_flight : 1);
+    while (run.is_running && run.in_flight < run.wanted)
+        propose(is_tuned && can_batch ? run.wanted - run.in_flight : 1);
 }
 
 static int apply(struct raft_fsm* machine, const struct raft_buffer* entry, void** result) {
@@ -138,7 +148,6 @@ static void bootstrap(raft_id self, const char* listen, char** peers, raft_id me
 }
 
 int main(int argc, char** argv) {
-    static struct raft_uv_transport transport;
     static struct raft_io io;
     static struct raft_fsm machine = {.version = 1, .apply = apply};
     static uv_poll_t input;
@@ -149,10 +158,10 @@ int main(int argc, char** argv) {
     signal(SIGPIPE, SIG_IGN);
 
     uv_loop_t* loop = uv_default_loop();
-    check(raft_uv_tcp_init(&transport, loop), "raft_uv_tcp_init");
-    plain_transport = transport;
-    if (is_tuned) transport.connect = connect_without_delay;
-    check(raft_uv_init(&io, loop, argv[3], &transport), "raft_uv_init");
+    check(raft_uv_tcp_init(&node_transport, loop), "raft_uv_tcp_init");
+    plain_transport = node_transport;
+    if (is_tuned) node_transport.connect = connect_without_delay;
+    check(raft_uv_init(&io, loop, argv[3], &node_transport), "raft_uv_init");
     check(raft_init(&node, &io, &machine, self, argv[4]), "raft_init");
     bootstrap(self, argv[4], argv + 5, (raft_id)argc - 4);
     raft_set_snapshot_threshold(&node, UINT_MAX);  // Lockstep's node takes no snapshots either
