@@ -63,6 +63,11 @@ set_tests_properties(containers PROPERTIES TIMEOUT 900 LABELS program ENVIRONMEN
 add_to_suites(thorough containers NEEDS lockstep_main)
 
 if(PROJECT_IS_TOP_LEVEL)
+    add_test(NAME man_pages
+        COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/man_pages.sh $<TARGET_FILE:lockstep_main> $<TARGET_FILE:lockstep-sim>)
+    set_tests_properties(man_pages PROPERTIES TIMEOUT 120 LABELS program)
+    add_to_suites(everyday man_pages NEEDS lockstep_main lockstep-sim)
+
     add_test(NAME package COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/package.sh ${PROJECT_BINARY_DIR})
     set_tests_properties(package PROPERTIES TIMEOUT 600 LABELS program)
     add_to_suites(thorough package NEEDS lockstep_main lockstep-sim)

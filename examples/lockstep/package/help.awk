@@ -2,6 +2,15 @@
 #   man          a man page
 #   completion   one case for completion.bash.in
 #   commands     the names of the commands below this one
+#
+# From version 2.5 on, CLI11 prints no "Usage:", has headings in capitals, indents long options and wraps all text.
+
+function joined(text, more) { return text (text == "" || more == "" ? "" : " ") more }
+
+function trimmed(text) {
+    gsub(/^ +| +$/, "", text)
+    return text
+}
 
 function roff(text,    parts, count, i, escaped) {
     count = split(text, parts, "\\")
@@ -18,15 +27,25 @@ function add_item(term, text) {
 }
 
 function add_command(name) {
-    commands = commands (commands == "" ? "" : " ") name
+    commands = joined(commands, name)
     see_also = see_also (see_also == "" ? "" : ",\n") ".BR " roff(page "-" name) " (1)"
 }
 
-function add_option(term,    words, takes_value) {
-    takes_value = split(term, words, " ") > 1
+# The simulator names its commands in its notes.
+function add_noted_commands(text,    names, count, i) {
+    if (!sub(".*Other commands, each with --help: " command " ", "", text)) return
+    sub(/\..*/, "", text)
+    count = split(text, names, ", ")
+    for (i = 1; i <= count; i++) add_command(names[i])
+}
+
+# The term is like "-o, --page TEXT". A flag has no type, but may have a remark such as "Excludes: --change".
+function add_option(term,    words) {
+    gsub(/, /, ",", term)
+    split(term, words, " ")
     gsub(/,/, " ", words[1])
-    if (takes_value) options = options " " words[1]
-    else flags = flags " " words[1]
+    if (words[2] == "" || words[2] ~ /:$/) flags = joined(flags, words[1])
+    else options = joined(options, words[1])
 }
 
 function print_page(    i) {
@@ -37,7 +56,7 @@ function print_page(    i) {
         if (sections[i] != sections[i - 1]) print ".SH " sections[i]
         print ".TP\n\\fB" roff(terms[i]) "\\fR\n" roff(texts[i])
     }
-    if (notes != "") printf ".SH NOTES\n%s", notes
+    for (i = 1; i <= paragraphs; i++) print (i == 1 ? ".SH NOTES" : ".PP") "\n" roff(notes[i])
     if (see_also != "") print ".SH SEE ALSO\n" see_also
 }
 
@@ -48,39 +67,42 @@ BEGIN {
     if (program != command) see_also = ".BR " roff(program) " (1)"
 }
 
-NR == 1 { summary = $0; next }
-/^Usage: / { usage = substr($0, 8); next }
-/^Positionals:$/ { section = "OPERANDS"; next }
-/^Options:$/ { section = "OPTIONS"; next }
-/^Subcommands:$/ { section = "COMMANDS"; next }
+{ sub(/ +$/, "") }
+usage == "" && $0 ~ "^(Usage: )?" command " \\[OPTIONS\\]" { usage = substr($0, index($0, command)); next }
+usage == "" { summary = joined(summary, $0); next }
+/^(Positionals|POSITIONALS):$/ { section = "OPERANDS"; next }
+/^(Options|OPTIONS):$/ { section = "OPTIONS"; next }
+/^(Subcommands|SUBCOMMANDS):$/ { section = "COMMANDS"; next }
 /^$/ { section = ""; next }
 
-# The text of an item begins in column 31, or in the next line if the item's name is too long.
-section != "" && /^   / { sub(/^ +/, ""); texts[items] = texts[items] (texts[items] == "" ? "" : " ") $0; next }
-section != "" {
-    is_long = length($0) <= 30 || substr($0, 30, 1) != " "
-    term = is_long ? substr($0, 3) : substr($0, 3, 28)
-    sub(/ +$/, "", term)
-    add_item(term, is_long ? "" : substr($0, 31))
-    if (section == "COMMANDS") add_command(term)
-    if (section == "OPTIONS") add_option(term)
+/^[^ ]/ {
+    if (section != "NOTES") paragraphs++
+    section = "NOTES"
+    notes[paragraphs] = joined(notes[paragraphs], $0)
     next
 }
 
-# The simulator names its commands below its options.
-/^Other commands, each with --help: / && program == command {
-    count = split(substr($0, index($0, program) + length(program)), names, /[ ,.]+/)
-    for (n = 1; n <= count; n++) if (names[n] != "") add_command(names[n])
+# The text of an item begins in column 31, or in the next line if the item's term is too long.
+trimmed(substr($0, 1, 30)) == "" { texts[items] = joined(texts[items], trimmed($0)); next }
+{
+    # A long term may have a space in column 30. Its rest is then a type, a default or a remark, and not a sentence.
+    is_long = substr($0, 30, 1) != " " || substr($0, 31) ~ /^( |\[|\.\.\.|[A-Z]+( \[.*| \.\.\.)?$|--[a-z-]+$|Excludes:|Needs:)/
+    term = trimmed(is_long ? $0 : substr($0, 1, 30))
+    gsub(/,/, ", ", term)
+    gsub(/ +/, " ", term)
+    add_item(term, is_long ? "" : substr($0, 31))
+    if (section == "COMMANDS") add_command(term)
+    if (section == "OPTIONS") add_option(term)
 }
-{ notes = notes roff($0) "\n" }
 
 END {
     if (usage == "" || flags == "") {
         print "cannot read the output of " command " --help" > "/dev/stderr"
         exit 1
     }
+    for (n = 1; n <= paragraphs; n++) add_noted_commands(notes[n])
     if (form == "man") print_page()
     if (form == "commands") print commands
     if (form == "completion")
-        printf "        '%s') commands='%s' flags='%s' options='%s' ;;\n", command, commands, substr(flags, 2), substr(options, 2)
+        printf "        '%s') commands='%s' flags='%s' options='%s' ;;\n", command, commands, flags, options
 }
