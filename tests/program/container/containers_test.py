@@ -12,7 +12,7 @@ import itertools
 import json
 import os
 import pathlib
-import secrets
+import re
 import shutil
 import subprocess
 import tempfile
@@ -21,9 +21,11 @@ import unittest
 from collections.abc import Callable
 from typing import Any
 
-PACKAGE = pathlib.Path(__file__).resolve().parents[3] / "examples/lockstep/package/container"
+TOP = pathlib.Path(__file__).resolve().parents[3]
+PACKAGE = TOP / "examples/lockstep/package/container"
+MANUAL = (TOP / "docs/operating/containers.md").read_text()
 BRIDGE = "nodes"
-SUBNET = "10.77.0"
+IPV4, IPV6 = "10.77.0.", "fd77::"  # a number completes the address
 
 
 def run(*words: object) -> str:
@@ -33,6 +35,11 @@ def run(*words: object) -> str:
 def documents(name: str) -> list[Any]:
     yaml = importlib.import_module("yaml")  # Debian's package has no types
     return list(yaml.safe_load_all((PACKAGE / name).read_text()))
+
+
+def add_address(address: str, link: str, *options: str) -> None:
+    words = [f"{address}/64", "nodad"] if ":" in address else [f"{address}/24"]
+    run("ip", *options, "address", "add", *words, "dev", link)
 
 
 @dataclasses.dataclass
@@ -47,6 +54,8 @@ class Plan:
     is_read_only: bool
     volume_owner: tuple[int, int]
     volume_mode: int
+    subnets: tuple[str, ...] = (IPV4,)  # the first has the primary address
+    address_variable: str = ""  # Kubernetes replaces $(VARIABLE) in the arguments with that address
 
 
 class Container:
@@ -69,31 +78,38 @@ class Container:
         os.chown(self.volume, *self.plan.volume_owner)
         self.volume.chmod(self.plan.volume_mode)
 
-    def start(self) -> None:
-        """Each start gets a new IP address."""
+    def start(self, arguments: list[str] | None = None) -> None:
+        """Each start gets new IP addresses. The arguments replace those of the plan."""
         number = next(self.numbers)
-        network, self.address = f"node{number}", f"{SUBNET}.{number}"
+        addresses = [f"{subnet}{number}" for subnet in self.plan.subnets]
+        network, self.address = f"node{number}", addresses[0]
         run("ip", "netns", "add", network)
         run("ip", "link", "add", network, "master", BRIDGE, "up", "type", "veth", "peer", "eth0", "netns", network)
-        run("ip", "-n", network, "address", "add", f"{self.address}/24", "dev", "eth0")
+        if IPV6 not in self.plan.subnets:
+            run("ip", "netns", "exec", network, "sh", "-c", "echo 1 >/proc/sys/net/ipv6/conf/all/disable_ipv6")
+        for address in addresses:
+            add_address(address, "eth0", "-n", network)
         for link in ("lo", "eth0"):
             run("ip", "-n", network, "link", "set", link, "up")
         hosts = self.home / "hosts"
         others = [line for line in hosts.read_text().splitlines() if line.split()[1] != self.plan.name]
-        hosts.write_text("\n".join([*others, f"{self.address} {self.plan.name}", ""]))
-        (self.bundle / "config.json").write_text(json.dumps(self.configuration(network)))
+        hosts.write_text("\n".join([*others, *(f"{address} {self.plan.name}" for address in addresses), ""]))
+        variable = f"$({self.plan.address_variable})"
+        words = [word.replace(variable, self.address) for word in arguments or self.plan.arguments]
+        (self.bundle / "config.json").write_text(json.dumps(self.configuration(network, words)))
         with open(self.bundle / "log", "wb") as log:
             command = [*self.runc, "run", "--bundle", str(self.bundle), self.id]
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
-    def configuration(self, network: str) -> Any:
+    def configuration(self, network: str, arguments: list[str]) -> Any:
         config = json.loads((self.image / "config.json").read_text())
         config["root"] = {"path": str(self.image / "rootfs"), "readonly": self.plan.is_read_only}
-        config["process"].update(terminal=False, capabilities={}, args=config["process"]["args"] + self.plan.arguments)
+        config["process"].update(terminal=False, capabilities={}, args=config["process"]["args"] + arguments)
         binds = {
             self.plan.volume_path: (self.volume, "rw"),
             self.plan.secret_path: (self.home / "secret", "ro"),
             "/etc/hosts": (self.home / "hosts", "ro"),
+            "/etc/host.conf": (self.home / "host.conf", "ro"),
         }
         config["mounts"] = [mount for mount in config["mounts"] if mount["destination"] not in binds]
         for inside, (outside, access) in binds.items():
@@ -106,6 +122,9 @@ class Container:
     def stop(self, signal: str = "TERM") -> int | None:
         if self.process and self.process.poll() is None:
             run(*self.runc, "kill", self.id, signal)
+        return self.wait()
+
+    def wait(self) -> int | None:
         return self.process.wait(30) if self.process else None
 
     def command(self, *words: str) -> str:
@@ -127,7 +146,8 @@ class ContainersTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         run("ip", "link", "add", BRIDGE, "address", "02:00:00:00:00:01", "up", "type", "bridge")
-        run("ip", "address", "add", f"{SUBNET}.1/24", "dev", BRIDGE)
+        for subnet in (IPV4, IPV6):
+            add_address(f"{subnet}1", BRIDGE)
 
     def setUp(self) -> None:
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="lockstep-containers-")))
@@ -138,7 +158,10 @@ class ContainersTest(unittest.TestCase):
         self.user = (user["uid"], user["gid"])
         self.assertNotIn(0, self.user)
         self.assertIn("USER {}:{}\n".format(*self.user), (PACKAGE / "Containerfile").read_text())
-        for name, text in (("hosts", ""), ("secret", secrets.token_hex(32) + "\n")):
+        recipe = re.findall(r"^    (chmod .*secret)$", MANUAL, re.MULTILINE)[0]
+        subprocess.run(recipe, shell=True, check=True, cwd=self.home, umask=0o077)
+        self.assertEqual((self.home / "secret").stat().st_uid, os.getuid())
+        for name, text in (("hosts", ""), ("host.conf", "multi on\n")):  # all addresses of a name, as in DNS
             (self.home / name).write_text(text)
             (self.home / name).chmod(0o644)
         self.nodes: list[Container] = []
@@ -152,8 +175,29 @@ class ContainersTest(unittest.TestCase):
             secret, owner = f"/run/secrets/{service['secrets'][0]}", (model.st_uid, model.st_gid)
             plans.append(Plan(name, service["command"], path, secret, port, service["read_only"], owner, model.st_mode))
         self.live_through(plans)
+        self.lose_two_volumes(re.findall(r"docker compose run --rm a (.*)", MANUAL)[0].split())
 
-    def test_the_stateful_set(self) -> None:
+    def test_pods_with_ipv6_disabled(self) -> None:
+        self.live_through(self.pods(IPV4))
+
+    def test_pods_with_only_ipv6(self) -> None:
+        self.live_through(self.pods(IPV6))
+
+    def test_pods_with_both_kinds_of_address(self) -> None:
+        self.live_through(self.pods(IPV4, IPV6))
+
+    def test_the_pod_that_leaves(self) -> None:
+        pod = documents("leave.yaml")[0]["spec"]
+        spec = documents("statefulset.yaml")[1]["spec"]
+        model = spec["template"]["spec"]
+        self.assertEqual(pod["securityContext"], model["securityContext"])
+        self.assertIn(pod["containers"][0]["volumeMounts"][0], model["containers"][0]["volumeMounts"])
+        claim = spec["volumeClaimTemplates"][0]["metadata"]["name"]
+        self.assertEqual(pod["volumes"][0]["persistentVolumeClaim"]["claimName"], f"{claim}-NODE")
+        self.live_through(self.pods(IPV4))
+        self.lose_two_volumes(pod["containers"][0]["args"])
+
+    def pods(self, *subnets: str) -> list[Plan]:
         objects = {each["kind"]: each for each in documents("statefulset.yaml")}
         service, spec = objects["Service"], objects["StatefulSet"]["spec"]
         pod = spec["template"]["spec"]
@@ -165,7 +209,8 @@ class ContainersTest(unittest.TestCase):
         self.assertEqual((rights["runAsUser"], rights["runAsGroup"]), self.user)
         self.assertNotIn("livenessProbe", container)
         mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
-        plans = [
+        fields = {each["valueFrom"]["fieldRef"]["fieldPath"]: each["name"] for each in container.get("env", [])}
+        return [
             Plan(
                 name=f"{objects['StatefulSet']['metadata']['name']}-{number}.{spec['serviceName']}",
                 arguments=container["args"],
@@ -175,10 +220,11 @@ class ContainersTest(unittest.TestCase):
                 is_read_only=container["securityContext"]["readOnlyRootFilesystem"],
                 volume_owner=(0, rights["fsGroup"]),
                 volume_mode=0o2775,
+                subnets=subnets,
+                address_variable=fields.get("status.podIP", ""),
             )
             for number in range(spec["replicas"])
         ]
-        self.live_through(plans)
 
     def live_through(self, plans: list[Plan]) -> None:
         first, second, third = self.nodes = [Container(plan, self.home, self.image) for plan in plans]
@@ -202,6 +248,21 @@ class ContainersTest(unittest.TestCase):
         third.start()
         self.expect_three_voters()
         self.assertEqual((first.files / "file").read_text(), "kept")
+
+    def lose_two_volumes(self, cure: list[str]) -> None:
+        *lost, survivor = self.nodes
+        for node in lost:
+            node.stop()
+        for node in lost:
+            node.take_new_volume()
+            node.start()
+        survivor.stop()
+        survivor.start(cure)
+        self.assertEqual(survivor.wait(), 0, survivor.log())
+        survivor.start()
+        self.expect_three_voters()
+        survivor.command("barrier", "--all")
+        self.assertEqual([(node.files / "file").read_text() for node in self.nodes], ["kept"] * 3)
 
     def expect_waiting(self, node: Container, missing: Container) -> None:
         self.until(lambda: f"waits for {missing.plan.name}:" in node.log())

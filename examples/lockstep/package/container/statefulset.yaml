@@ -5,6 +5,7 @@ metadata:
   name: lockstep
 spec:
   clusterIP: None
+  ipFamilyPolicy: PreferDualStack
   # No pod is ready before the pods have found each other by these names.
   publishNotReadyAddresses: true
   selector:
@@ -51,12 +52,18 @@ spec:
         - name: lockstep
           image: lockstep:latest  # put your registry in front
           imagePullPolicy: IfNotPresent
+          # 0.0.0.0 would miss pods with only IPv6, and [::] fails on a kernel without it. Brackets suit IPv4 too.
+          env:
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
           args:
             - run
             - /data/files
             - --state=/data/state
-            - --listen=0.0.0.0:8001
-            - --metrics=0.0.0.0:9001
+            - --listen=[$(POD_IP)]:8001
+            - --metrics=[$(POD_IP)]:9001
             - --secret=/run/secrets/lockstep/secret
             - --cluster=lockstep-0.lockstep,lockstep-1.lockstep,lockstep-2.lockstep
           ports:
