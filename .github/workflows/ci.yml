@@ -1,0 +1,108 @@
+# Calls the scripts that a contributor runs (docs/ci.md). A tag also builds the Debian packages and the image.
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ["**"]
+  pull_request:
+  workflow_dispatch:
+    inputs:
+      stages:
+        description: The arguments of .ci/run
+        default: --full
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  checks:
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:12
+      # The tests make name spaces, mount loop devices and FUSE, and wait for orphans to end.
+      options: --privileged --init
+      volumes:
+        - /dev:/dev  # new loop devices appear only in the host's /dev
+        - scratch:/tmp  # the tests put overlays there, so it must not be one itself
+        - /usr/share/miniconda:/usr/share/miniconda
+    steps:
+      - name: Provide git and conda
+        run: |
+          apt-get update -q
+          apt-get install -qy --no-install-recommends ca-certificates git
+          git config --system safe.directory '*'
+          ln -s /usr/share/miniconda/bin/conda /usr/local/bin
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Build the latest release, for the tests of upgrades
+        run: tests/released/build_release.sh 85a4920d
+      - name: Run .ci/run
+        env:
+          STAGES: ${{ inputs.stages }}
+        run: |
+          read -ra stages <<<"$STAGES"
+          .ci/run "${stages[@]}"
+
+  bare-system:
+    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix:
+        image: ["debian:13", "ubuntu:24.04"]
+    container:
+      image: ${{ matrix.image }}
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: tests/run.sh
+
+  # The program's package depends on the libraries of the release that built it.
+  packages:
+    if: github.ref_type == 'tag'
+    needs: [checks, bare-system]
+    runs-on: ubuntu-24.04
+    strategy:
+      matrix:
+        debian: [12, 13]
+    container: debian:${{ matrix.debian }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: examples/lockstep/package/build_packages.sh
+      - uses: actions/upload-artifact@v6
+        with:
+          name: packages-debian-${{ matrix.debian }}
+          path: build/default/*.deb
+          if-no-files-found: error
+
+  image:
+    if: github.ref_type == 'tag'
+    needs: [checks, bare-system]
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: |
+          docker build -t lockstep -f examples/lockstep/package/container/Containerfile .
+          docker run --rm lockstep --version
+          docker save -o lockstep-image.tar lockstep
+      - uses: actions/upload-artifact@v6
+        with:
+          name: image
+          path: lockstep-image.tar
+          if-no-files-found: error
