@@ -119,11 +119,12 @@ endif()
 # The developers' presets and .ci/run make these errors, with CMAKE_COMPILE_WARNING_AS_ERROR.
 add_library(lockstep_warnings INTERFACE)
 target_compile_options(lockstep_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-    # Both warnings give false positives in optimised code. -Wrestrict fires on "literal" + std::string (GCC bug 105651,
-    # fixed in 13). -Wmaybe-uninitialized fires on the value of a variant or optional, depending on inlining. Clang and
-    # the sanitizers check for real errors of these kinds.
-    target_compile_options(lockstep_warnings INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+        target_compile_options(lockstep_warnings INTERFACE -Wno-restrict)   # fires on "literal" + std::string: bug 105651
+    endif()
+    # Depending on inlining, it fires on the inactive members of a variant, an optional or a string of Boost.JSON.
+    target_compile_options(lockstep_warnings INTERFACE -Wno-maybe-uninitialized)
 endif()
 
 # g++ spends up to a quarter of its time collecting garbage. With enough memory it need not start before 2 GiB.
