@@ -3,7 +3,8 @@
 
 include(batch.cmake)
 
-add_library(lockstep_test_main STATIC main.cpp)
+add_library(lockstep_test_main STATIC main.cpp skip.cpp)
+set_source_files_properties(skip.cpp PROPERTIES COMPILE_DEFINITIONS LOCKSTEP_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 target_include_directories(lockstep_test_main PUBLIC ${PROJECT_SOURCE_DIR})
 target_compile_definitions(lockstep_test_main PUBLIC CATCH_CONFIG_FAST_COMPILE)
 target_link_libraries(lockstep_test_main
@@ -42,13 +43,6 @@ set(properties_of_traps RESOURCE_LOCK much_written COST 2500)
 # Tests that need much CPU run at low priority beside the tests of real nodes.
 set(lockstep_in_the_background nice -n 19)
 
-# Some tests use conformance data of other projects, by default from beside the checkout.
-set(conformance_dir ${PROJECT_SOURCE_DIR}/../shared/conformance)
-if(NOT DEFINED ENV{LOCKSTEP_CONFORMANCE_DIR} AND IS_DIRECTORY ${conformance_dir})
-    set(properties_of_raft ENVIRONMENT LOCKSTEP_CONFORMANCE_DIR=${conformance_dir})
-    set(properties_of_sim ${properties_of_raft})
-endif()
-
 # add_file_test(AREA FILE): adds the ctest entry of a test file. Files of one name in one area share an entry.
 function(add_file_test area file)
     cmake_path(GET file STEM stem)
@@ -79,7 +73,7 @@ set(programs_of_manual_kv_kills lockstep-kv)
 set(programs_of_manual_tutorial manual_bank)
 
 file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *)
-list(REMOVE_ITEM areas consumer failpoints sqlite)
+list(REMOVE_ITEM areas consumer failpoints sqlite toolchains)
 if(LOCKSTEP_PORTABLE)
     set(areas cluster)
 endif()
@@ -112,5 +106,6 @@ add_subdirectory(policies)
 add_subdirectory(program)
 add_subdirectory(released)
 add_subdirectory(sqlite)
+add_subdirectory(toolchains)
 add_subdirectory(traps)
 add_subdirectory(sim)
