@@ -10,6 +10,8 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -61,6 +63,21 @@ void report_skip(const std::string& reason) {
     }
     has_skipped = true;
     std::printf("skipped: \"%s\": %s\n", running_test.c_str(), reason.c_str());
+}
+
+void report_left_out(const std::string& reason) {
+    static std::set<std::string> reported;  // a test runs again for each section or generated value
+    const std::string line = '"' + running_test + "\": " + reason + '\n';
+    if (reported.contains(line)) return;
+    reported.insert(line);
+    has_skipped = true;
+    std::printf("left out: %s", line.c_str());
+
+    const char* const path = std::getenv("LOCKSTEP_LEFT_OUT");
+    if (!path || !*path) return;
+    std::ofstream list(path, std::ios::app);
+    list << line << std::flush;
+    if (!list) FAIL_CHECK("cannot append to LOCKSTEP_LEFT_OUT: " << path);
 }
 
 int main(int argc, char** argv) {

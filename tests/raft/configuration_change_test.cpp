@@ -5,7 +5,6 @@
 #include <tests/catch.hpp>
 
 #include <algorithm>
-#include <cstdlib>
 #include <fstream>
 #include <set>
 #include <sstream>
@@ -154,14 +153,11 @@ TEST_CASE("an illegal step is refused") {
 }
 
 TEST_CASE("the voters and learners agree with etcd's cases") {
-    const char* const folder = std::getenv("LOCKSTEP_CONFORMANCE_DIR");
-    if (folder == nullptr) {
-        report_skip("LOCKSTEP_CONFORMANCE_DIR is not set");
-        return;
-    }
+    const auto folder = conformance_directory();
+    if (!folder) return;
     for (const auto* name : {"joint_autoleave", "joint_idempotency", "joint_learners_next", "joint_safety",
                              "simple_idempotency", "simple_promote_demote", "simple_safety", "update", "zero"}) {
-        const auto cases = read_cases(std::string(folder) + "/etcd-raft/confchange/" + name + ".txt");
+        const auto cases = read_cases(*folder + "/etcd-raft/confchange/" + name + ".txt");
         CHECK(!cases.empty());
         changer members;
         for (const change_case& c : cases) {

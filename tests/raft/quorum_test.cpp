@@ -2,7 +2,6 @@
 
 #include <tests/catch.hpp>
 
-#include <cstdlib>
 #include <fstream>
 #include <map>
 #include <sstream>
@@ -154,13 +153,10 @@ TEST_CASE("a joint quorum needs both of its majorities") {
 }
 
 TEST_CASE("the quorums agree with etcd's cases") {
-    const char* const folder = std::getenv("LOCKSTEP_CONFORMANCE_DIR");
-    if (folder == nullptr) {
-        report_skip("LOCKSTEP_CONFORMANCE_DIR is not set");
-        return;
-    }
+    const auto folder = conformance_directory();
+    if (!folder) return;
     for (const auto* name : {"majority_commit", "majority_vote", "joint_commit", "joint_vote"}) {
-        const auto cases = read_cases(std::string(folder) + "/etcd-raft/quorum/" + name + ".txt");
+        const auto cases = read_cases(*folder + "/etcd-raft/quorum/" + name + ".txt");
         CHECK(cases.size() > 10);
         for (const auto& c : cases) {
             CAPTURE(name, c.input);

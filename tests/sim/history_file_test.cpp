@@ -3,7 +3,6 @@
 
 #include <sim/history/history_file.hpp>
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -102,12 +101,9 @@ TEST_CASE("describe formats an operation with its client and lines") {
 }
 
 TEST_CASE("every history of Porcupine's collection gets its expected verdict") {
-    const char* conformance = std::getenv("LOCKSTEP_CONFORMANCE_DIR");
-    if (conformance == nullptr) {
-        report_skip("LOCKSTEP_CONFORMANCE_DIR is not set");
-        return;
-    }
-    const std::filesystem::path top = std::filesystem::path(conformance) / "porcupine";
+    const auto conformance = conformance_directory();
+    if (!conformance) return;
+    const std::filesystem::path top = std::filesystem::path(*conformance) / "porcupine";
     std::size_t judged = 0;
     for (const auto& item : std::filesystem::directory_iterator(top / "kv")) {
         const std::string name = item.path().stem().string();
