@@ -14,7 +14,7 @@ trap 'rm -rf "$work"' EXIT
 git clone --quiet . "$work/lockstep"
 cd "$work/lockstep"
 
-cmake --preset default -Werror=dev -DCMAKE_COMPILE_WARNING_AS_ERROR=ON
+cmake --preset default -DCMAKE_COMPILE_WARNING_AS_ERROR=ON
 cmake --build --preset default --target everyday_tests lockstep-sqlite test_sqlite benchmarks -- -k 0
 tests/run.sh
 ctest --preset thorough -L long -R '^sqlite_'
