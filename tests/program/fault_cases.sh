@@ -3,8 +3,8 @@
 set -euo pipefail
 tests=$(dirname "$(readlink -f "$0")")/..
 source "$tests/skip.sh"
-cases=${LOCKSTEP_FAULTS_DIR:-$tests/../../shared/faults}
-[ -x "$cases/run" ] || skip "no cases in $cases"
+cases=$(outside_directory LOCKSTEP_FAULTS_DIR faults)
+[ -n "$cases" ] || leave_out fault_cases "needs the cases in LOCKSTEP_FAULTS_DIR"
 
 status=0
 said=$("$cases/run") || status=$?

@@ -2,15 +2,13 @@
 # Upgrades a lockstep::cluster of a release node by node, under load. The old headers come from the git history.
 #   cluster_upgrade.sh COMMIT NEW_PROGRAM BUILD_DIRECTORY COMPILER [OPTION ...]
 set -euo pipefail
-top=$(realpath "$(dirname "$0")/../..")
-source "$top/tests/skip.sh"
+source "$(dirname "$0")/releases.sh"
 commit=$1 new=$2 build=$3/$1 compiler=("${@:4}")
 old=$build/counting_node program=$top/tests/consumer/counting_node.cpp
 
-git -C "$top" cat-file -e "$commit^{commit}" 2>/dev/null || skip "this copy of the sources lacks the commit $commit"
+need_commit released_cluster_upgrade "$commit"
 if [ ! "$old" -nt "$program" ]; then
-    mkdir -p "$build"
-    git -C "$top" archive "$commit" include | tar -x -C "$build"
+    extract "$commit" "$build" include
     "${compiler[@]}" -std=c++20 -I "$build/include" "$program" -o "$old" -pthread -lcrypto
 fi
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Fails if the directory of releases holds anything that no test uses, or if a release lacks its program or its state.
+# Fails if the directory of releases holds anything that no test uses, or if a release lacks its program.
 set -euo pipefail
 source "$(dirname "$0")/releases.sh"
+need_releases released_contents
 
 status=0
 complain() { echo "$1" >&2; status=1; }
@@ -31,12 +32,13 @@ check_files() {
 check_release() {
     local states=("$1"/*state.tar.xz)
     [ -x "$1/lockstep" ] || complain "$1 has no program lockstep"
-    [ ${#states[@]} -eq 1 ] || complain "$1 needs either state.tar.xz or moved-state.tar.xz"
+    [ ${#states[@]} -le 1 ] || complain "$1 has both state.tar.xz and moved-state.tar.xz"
+    [ ${#states[@]} -gt 0 ] || without_state+=("${1##*/}")
     check_files "$1"
 }
 
-shopt -s dotglob
-releases=()
+shopt -s dotglob nullglob
+releases=() without_state=()
 for item in "$released"/*; do
     name=${item##*/}
     if [ -d "$item" ]; then
@@ -48,5 +50,5 @@ for item in "$released"/*; do
 done
 for item in "$released_library"/*; do check_files "$item"; done
 [ $status -eq 0 ] || exit 1
-[ ${#releases[@]} -gt 0 ] || skip "no release in $released"
+[ ${#without_state[@]} -eq 0 ] || leave_out released_contents "needs the archived state of ${without_state[*]}"
 echo "the tests use every file of ${releases[*]}"

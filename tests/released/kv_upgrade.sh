@@ -2,52 +2,16 @@
 # Upgrades the example kv of a release node by node. The old sources come from the git history.
 #   kv_upgrade.sh COMMIT NEW_PROGRAM BUILD_DIRECTORY COMPILER [OPTION ...]
 set -euo pipefail
-top=$(realpath "$(dirname "$0")/../..")
-source "$top/tests/skip.sh"
+source "$(dirname "$0")/releases.sh"
 commit=$1 new=$2 build=$3/$1 compiler=("${@:4}")
 old=$build/lockstep-kv
 
-command -v curl >/dev/null || skip "curl is not installed"
-git -C "$top" cat-file -e "$commit^{commit}" 2>/dev/null || skip "this copy of the sources lacks the commit $commit"
+need_commit released_kv_upgrade "$commit"
+source "$top/tests/released/http_nodes.sh"
 if [ ! -x "$old" ]; then
-    mkdir -p "$build"
-    git -C "$top" archive "$commit" include examples/kv | tar -x -C "$build"
+    extract "$commit" "$build" include examples/kv
     "${compiler[@]}" -std=c++20 -I "$build/include" "$build/examples/kv/main.cpp" -o "$old" -pthread -lcrypto
 fi
-
-nodes=()
-work=$(mktemp -d)
-trap 'kill -KILL "${nodes[@]}" 2>/dev/null || true; wait 2>/dev/null; rm -rf "$work"' EXIT
-# As in tests/free_address.hpp: on 127.0.0.1, an outgoing connection could take the port of a node that is down.
-host=127.$((($$ >> 16) + 1)).$((($$ >> 8) & 255)).$(($$ & 255))
-
-fail() {
-    echo "$*" >&2
-    tail "$work"/*.log >&2
-    exit 1
-}
-
-# start ID PROGRAM
-start() {
-    "$2" --dir "$work/$1" --id "$1" --host "$host" --port "1001$1" --log-bytes 16384 \
-        --nodes "$host:10001,$host:10002,$host:10003" >>"$work/$1.log" 2>&1 &
-    nodes[$1]=$!
-}
-stop() {
-    kill "${nodes[$1]}" && wait "${nodes[$1]}" || fail "node $1 has failed"
-    unset "nodes[$1]"
-}
-
-# ask ID PATH [CURL_OPTION ...]: prints the body, a space and the status.
-ask() { curl --silent --noproxy '*' --max-time 30 --write-out ' %{http_code}' "${@:3}" "$host:1001$1/$2" || true; }
-# expect PATTERN ID PATH [CURL_OPTION ...]: asks until the answer matches.
-expect() {
-    local answer end=$((SECONDS + 60))
-    until answer=$(ask "${@:2}") && [[ $answer =~ $1 ]]; do
-        [ $SECONDS -lt $end ] || fail "node $2 answers \"$answer\" for ${*:3}"
-        sleep 0.1
-    done
-}
 
 # serve STAGE: each running node writes enough for a snapshot. Then each has the keys of all stages.
 stages=()

@@ -5,6 +5,8 @@ set -euo pipefail
 source "$(dirname "$0")/releases.sh"
 check=$1 build=$2
 cmake_options=("${@:3}")
+need_releases "released_$check"
+shopt -s nullglob
 
 nodes=()
 end_nodes() {
@@ -116,7 +118,7 @@ case $check in
     *) echo "unknown check: $check" >&2; exit 2 ;;
 esac
 inputs=("$released"/*/"$name" "$released_library"/*/"$name")
-[ ${#inputs[@]} -gt 0 ] || skip "no release in $released or $released_library has $name"
+[ ${#inputs[@]} -gt 0 ] || leave_out "released_$check" "needs $name of a release in $released or $released_library"
 
 for input in "${inputs[@]}"; do
     release=$(basename "$(dirname "$input")")
