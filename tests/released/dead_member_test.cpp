@@ -24,7 +24,7 @@ TEST_CASE("a cluster of a release replaces a node that died before the upgrade, 
 
         upgrade(1);
         process replacing(c.host, replace);
-        const bool needs_upgrade = from.is_version_0_1();
+        const bool needs_upgrade = from.version() < version_0_2;
         if (needs_upgrade) {
             CHECK(within(seconds(60), [&] { return mentions(replacing.complained(), "to be upgraded"); }));
             upgrade(3);

@@ -30,8 +30,7 @@ void upgrade(machine& m) {
 
 TEST_CASE("keys, changed members, ignore rules and the history survive a rolling upgrade") {
     const std::string video = large_content();
-    for (const release& from : releases()) {
-        if (from.is_version_0_1()) continue;
+    for (const release& from : releases(version_0_2)) {
         INFO(from.directory.string());
         three_machines c(from.program());
         c.one.write(".lockstepignore", "*.local\n");
@@ -68,8 +67,8 @@ TEST_CASE("keys, changed members, ignore rules and the history survive a rolling
 }
 
 TEST_CASE("the first invitation with a role waits for the upgrade of each reachable member") {
-    for (const release& from : releases()) {
-        if (from.is_version_0_1()) continue;
+    for (const release& from : releases(version_0_2, version_0_3)) {
+        INFO(from.directory.string());
         three_machines c(from.program());
         for (machine* m : {&c.one, &c.two}) upgrade(*m);
         check_refused(c.one.command({"invite", c.one.dir, "--reader"}), {"node 3 to be upgraded"});
@@ -93,5 +92,28 @@ TEST_CASE("the first invitation with a role waits for the upgrade of each reacha
         c.two.stop();
         c.two.program = from.program();
         CHECK(c.two.command({"run", c.two.dir, "--listen", c.two.listen}).code == 3);
+    }
+}
+
+TEST_CASE("an invitation with a role does not wait for a release that has roles, and roles survive the upgrade") {
+    for (const release& from : releases(version_0_3)) {
+        INFO(from.directory.string());
+        three_machines c(from.program());
+        for (machine* m : {&c.one, &c.two}) upgrade(*m);
+        machine reader(c.s, "reader");
+        reader.program = from.program();
+        reader.start({"--reader", "--join", c.one.invitation({"--reader"})});
+        reader.barrier();
+        CHECK(text_of(reader.dir / "saved on two") == "text");
+
+        upgrade(c.three);
+        reader.stop();
+        c.three.write("late", "text");
+        c.three.barrier();
+        reader.program = LOCKSTEP_PROGRAM;
+        reader.start({"--reader"});
+        reader.barrier();
+        CHECK(text_of(reader.dir / "late") == "text");
+        CHECK(c.three.shows("reader"));
     }
 }

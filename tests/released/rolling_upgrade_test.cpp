@@ -71,7 +71,7 @@ TEST_CASE("a barrier names a stopped node and waits for it, although the leader 
         c.start(3);
         CHECK(for_all(1, "20s").code == 0);
         const outcome on_release = for_all(2, "20s");
-        if (from.is_version_0_1()) check_refused(on_release, {"--all", "earlier release"});
+        if (from.version() < version_0_2) check_refused(on_release, {"--all", "earlier release"});
         else CHECK(on_release.code == 0);
     }
 }

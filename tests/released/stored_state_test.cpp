@@ -14,8 +14,8 @@ TEST_CASE("the current program opens the state of a release without losing files
 }
 
 TEST_CASE("a restored state of a release that marks its identity file votes only after --state-moved") {
-    for (const release& from : releases()) {
-        if (!from.needs_state_moved) continue;
+    const auto is_marked = [](const release& r) { return r.needs_state_moved; };
+    for (const release& from : releases_if(is_marked, "an archived state in LOCKSTEP_RELEASED_DIR")) {
         INFO(from.directory.string());
         stored_cluster c(from);
         c.options[1] = c.options[2] = {"--state-moved"};
