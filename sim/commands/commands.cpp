@@ -14,7 +14,9 @@
 namespace lockstep::sim::commands {
 
 int complain(const std::string& line) {
-    std::fprintf(stderr, "lockstep-sim: %s\n", line.c_str());
+    // Newer versions of CLI11 begin some messages with the name of the command.
+    const bool is_named = line.starts_with("lockstep-sim: ") || line.starts_with("lockstep-sim ");
+    std::fprintf(stderr, "%s%s\n", is_named ? "" : "lockstep-sim: ", line.c_str());
     return static_cast<int>(exit_class::usage);
 }
 

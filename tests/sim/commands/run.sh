@@ -22,6 +22,12 @@ refused() {
     [ "$code" = 1 ] && [ "$said" = "lockstep-sim: $line" ] || fail "$*: $code, $said"
 }
 
+# refused_number LINE ARGUMENT...: the same, but newer versions of CLI11 refuse a negative or huge number themselves.
+refused_number() {
+    exits 1 "${@:2}"
+    [[ $said == "lockstep-sim: $1" || $said == "lockstep-sim: Could not convert: ${1%%:*} = "* ]] || fail "${*:2}: $said"
+}
+
 # exits CODE ARGUMENT...: expects exit code CODE. Stores standard output and standard error in $said.
 exits() {
     local code=$1 got
@@ -209,8 +215,10 @@ refused "--swarm-seeds 5..1: want A..B, with A not above B" --seeds 0..1 --swarm
 refused "--seeds 0..18446744073709551615: too many" --seeds 0..18446744073709551615
 refused "--swarm-seeds 0..18446744073709551615: too many" --seeds 0..1 --swarm-seeds 0..18446744073709551615
 
-refused "--steps: want at least 1, and less than 2^62" check-history --steps=-1 small.scenario
-refused "--inflight: want 1 to 1000000000" explore --inflight=-1
+refused_number "--steps: want at least 1, and less than 2^62" check-history --steps=-1 small.scenario
+refused_number "--inflight: want 1 to 1000000000" explore --inflight=-1
+
+refused "The following argument was not expected: --bad" --bad
 
 # --shard needs a range of seeds.
 refused "--shard needs --seeds" --shard 1/3
@@ -228,15 +236,15 @@ wait "$batch" 2>/dev/null
 
 # Options that are out of range or would have no effect are refused.
 for runs in 0 -1 99999999999999999999999; do
-    refused "--shrink-runs: want 1 to 1000000000" 1 --shrink --shrink-runs=$runs
+    refused_number "--shrink-runs: want 1 to 1000000000" 1 --shrink --shrink-runs=$runs
 done
 refused "--shrink-runs needs --shrink" 1 --shrink-runs 100
-refused "--trace-events: want 1 to 1000000000" 1 --trace new.ndjson --trace-events=-1
+refused_number "--trace-events: want 1 to 1000000000" 1 --trace new.ndjson --trace-events=-1
 refused "--states: want at least 1, and less than 2^32" explore --states 0
-refused "--states: want at least 1, and less than 2^32" explore --states=-1
+refused_number "--states: want at least 1, and less than 2^32" explore --states=-1
 refused "--memory: want 1 to 1048576" explore --memory 0
-refused "--memory: want 1 to 1048576" explore --memory=-1
-refused "--terms: want 1 to 6" explore --terms=-1
+refused_number "--memory: want 1 to 1048576" explore --memory=-1
+refused_number "--terms: want 1 to 6" explore --terms=-1
 refused "--terms: want 1 to 6" explore --terms 0
 refused "--reads: want 0 to 3" explore --reads 4
 refused "--timeouts: want 0 to 100" explore --timeouts 101
@@ -259,7 +267,7 @@ refused "--from 4: want a time such as 12.5s" view small.ndjson --mermaid diagra
 refused "--from: is empty" view small.ndjson --mermaid diagram --from ""
 refused "--page: is empty" view small.ndjson --mermaid diagram -o ""
 for lines in 0 -1; do
-    refused "--lines: want 1 to 1000000000" view small.ndjson --mermaid diagram --lines=$lines
+    refused_number "--lines: want 1 to 1000000000" view small.ndjson --mermaid diagram --lines=$lines
 done
 refused "--from, --to and --lines need --mermaid" view small.ndjson -o page.html --lines 5
 for name in page.html same diagram; do
