@@ -24,7 +24,7 @@ set_target_properties(bench_replication_latency PROPERTIES OUTPUT_NAME replicati
 set_source_files_properties(replication_latency/commit_node.cpp replication_latency/cluster_node.cpp
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_link_libraries(bench_replication_latency
-    PRIVATE lockstep_program bench_standard_cluster range-v3::range-v3 lockstep_warnings)
+    PRIVATE lockstep_program bench_standard_cluster benchmark::benchmark range-v3::range-v3 lockstep_warnings)
 
 # Measures the cost of many small files, with the same node processes: build/<preset>/bench/many_files.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/many_files/*.cpp)

@@ -2,6 +2,7 @@
 #include "child.hpp"
 #include "commits.hpp"
 #include "files.hpp"
+#include "google_benchmark.hpp"
 #include "large_state.hpp"
 #include "output.hpp"
 #include "work_directory.hpp"
@@ -13,10 +14,11 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
-#include <set>
+#include <iterator>
 #include <string>
 #include <thread>
 #include <vector>
@@ -28,8 +30,11 @@ struct arguments {
     bool json = false;
     bool quick = false;
     std::string svg;
-    std::string only;
+    std::vector<std::string> only;
+    std::vector<char*> google_options;
     std::string directory = std::filesystem::temp_directory_path().string();
+
+    bool uses_google_benchmark() const { return !google_options.empty(); }
 };
 
 int complain(const std::string& text, int code) {
@@ -54,9 +59,10 @@ std::string file_system_name(const std::string& directory) {
 }
 
 template <class Case>
-std::vector<Case> chosen(std::vector<Case> cases, const std::string& group, const std::string& only) {
-    if (only.empty() || only == group) return cases;
-    std::erase_if(cases, [&](const Case& c) { return c.name != only; });
+std::vector<Case> chosen(std::vector<Case> cases, const std::string& group, const std::vector<std::string>& only) {
+    const auto is_named = [&](const std::string& name) { return std::ranges::find(only, name) != only.end(); };
+    if (only.empty() || is_named(group)) return cases;
+    std::erase_if(cases, [&](const Case& c) { return !is_named(c.name); });
     return cases;
 }
 
@@ -80,6 +86,21 @@ struct state_case {
 std::vector<state_case> state_cases(bool quick) {
     if (quick) return {{"state/restart", 100'000, 2'000}, {"state/save", 4u << 20}};
     return {{"state/restart", 40'000'000, 2'000'000}, {"state/save", 1u << 30}};
+}
+
+struct selection {
+    std::vector<commit_case> commits{};
+    std::vector<file_case> files{};
+    std::vector<tls_case> tls{};
+    std::vector<state_case> states{};
+
+    bool has_latencies() const { return !commits.empty() || !files.empty(); }
+    bool empty() const { return !has_latencies() && tls.empty() && states.empty(); }
+};
+
+selection select_cases(const std::vector<std::string>& only, bool quick) {
+    return {chosen(commit_cases(), "commits", only), chosen(file_cases(quick), "files", only),
+            chosen(tls_cases(quick), "tls", only), chosen(state_cases(quick), "state", only)};
 }
 
 std::string names_of_cases(bool quick) {
@@ -129,8 +150,7 @@ void add_expectations(report& r) {
     }
 }
 
-report measure(const arguments& given, const std::vector<commit_case>& commits, const std::vector<file_case>& files,
-               const std::vector<tls_case>& tls, const std::vector<state_case>& states) {
+report empty_report(const arguments& given) {
     report r;
     r.quick = given.quick;
     r.directory = given.directory;
@@ -138,6 +158,12 @@ report measure(const arguments& given, const std::vector<commit_case>& commits, 
     r.cores = std::thread::hardware_concurrency();
     utsname about{};
     if (::uname(&about) == 0) r.kernel = std::string(about.sysname) + " " + about.release;
+    return r;
+}
+
+report measure(const arguments& given, const selection& cases) {
+    const auto& [commits, files, tls, states] = cases;
+    report r = empty_report(given);
     const work_directory work(given.directory);
     floor_probe probe(work.path() / "floor");
     if (!commits.empty()) {
@@ -160,27 +186,52 @@ report measure(const arguments& given, const std::vector<commit_case>& commits, 
     return r;
 }
 
-int run(const arguments& given) {
-    const auto commits = chosen(commit_cases(), "commits", given.only);
-    const auto files = chosen(file_cases(given.quick), "files", given.only);
-    const auto tls = chosen(tls_cases(given.quick), "tls", given.only);
-    const auto states = chosen(state_cases(given.quick), "state", given.only);
-    if (commits.empty() && files.empty() && tls.empty() && states.empty())
-        return complain("--only " + given.only + ": want one of " + names_of_cases(given.quick), 2);
+/// Each repetition starts new nodes, and adds one result to the report.
+report measure_with_google_benchmark(const arguments& given, const selection& cases) {
+    report r = empty_report(given);
+    for (const auto& c : cases.commits)
+        google_benchmark::add(c.name, [&] {
+            r.commits.push_back(measure(given, {.commits = {c}}).commits.front());
+            return r.commits.back();
+        });
+    for (const auto& c : cases.files)
+        google_benchmark::add(c.name, [&] {
+            r.files.push_back(measure(given, {.files = {c}}).files.front());
+            return r.files.back();
+        });
+    google_benchmark::run(given.google_options);
+    return r;
+}
+
+void validate(const arguments& given) {
+    for (const auto& name : given.only) {
+        const selection named = select_cases({name}, given.quick);
+        if (named.empty()) throw usage_error("--only " + name + ": want one of " + names_of_cases(given.quick));
+        if (given.uses_google_benchmark() && !named.has_latencies())
+            throw usage_error("--only " + name + ": Google Benchmark runs only commits and files");
+    }
+    if (given.json && given.uses_google_benchmark())
+        throw usage_error("--json: with options of Google Benchmark, use --benchmark_format=json");
     if (!std::filesystem::is_directory(given.directory))
-        return complain("--directory " + given.directory + ": no such directory", 2);
+        throw usage_error("--directory " + given.directory + ": no such directory");
+}
+
+int run(const arguments& given) {
+    validate(given);
     std::ofstream svg;
     if (!given.svg.empty()) {
         svg.open(given.svg);
-        if (!svg) return complain("--svg " + given.svg + ": cannot be written", 2);
+        if (!svg) throw usage_error("--svg " + given.svg + ": cannot be written");
     }
     catch_interrupts();
-    const report r = measure(given, commits, files, tls, states);
+    const selection cases = select_cases(given.only, given.quick);
+    const report r =
+        given.uses_google_benchmark() ? measure_with_google_benchmark(given, cases) : measure(given, cases);
     if (svg.is_open()) {
         svg << to_svg(r) << std::flush;
         if (!svg) return complain("--svg " + given.svg + ": cannot be written", 1);
     }
-    std::printf("%s\n", (given.json ? to_json(r) : to_table(r)).c_str());
+    if (!given.uses_google_benchmark()) std::printf("%s\n", (given.json ? to_json(r) : to_table(r)).c_str());
     for (const auto* group : {&r.commits, &r.files})
         for (const auto& c : *group)
             if (!c.measured() && c.outcome != case_result::not_yet_text)
@@ -207,10 +258,16 @@ int main(int argc, char** argv) {
     app.add_flag("--json", given.json, "print JSON, as described in bench/README.md");
     app.add_option("--svg", given.svg, "also write an SVG plot to this file");
     app.add_flag("--quick", given.quick, "take fewer and smaller samples: a smoke test, not a measurement");
-    app.add_option("--only", given.only, "run only one of " + names_of_cases(false));
+    app.add_option("--only", given.only, "run only these, with commas: " + names_of_cases(false))->delimiter(',');
     app.add_option("--directory", given.directory, "directory for the nodes' files, on the disk to be measured");
+    app.footer("With any option of Google Benchmark, that library runs and prints the cases of commits and files:\n"
+               "--benchmark_filter=REGEX, --benchmark_repetitions=N, --benchmark_format=json,\n"
+               "--benchmark_out=FILE, --benchmark_list_tests and others.");
+    std::vector<char*> own;
+    std::partition_copy(argv, argv + argc, std::back_inserter(given.google_options), std::back_inserter(own),
+                        google_benchmark::is_option);
     try {
-        app.parse(argc, argv);
+        app.parse(static_cast<int>(own.size()), own.data());
     } catch (const CLI::CallForHelp& help) {
         return app.exit(help);
     } catch (const CLI::ParseError& error) {
@@ -218,6 +275,7 @@ int main(int argc, char** argv) {
         for (auto& c : text) c = c == '\n' ? ' ' : c;
         return complain(text, 2);
     }
+    std::erase(given.only, "");  // an empty --only selects all cases
     return run(given);
 }
 
@@ -227,8 +285,9 @@ int main(int argc, char** argv) {
 int main(int argc, char** argv) {
     try {
         return bench::main(argc, argv);
+    } catch (const bench::usage_error& error) {
+        return bench::complain(error.what(), 2);
     } catch (const std::exception& error) {
-        std::fprintf(stderr, "replication_latency: %s\n", error.what());
-        return 1;
+        return bench::complain(error.what(), 1);
     }
 }

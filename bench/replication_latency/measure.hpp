@@ -22,6 +22,10 @@ using clock = std::chrono::steady_clock;
 struct failure : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
+/// A failure caused by the command line.
+struct usage_error : failure {
+    using failure::failure;
+};
 /// Throws `failure` for a failed system call, with the text of errno.
 [[noreturn]] inline void fail(const std::string& what) { throw failure(what + ": " + std::strerror(errno)); }
 
