@@ -15,7 +15,7 @@ import table
 import turns
 from options import Options, file_system_of, parse, size_text
 from processes import Failure
-from results import OWN_SIDES, Measure, Results
+from results import HEADLINES, OWN_SIDES, Measure, Results
 
 
 def measure(options: Options) -> Results:
@@ -58,6 +58,8 @@ def main() -> int:
         print(table.to_text(results), flush=True)
         if options.svg is not None:
             options.svg.write_text(plot.to_svg(results), encoding="utf-8")
+        if options.headline_svg is not None:
+            options.headline_svg.write_text(plot.to_svg(results.headlines(*HEADLINES)), encoding="utf-8")
     except OSError as error:
         print(f"compare: {error}", file=sys.stderr)
         return 1

@@ -36,6 +36,7 @@ class Options:
     latency: Path
     baseline: Path | None
     svg: Path | None
+    headline_svg: Path | None
 
 
 def size_text(size: int) -> str:
@@ -117,6 +118,7 @@ def _parser() -> _Parser:
     add("--latency", _path, BUILD / "bench/replication_latency", "the benchmark with Lockstep's nodes for commits")
     add("--baseline", _path, None, "another build of the program, as one more side for files")
     add("--svg", _path, None, "also write a plot to this file")
+    add("--headline-svg", _path, None, "also write a plot of only the README's figures to this file")
     return parser
 
 
@@ -138,8 +140,9 @@ def parse(arguments: Sequence[str]) -> Options:
     if rows & {"tmpfs", "cpu"}:
         if not _is_writable_directory(options.tmpfs) or file_system_of(options.tmpfs) != "tmpfs":
             _refuse(f"--tmpfs {options.tmpfs}: want a writable directory on a tmpfs")
-    if options.svg is not None and (os.path.isdir(options.svg) or not _is_writable_directory(options.svg.parent)):
-        _refuse(f"--svg {options.svg}: cannot be written")
+    for name, plot in {"--svg": options.svg, "--headline-svg": options.headline_svg}.items():
+        if plot is not None and (os.path.isdir(plot) or not _is_writable_directory(plot.parent)):
+            _refuse(f"{name} {plot}: cannot be written")
     return options
 
 

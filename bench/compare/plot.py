@@ -3,26 +3,16 @@
 from collections.abc import Iterator
 from xml.sax.saxutils import escape
 
-from results import FLOOR, OWN_SIDES, Measure, Results, with_unit
-from table import durability
+from results import FLOOR, OWN_SIDES, Measure, Results
+from table import label
 
-COLUMNS, PANEL_WIDTH, NAME_WIDTH, BAR_WIDTH, LINE_HEIGHT, MARGIN = 2, 470, 125, 180, 20, 16
+COLUMNS, PANEL_WIDTH, NAME_WIDTH, BAR_WIDTH, LINE_HEIGHT, MARGIN = 2, 490, 185, 170, 20, 16
 COLOURS = dict.fromkeys(OWN_SIDES, "#0b62d6") | {FLOOR: "#d0d4da"}
 PEER_COLOUR = "#8a929c"
 
 
 def _text(x: float, y: float, text: str, attributes: str = "") -> str:
     return f'<text x="{x:.0f}" y="{y:.0f}" {attributes}>{escape(text)}</text>'
-
-
-def _label(results: Results, measure: Measure, side: str) -> str:
-    samples, median = results.samples[measure][side], results.median(measure, side)
-    parts = [] if median is None else [with_unit(measure, median)]
-    if durability(measure, samples) == "no":
-        parts.append("not durable")
-    if lost := sum(each.lost for each in samples):
-        parts.append(f"{lost} lost")
-    return ", ".join(parts)
 
 
 def _panel(results: Results, measure: Measure, left: int, top: int) -> Iterator[str]:
@@ -34,7 +24,7 @@ def _panel(results: Results, measure: Measure, left: int, top: int) -> Iterator[
         x, y, width = left + NAME_WIDTH, top + line * LINE_HEIGHT, max(median * scale, 1)
         yield _text(x - 8, y + 11, side, 'text-anchor="end"')
         yield f'<rect x="{x}" y="{y}" width="{width:.1f}" height="14" fill="{COLOURS.get(side, PEER_COLOUR)}"/>'
-        yield _text(x + width + 6, y + 11, _label(results, measure, side))
+        yield _text(x + width + 6, y + 11, label(results, measure, side))
 
 
 def to_svg(results: Results) -> str:

@@ -3,7 +3,7 @@
 import math
 import statistics
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import Enum
 
 LOCKSTEP = "Lockstep"
@@ -52,6 +52,10 @@ class Measure(Enum):
         return self in (Measure.RATE, Measure.READ_RATE)
 
 
+# The measures of the README, for each side that users run.
+HEADLINES = {CLUSTER: (Measure.COMMIT, Measure.RATE, Measure.READ_RATE), KEYS: (Measure.SMALL, Measure.LARGE)}
+
+
 @dataclass(frozen=True)
 class Sample:
     """The outcome of one turn. For files, the counts are of edits."""
@@ -62,7 +66,6 @@ class Sample:
     lost: int = 0
     inspected: int = 0  # edits whose copies could be checked for unwritten pages
     durable: int = 0  # those of them that had none
-    turn: int = 0
 
 
 @dataclass
@@ -85,12 +88,17 @@ class Results:
         values = self.values(measure, side)
         return statistics.median(values) if values else None
 
-    def speedups(self, measure: Measure, side: str, peer: str) -> list[float]:
-        """Returns how many times as quick as `peer` the side was, in each turn in which both have a figure."""
-        own, other = ({each.turn: each.value for each in self.samples[measure][name]} for name in (side, peer))
-        dividends, divisors = (own, other) if measure.is_rate else (other, own)
-        ratios = (ratio(value, divisors.get(turn)) for turn, value in dividends.items())
-        return [each for each in ratios if each is not None]
+    def headlines(self, *own_sides: str) -> "Results":
+        """Returns only the headline measures of these sides, with the samples of that side and of the peers."""
+        samples = {}
+        for own in own_sides:
+            hidden = {*OWN_SIDES, BASELINE, FLOOR} - {own}
+            for measure in HEADLINES[own]:
+                if own in self.sides(measure):
+                    samples[measure] = {
+                        side: each for side, each in self.samples[measure].items() if side not in hidden
+                    }
+        return replace(self, samples=samples)
 
 
 def ratio(dividend: float | None, divisor: float | None) -> float | None:

@@ -1,5 +1,6 @@
 """Finds the sides of a run: Lockstep, and the chosen peers that are installed."""
 
+import re
 import shutil
 import subprocess
 from dataclasses import dataclass, field
@@ -15,11 +16,13 @@ from results import TLS, TUNED, Results
 
 # The Debian packages of each peer. The first gives its version.
 PACKAGES = {
-    "libraft": ["libraft-dev", "libuv1-dev", "gcc"],
+    "libraft": ["libraft-dev", "libuv1-dev", "gcc", "libc6-dev"],
     "etcd": ["etcd-server"],
     "lsyncd": ["lsyncd", "rsync"],
     "syncthing": ["syncthing"],
 }
+# A program on the PATH stands in for its package.
+PROGRAMS = {"etcd-server": "etcd", "lsyncd": "lsyncd", "rsync": "rsync", "syncthing": "syncthing"}
 
 
 @dataclass
@@ -30,11 +33,21 @@ class Sides:
 
 
 def installed_version(package: str) -> str | None:
+    if package in PROGRAMS:
+        return _program_version(PROGRAMS[package])
     if shutil.which("dpkg-query") is None:
         return None
     command = ["dpkg-query", "--show", "--showformat=${db:Status-Status} ${source:Upstream-Version}\n", package]
     words = subprocess.run(command, capture_output=True, text=True).stdout.split()
     return words[1] if words[:1] == ["installed"] else None
+
+
+def _program_version(program: str) -> str | None:
+    if shutil.which(program) is None:
+        return None
+    said = subprocess.run([program, "--version"], capture_output=True, text=True).stdout
+    found = re.search(r"[0-9]+(\.[0-9]+)+", said)
+    return found[0] if found else "unknown"
 
 
 def find(options: Options, directory: Path, results: Results) -> Sides:
@@ -67,7 +80,7 @@ def find(options: Options, directory: Path, results: Results) -> Sides:
             try:
                 _add(peer, sides, directory)
             except Failure as failure:
-                results.failures.append(f"{peer}: {failure}")
+                results.notes.append(f"{peer}: left out: {failure}")
     return sides
 
 

@@ -52,17 +52,19 @@ class InDirectory(unittest.TestCase):
 
 class Program(InDirectory):
     def test_it_prints_and_plots_each_row_of_files(self) -> None:
-        with tempfile.NamedTemporaryFile(suffix=".svg") as plot:
-            done = self.compare("--rows=small,large,tmpfs,append,cpu", "--peers=none", f"--svg={plot.name}")
+        with tempfile.NamedTemporaryFile(suffix=".svg") as plot, tempfile.NamedTemporaryFile(suffix=".svg") as short:
+            plots = [f"--svg={plot.name}", f"--headline-svg={short.name}"]
+            done = self.compare("--rows=small,large,tmpfs,append,cpu", "--peers=none", *plots)
             self.assertEqual((done.returncode, done.stderr), (0, ""))
             bars = ElementTree.parse(plot.name).findall("{*}rect[@x]")
+            self.assertEqual(len(ElementTree.parse(short.name).findall("{*}rect[@x]")), 2)
         rows = cells(done.stdout)
         self.assertEqual((len(rows), len(bars)), (26, 26))
         for _, side, median, _, _, durable, lost in rows:
             self.assertRegex(median, r"^[0-9.,]+ [µm]?s$")
             self.assertNotEqual(durable, "no")
             self.assertRegex(lost, "^$" if side == FLOOR else "^0 of [1-9]")
-        self.assertEqual([row[1] for row in cells(done.stdout, 2)], ["a directory with keys"] * 2)
+        self.assertEqual([row[0] for row in cells(done.stdout, 2)], ["a new file of 1 KiB, p50", "a file of 300 KiB"])
         self.assertIn("- syncthing: left out by --peers", done.stdout)
 
     def test_spares_show_in_the_bytes_on_a_node(self) -> None:
@@ -139,7 +141,7 @@ class Judging(InDirectory):
         self.assertEqual(cells(text)[1], ["", "peer", "8.00 ms", "", "0.25", "no", "1 of 3"])
         self.assertEqual([goal[2:] for goal in cells(text, 1)[::2]], [["1.50 ×", "no"], ["6.00 ×", "yes"]])
 
-    def test_headlines_compare_the_figures_of_the_same_turn(self) -> None:
+    def test_headlines_show_the_medians_side_by_side(self) -> None:
         given = options.parse([f"--latency={PROGRAM}", f"--directory={self.directory}", "--rows=commit,load"])
         own = [Commits(1, 1, 10), Commits(2, 2, 60), Commits(4, 4, 20)]
         peer = [Failure("no leader"), Commits(6, 6, 10), Commits(2, 2, 5)]
@@ -147,10 +149,7 @@ class Judging(InDirectory):
         for row in given.rows:
             played = sides.Sides({CLUSTER: mock.Mock(side_effect=own), "peer": mock.Mock(side_effect=peer)})
             turns.take(row, played, given, self.directory, results)
-        self.assertEqual(
-            [row[2:] for row in cells(table.to_text(results), 2)],
-            [["1.00 s to 4.00 s", "peer: 0.50 to 3.0"], ["10.0 to 60.0", "peer: 4.0 to 6.0"]],
-        )
+        self.assertEqual(cells(table.to_text(results), 2), [["COMMIT", "2.00 s", "4.00 s"], ["RATE", "20.0", "7.50"]])
 
     def test_a_missing_peer_is_named(self) -> None:
         given = options.parse([f"--lockstep={PROGRAM}", f"--directory={self.directory}", "--rows=small"])
@@ -158,6 +157,15 @@ class Judging(InDirectory):
         with mock.patch.dict(sides.PACKAGES, {"etcd": ["no-such-package"]}, clear=True):
             self.assertNotIn("etcd", sides.find(given, self.directory, results).commits)
         self.assertEqual(results.notes, ["etcd: not installed; run apt-get install no-such-package"])
+
+    def test_a_peer_that_does_not_build_is_left_out(self) -> None:
+        given = options.parse([f"--lockstep={PROGRAM}", f"--directory={self.directory}", "--rows=small"])
+        results = Results({})
+        with mock.patch("sides.installed_version", return_value="1"):
+            with mock.patch("commit_sides.build_libraft_node", side_effect=Failure("cannot build")):
+                self.assertNotIn(TUNED, sides.find(given, self.directory, results).commits)
+        self.assertIn("libraft: left out: cannot build", results.notes)
+        self.assertEqual(results.failures, [])
 
 
 class Peers(InDirectory):

@@ -1,15 +1,12 @@
 """The results as Markdown: tables of all figures, of Lockstep's goals, and of the README's headline figures."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from functools import partial
 
-from results import BASELINE, CLUSTER, FLOOR, KEYS, LOCKSTEP, ON_LOOP, OWN_SIDES, SYNCTHING, TLS, TUNED
+from results import BASELINE, CLUSTER, FLOOR, HEADLINES, LOCKSTEP, ON_LOOP, SYNCTHING, TLS, TUNED
 from results import NO_SPARES, RSYNC, Measure, Results, Sample, ratio, rounded, with_unit
 
 COMMITS = (Measure.COMMIT, Measure.RATE, Measure.TAIL)
-HEADLINE_MEASURES = (Measure.COMMIT, Measure.RATE, Measure.READ_RATE, Measure.SMALL, Measure.LARGE)
-HEADLINE_SIDES = {CLUSTER: "`cluster`, without TLS", KEYS: "a directory with keys"}
 
 
 @dataclass(frozen=True)
@@ -54,6 +51,16 @@ def durability(measure: Measure, samples: Sequence[Sample]) -> str:
     return "yes" if durable == inspected else "no"
 
 
+def label(results: Results, measure: Measure, side: str) -> str:
+    samples, median = results.samples[measure][side], results.median(measure, side)
+    parts = [] if median is None else [with_unit(measure, median)]
+    if durability(measure, samples) == "no":
+        parts.append("not durable")
+    if lost := sum(each.lost for each in samples):
+        parts.append(f"{lost} lost")
+    return ", ".join(parts)
+
+
 def _figures(results: Results) -> Iterator[list[str]]:
     for measure, by_side in results.samples.items():
         own = CLUSTER if CLUSTER in by_side else LOCKSTEP
@@ -83,25 +90,13 @@ def _goals(results: Results) -> Iterator[list[str]]:
         yield [results.titles[goal.measure], goal.text, shown, "yes" if is_met else "no"]
 
 
-def _range(values: Sequence[float], show: Callable[[float], str]) -> str:
-    least, most = show(min(values)), show(max(values))
-    return least if least == most else f"{least} to {most}"
-
-
-def _beside_peers(results: Results, measure: Measure, side: str) -> Iterator[str]:
-    for peer, samples in results.samples[measure].items():
-        speedups = results.speedups(measure, side, peer)
-        if speedups and peer not in (*OWN_SIDES, BASELINE, FLOOR):
-            remark = " (not durable)" if durability(measure, samples) == "no" else ""
-            yield f"{peer}{remark}: {_range(speedups, partial(rounded, digits=2))}"
-
-
-def _headlines(results: Results) -> Iterator[list[str]]:
-    for measure in HEADLINE_MEASURES:
-        for side, description in HEADLINE_SIDES.items():
-            if values := results.values(measure, side):
-                figures = _range(values, partial(with_unit, measure))
-                yield [results.titles[measure], description, figures, "; ".join(_beside_peers(results, measure, side))]
+def _side_by_side(results: Results) -> str:
+    sides = list(dict.fromkeys(side for by_side in results.samples.values() for side in by_side))
+    rows = [
+        [results.titles[measure], *(label(results, measure, side) if side in by_side else "" for side in sides)]
+        for measure, by_side in results.samples.items()
+    ]
+    return _markdown(["work", *sides], rows)
 
 
 def _markdown(head: list[str], rows: list[list[str]]) -> str:
@@ -115,7 +110,6 @@ def to_text(results: Results) -> str:
     parts = [_markdown(head, list(_figures(results)))]
     if goals := list(_goals(results)):
         parts.append(_markdown(["work", "goal", "measured", "met"], goals))
-    if headlines := list(_headlines(results)):
-        parts.append(_markdown(["work", "measured", "range of the turns", "times as quick as"], headlines))
+    parts += [_side_by_side(each) for each in map(results.headlines, HEADLINES) if each.samples]
     parts.append("\n".join(f"- {line}" for line in results.notes + [f"failed: {each}" for each in results.failures]))
     return "\n\n".join(parts)

@@ -4,7 +4,6 @@ import os
 import sys
 import tempfile
 from collections.abc import Callable
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -46,7 +45,7 @@ def take(row: str, sides: Sides, options: Options, directory: Path, results: Res
             try:
                 os.sync()
                 for sample in turns[name](processes):
-                    results.add(name, replace(sample, turn=number))
+                    results.add(name, sample)
             except (Failure, OSError) as failure:
                 results.failures.append(f"{name}, {row}, turn {number + 1}: {failure}")
             finally:
