@@ -80,8 +80,54 @@ check([[drawn MATCHES "^<svg " AND drawn MATCHES "</svg>\n$" AND drawn MATCHES "
 check([[NOT drawn MATCHES "nan|inf"]])
 file(REMOVE ${plot})
 
-foreach(wrong "--only;nothing" "--svg;${DIRECTORY}/no/such/plot.svg" "--directory;${DIRECTORY}/none" "--misspelt")
+# The same cases as benchmarks of Google Benchmark.
+run_program(--benchmark_list_tests)
+string(REGEX MATCHALL "[^\n]+" names "${said}")
+list(LENGTH names listed)
+check([[code EQUAL 0 AND listed EQUAL 11]])
+run_program(--benchmark_list_tests --only cluster/1,file/1KiB)
+check([[said MATCHES "^cluster/1/[^\n]+\nfile/1KiB/[^\n]+\n$"]])
+
+set(saved ${DIRECTORY}/replication_latency_smoke.json)
+run_program(--quick --directory ${DIRECTORY} --svg ${plot} "--benchmark_filter=commit/1/|file/1KiB"
+    --benchmark_repetitions=2 --benchmark_format=json --benchmark_out=${saved})
+check([[code EQUAL 0]])
+file(READ ${saved} written)
+file(READ ${plot} drawn)
+file(REMOVE ${saved} ${plot})
+check([[written MATCHES "p99_us" AND drawn MATCHES "1KiB"]])
+string(JSON rows LENGTH "${said}" benchmarks)
+math(EXPR last "${rows} - 1")
+set(repetitions "")
+foreach(at RANGE ${last})
+    foreach(key name run_type real_time p50_us p99_us max_us floor_us per_second samples)
+        string(JSON ${key} GET "${said}" benchmarks ${at} ${key})
+    endforeach()
+    if(run_type STREQUAL "iteration")
+        check([[real_time GREATER 0 AND floor_us GREATER 0 AND per_second GREATER 0 AND samples GREATER 0]])
+        check([[p50_us GREATER 0 AND p50_us LESS_EQUAL p99_us AND p99_us LESS_EQUAL max_us]])
+        string(REGEX MATCH "^[^/]+/[^/]+" case ${name})
+        string(APPEND repetitions " ${case}")
+    endif()
+endforeach()
+check([[repetitions STREQUAL " commit/1 commit/1 file/1KiB file/1KiB"]])
+
+run_program(--benchmark_filter=nothing)
+check([[code EQUAL 2 AND trouble MATCHES "no benchmark matches"]])
+
+foreach(wrong "--only;nothing" "--only;commits,nothing" "--svg;${DIRECTORY}/no/such/plot.svg"
+        "--directory;${DIRECTORY}/none" "--misspelt" "--benchmark_misspelt" "--benchmark_format=none"
+        "--benchmark_list_tests;--json" "--benchmark_list_tests;--only;tls")
     run_program(--quick ${wrong})
     check([[code EQUAL 2]])
     check([[said STREQUAL "" AND trouble MATCHES "^replication_latency: [^\n]+\n$"]])
+endforeach()
+
+# run.sh answers these arguments without a build.
+set(PROGRAM ${CMAKE_CURRENT_LIST_DIR}/run.sh)
+run_program(--help)
+check([[code EQUAL 0 AND said MATCHES "--peers" AND trouble STREQUAL ""]])
+foreach(wrong "--misspelt" "--svg" "--svg=${DIRECTORY}/no/such/plot.svg" "--directory;${DIRECTORY}/none")
+    run_program(${wrong})
+    check([[code EQUAL 2 AND said STREQUAL "" AND trouble MATCHES "^bench/run.sh: [^\n]+\n$"]])
 endforeach()
