@@ -9,7 +9,8 @@ ensure_commands debootstrap git
 root=$(mktemp -d /var/tmp/lockstep-debian-XXXXXX)
 trap 'rm -rf --one-file-system "$root"' EXIT
 chmod 755 "$root"
-isolated=(unshare --mount --pid --fork --kill-child)
+# Without the variable, a package's script may change the settings of the host's kernel.
+isolated=(env container=chroot unshare --mount --pid --fork --kill-child)
 
 "${isolated[@]}" debootstrap --variant=minbase "$1" "$root" "${LOCKSTEP_DEBIAN_MIRROR:-http://deb.debian.org/debian}" | tail -n 3
 apt-config dump Acquire::{http,Check-Date,Check-Valid-Until} >"$root/etc/apt/apt.conf.d/90host"   # for a proxy or a snapshot
@@ -19,6 +20,6 @@ mount --bind "$1" "$1"
 mount -t proc proc "$1/proc"
 mount --rbind /dev "$1/dev"
 mount --rbind /sys "$1/sys"
-chroot "$1" env -i PATH=/usr/sbin:/usr/bin HOME=/srv LANG=C.UTF-8 \
+chroot "$1" env -i container=chroot PATH=/usr/sbin:/usr/bin HOME=/srv LANG=C.UTF-8 \
     /srv/lockstep/tests/toolchains/readme_commands.sh "${@:2}" </dev/null
 SCRIPT
