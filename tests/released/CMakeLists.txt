@@ -1,6 +1,6 @@
 # Tests compatibility with releases: their stored data, their binaries, and users' programs written against them. These
-# files are in LOCKSTEP_RELEASED_DIR (default: ../shared/released), and in that path with "-library" appended. Without
-# them the tests are skipped.
+# files are in LOCKSTEP_RELEASED_DIR (default: ../shared/released), and in that path with "-library" appended. Other
+# tests take old sources from the git history. A test that lacks its input is left out by name (docs/testing.md).
 
 add_dependencies(test_released lockstep_main)
 target_compile_definitions(test_released PRIVATE
@@ -28,7 +28,7 @@ if(NOT LOCKSTEP_INSTALL)
     return()
 endif()
 
-# These tests compile the header-only library without optimisation, from the copy that tests/consumer installs.
+# These tests compile the library without optimisation, from the copy that tests/consumer installs.
 set(options -DCMAKE_PREFIX_PATH=${PROJECT_BINARY_DIR}/tests/consumer/prefix -DCMAKE_BUILD_TYPE=None
     -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} "-DCMAKE_CXX_FLAGS=${CMAKE_CXX_FLAGS} -O0"
     -DCMAKE_CXX_COMPILER_LAUNCHER=${LOCKSTEP_CCACHE})
@@ -46,3 +46,13 @@ endforeach()
 add_installed_test(former_paths ${CMAKE_CTEST_COMMAND}
     --build-and-test ${CMAKE_CURRENT_SOURCE_DIR}/former_paths ${CMAKE_CURRENT_BINARY_DIR}/former_paths
     --build-generator ${CMAKE_GENERATOR} --build-options ${options})
+
+# The two tests share their builds of the library.
+foreach(example kv sqlite)
+    if(TARGET lockstep-${example})
+        add_installed_test(example_${example} ${CMAKE_CURRENT_SOURCE_DIR}/example.sh ${example} 85a4920d
+            $<TARGET_FILE:lockstep-${example}> ${CMAKE_CURRENT_BINARY_DIR}/examples -G ${CMAKE_GENERATOR} ${options})
+        add_to_suites(thorough released_example_${example} NEEDS lockstep-${example})
+        set_tests_properties(released_example_${example} PROPERTIES TIMEOUT 1800 RESOURCE_LOCK released_examples)
+    endif()
+endforeach()
