@@ -141,7 +141,7 @@ target_compile_options(lockstep_quick_build INTERFACE
 # -Og for tests and small examples. g++ compiles it faster than both -O0 and -O1.
 add_library(lockstep_quickest_build INTERFACE)
 target_compile_options(lockstep_quickest_build INTERFACE $<$<CONFIG:Release>:-Og>)
-# At -Og, g++ cannot inline what xxhash 0.8.2 and later force inline, and stops.
+# At -Og, g++ cannot inline what xxhash 0.8.3 forces inline, and stops.
 target_compile_definitions(lockstep_quickest_build INTERFACE XXH_NO_INLINE_HINTS=1)
 
 # The implementation files of the library and of Boost are compiled once for all targets below, in one source for each

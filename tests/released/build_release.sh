@@ -20,7 +20,8 @@ echo "Building the program of $commit. This takes some minutes."
 extract "$commit" "$sources"
 # Releases turn warnings into errors, so -w hides those of newer compilers. Without a preset, CMake honours CXX.
 cmake -S "$sources" -B "$sources/build" -G Ninja --log-level=WARNING -Wno-dev \
-    -DCMAKE_BUILD_TYPE=None -DCMAKE_CXX_FLAGS="${CXXFLAGS:-} -Og -w" -DLOCKSTEP_BENCHMARKS=OFF "${@:2}"
+    -DCMAKE_BUILD_TYPE=None -DCMAKE_CXX_FLAGS="${CXXFLAGS:-} -Og -DXXH_NO_INLINE_HINTS=1 -w" \
+    -DLOCKSTEP_BENCHMARKS=OFF -DLOCKSTEP_JOIN_SOURCES="$(cached LOCKSTEP_JOIN_SOURCES)" "${@:2}"
 cmake --build "$sources/build" --target lockstep_main --parallel "$(build_jobs)"
 install -D "$sources/build/lockstep" "$program"
 rm -rf "$sources"
