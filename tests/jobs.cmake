@@ -4,7 +4,8 @@
 cmake_policy(VERSION 3.25)
 
 # The memory that a compiler is given, for separate sources and for joined ones.
-set(job_mib 2000)
+set(job_mib 1500)
+set(reserve_mib 3000)   # the sources of the real and of the simulated node each take about twice as much
 set(joined_job_mib 5000)
 set(joined_cores_max 4)   # there are too few joined sources for more
 
@@ -93,9 +94,10 @@ endfunction()
 function(count_jobs out mib)
     if(LOCKSTEP_JOIN_SOURCES)
         set(job_mib ${joined_job_mib})
+        set(reserve_mib 0)
     endif()
     set(jobs ${cores})
-    lower_to(jobs "${mib} / ${job_mib}")
+    lower_to(jobs "(${mib} - ${reserve_mib}) / ${job_mib}")
     if("$ENV{LOCKSTEP_JOBS}" MATCHES "^[1-9][0-9]*$")
         set(jobs $ENV{LOCKSTEP_JOBS})
     elseif(jobs LESS 1)

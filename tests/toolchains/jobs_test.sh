@@ -27,7 +27,7 @@ machine 16 64
 expect 16 "many cores"
 LOCKSTEP_JOBS=3 expect 3 "the user's choice"
 machine 16 8
-expect 4 "little memory"
+expect 3 "little memory"
 expect 1 "joined sources" -DLOCKSTEP_JOIN_SOURCES=ON
 machine 16 1
 expect 1 "too little memory"
@@ -40,7 +40,7 @@ put sys/fs/cgroup/pod/container/cpu.max '550000 100000'
 expect 6 "a container's share of the cores"
 put sys/fs/cgroup/pod/memory.max $((12 << 30))
 put sys/fs/cgroup/pod/memory.stat "anon $((4 << 30))" "file $((7 << 30))"
-expect 4 "a parent's memory, partly used"
+expect 3 "a parent's memory, partly used"
 
 machine 16 64 4:memory:/docker/1 3:cpu,cpuacct:/docker/1   # such a container has its own group at the top
 put sys/fs/cgroup/memory/memory.limit_in_bytes 9223372036854771712
@@ -49,5 +49,5 @@ put sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us -1
 expect 16 "version 1 without limits"
 put sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us 300000
 expect 3 "the cores in version 1"
-put sys/fs/cgroup/memory/memory.limit_in_bytes 4000000000
+put sys/fs/cgroup/memory/memory.limit_in_bytes $((4 << 30))
 expect 1 "the memory in version 1"
