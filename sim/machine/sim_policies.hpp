@@ -146,7 +146,7 @@ public:
 
     result<> start(const sim_file_system::directory& marks, watcher_callbacks callbacks) {
         callbacks.hints = [this, tell = std::move(callbacks.hints)](std::vector<hint> hints) mutable {
-            if (counters().polling && hints == std::vector{hint{}}) kernel_.polled();
+            if (counters().polling && hints.size() == 1 && hints.front() == hint{}) kernel_.polled();
             tell(std::move(hints));
         };
         return selected_watcher::start(marks, std::move(callbacks));
