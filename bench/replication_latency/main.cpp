@@ -218,16 +218,14 @@ void validate(const arguments& given) {
 
 int run(const arguments& given) {
     validate(given);
-    std::ofstream svg;
-    if (!given.svg.empty()) {
-        svg.open(given.svg);
-        if (!svg) throw usage_error("--svg " + given.svg + ": cannot be written");
-    }
+    if (!given.svg.empty() && !std::ofstream(given.svg, std::ios::app))  // a run that fails leaves the last plot
+        throw usage_error("--svg " + given.svg + ": cannot be written");
     catch_interrupts();
     const selection cases = select_cases(given.only, given.quick);
     const report r =
         given.uses_google_benchmark() ? measure_with_google_benchmark(given, cases) : measure(given, cases);
-    if (svg.is_open()) {
+    if (!given.svg.empty()) {
+        std::ofstream svg(given.svg);
         svg << to_svg(r) << std::flush;
         if (!svg) return complain("--svg " + given.svg + ": cannot be written", 1);
     }
