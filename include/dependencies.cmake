@@ -2,11 +2,12 @@
 # CEREAL_INCLUDE_DIR, unless the user has. CMakeLists.txt and the installed package both include this file.
 
 # Boost's own package comes first, since CMake 3.30 deprecates FindBoost. That module still serves users who set its
-# variables, or who have only Boost's headers.
-if(NOT BOOST_ROOT AND NOT DEFINED ENV{BOOST_ROOT} AND NOT Boost_NO_BOOST_CMAKE)
+# variables, or who have only Boost's headers. A second search would empty the user's Boost_LIBRARIES.
+if(NOT (TARGET Boost::headers OR BOOST_ROOT OR BOOSTROOT OR BOOST_INCLUDEDIR OR Boost_NO_BOOST_CMAKE OR Boost_NO_SYSTEM_PATHS)
+    AND "$ENV{BOOST_ROOT}$ENV{BOOSTROOT}$ENV{BOOST_INCLUDEDIR}" STREQUAL "")
     find_package(Boost 1.81 CONFIG QUIET)
 endif()
-if(NOT Boost_FOUND OR Boost_VERSION_STRING VERSION_LESS 1.81)
+if(NOT (TARGET Boost::headers AND Boost_FOUND AND Boost_VERSION_STRING VERSION_GREATER_EQUAL 1.81))
     find_package(Boost 1.81 QUIET)
 endif()
 
