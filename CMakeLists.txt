@@ -23,7 +23,7 @@ option(LOCKSTEP_PORTABLE "Use plain POSIX on Linux too, as on other systems. It 
 
 if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-    find_program(LOCKSTEP_CCACHE ccache)
+    find_program(LOCKSTEP_CCACHE ccache NO_CACHE)
     if(LOCKSTEP_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
         # With these settings, checkouts share cache entries, and a cache miss needs no extra preprocessor run.
         set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
@@ -73,6 +73,9 @@ set_target_properties(lockstep_tls PROPERTIES EXPORT_NAME tls)
 target_link_libraries(lockstep_tls INTERFACE lockstep OpenSSL::SSL)
 
 if(LOCKSTEP_DEVELOPER)
+    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 12)
+        message(FATAL_ERROR "g++ 12 or later is needed, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. CXX selects another")
+    endif()
     find_package(CLI11 REQUIRED)
     find_package(spdlog REQUIRED)
     find_package(range-v3 REQUIRED)
@@ -128,8 +131,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 
 # g++ spends up to a quarter of its time collecting garbage. With enough memory it need not start before 2 GiB.
+# With little, it collects more often, so that the largest source fits a machine of 4 GB.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND LOCKSTEP_JOIN_SOURCES)
     target_compile_options(lockstep_warnings INTERFACE --param=ggc-min-heapsize=2097152)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND total_mib LESS 6000)
+    target_compile_options(lockstep_warnings INTERFACE --param=ggc-min-expand=25)
 endif()
 
 # -O1 for the simulator and the program. Their time goes to the kernel and to the layers below, which keep -O2. Two
