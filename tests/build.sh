@@ -10,36 +10,61 @@ cached() { sed -n "s/^$1:[A-Z]*=//p" "$build_dir/CMakeCache.txt" 2>/dev/null || 
 # Prints the number of compilers that may run at once.
 build_jobs() { cmake -DLOCKSTEP_JOIN_SOURCES="$(cached LOCKSTEP_JOIN_SOURCES)" -P "$source_dir/tests/jobs.cmake"; }
 
+links_a_program() {
+    local compiler=("$CXX")
+    has_command "$CXX" || read -ra compiler <<<"$CXX"   # with a launcher or flags
+    "${compiler[@]}" -std=c++20 -x c++ - -o /dev/null <<<'int main() { throw 0; }' 2>/dev/null
+}
+
 check_environment() {
     if [ -n "${LOCKSTEP_JOBS:-}" ] && ! [[ $LOCKSTEP_JOBS =~ ^[1-9][0-9]{0,3}$ ]]; then
         echo "LOCKSTEP_JOBS=$LOCKSTEP_JOBS: expected a number from 1 to 9999" >&2
         return 2
     fi
-    if [ -n "${CXX:-}" ] && ! has_command "$CXX" && ! has_command "${CXX%% *}"; then
-        echo "CXX=$CXX: no such compiler" >&2
+    # A typing error, or a C compiler, must not look like a missing package.
+    if [ -n "${CXX:-}" ] && ! links_a_program; then
+        echo "CXX=$CXX: cannot build a C++20 program" >&2
         return 2
     fi
 }
 
-# CMake reads CXX and CMAKE_PREFIX_PATH only for a new cache. It also refuses the cache of a checkout that has moved.
+# Exports CXX and CMAKE_PREFIX_PATH. Each keeps its value from the last build, unless the user has set it.
+# The prefixes become absolute, and gain the conda environment that the user builds with.
+choose_toolchain() {
+    local prefix prefixes path=
+    export CXX=${CXX:-$(cached LOCKSTEP_FIRST_CXX)}
+    IFS=: read -ra prefixes <<<"${CMAKE_PREFIX_PATH:-$(cached LOCKSTEP_FIRST_PREFIX_PATH)}:$(conda_environment)"
+    for prefix in "${prefixes[@]}"; do
+        [ -n "$prefix" ] || continue
+        [ -d "$prefix" ] || { echo "CMAKE_PREFIX_PATH: ignoring $prefix, which is not a directory" >&2; continue; }
+        prefix=$(readlink -f "$prefix")
+        [[ $path: == *":$prefix:"* ]] || path+=:$prefix
+    done
+    export CMAKE_PREFIX_PATH=${path#:}
+}
+
+# CMake chooses the compiler and the libraries only for a new cache. It also refuses the cache of a checkout that has moved.
 cache_is_usable() {
-    [ -e "$build_dir/build.ninja" ] && [ "$(cached CMAKE_HOME_DIRECTORY)" -ef "$source_dir" ] &&
-        [[ -z ${CXX:-} || $CXX == "$(cached LOCKSTEP_FIRST_CXX)" ]] &&
-        [[ -z ${CMAKE_PREFIX_PATH:-} || $CMAKE_PREFIX_PATH == "$(cached LOCKSTEP_FIRST_PREFIX_PATH)" ]]
+    [ "$(cached CMAKE_HOME_DIRECTORY)" -ef "$source_dir" ] && [ "$CXX" = "$(cached LOCKSTEP_FIRST_CXX)" ] &&
+        [ "$CMAKE_PREFIX_PATH" = "$(cached LOCKSTEP_FIRST_PREFIX_PATH)" ]
 }
 
 # configure_build [CMAKE_OPTION...]: installs the dependencies only if CMake fails without them.
 configure_build() {
-    check_environment || return
     local configure=(cmake -S "$source_dir" --preset default "$@")
+    check_environment || return
+    [ -e "$build_dir/build.ninja" ] || rm -f "$build_dir/CMakeCache.txt"   # of a failed attempt
+    choose_toolchain
     if cache_is_usable; then
         "${configure[@]}" >/dev/null && return
         echo "CMake failed. If the installed packages have changed, remove $build_dir and start again." >&2
         return 1
     fi
-    mkdir -p "$build_dir" && rm -f "$build_dir/build.ninja" || return
-    "${configure[@]}" --fresh >"$build_dir/configure.log" 2>&1 && return
-    echo "CMake cannot configure the build yet; $build_dir/configure.log says why." >&2
+    if [ -e "$build_dir/build.ninja" ]; then
+        echo "The compiler, the prefixes or the checkout's path have changed. Starting with a new CMake cache." >&2
+        rm "$build_dir/build.ninja" || return
+    fi
+    has_command cmake && "${configure[@]}" --fresh >/dev/null && return
     install_dependencies && hash -r && "${configure[@]}" --fresh >/dev/null
 }
 

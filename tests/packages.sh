@@ -17,7 +17,7 @@ has_command() { command -v "$1" >/dev/null; }
 ask_to_run() {
     local word line=
     for word in "${@:2}"; do
-        [[ $word =~ ^[[:alnum:]_+./=-]+$ ]] || word=${word@Q}
+        [[ $word =~ ^[[:alnum:]_+./=-]+$ || $word == '&&' ]] || word=${word@Q}
         line+=" $word"
     done
     printf '%s Run this command, then start again:\n   %s\n' "$1" "$line" >&2
@@ -30,7 +30,11 @@ apt_satisfy() {
     local sudo=() satisfy=(apt-get satisfy --no-install-recommends "$@") plan
     if [ "$EUID" != 0 ]; then
         sudo=(sudo)
-        sudo -n true 2>/dev/null || ask_to_run "Packages are missing." sudo "${satisfy[@]}" || return
+        if ! sudo -n true 2>/dev/null; then
+            # Only an apt that has its lists can tell that this release is too old.
+            if apt-cache show hello &>/dev/null && ! "${satisfy[@]}" --simulate >/dev/null; then return 2; fi
+            ask_to_run "Packages are missing." sudo apt-get update '&&' sudo "${satisfy[@]}" || return
+        fi
     fi
     "${sudo[@]}" apt-get update -q >&2 || true   # one broken source need not matter
     plan=$("${satisfy[@]}" --simulate) || { echo "$plan" >&2; return 2; }
@@ -85,14 +89,14 @@ install_dependencies() {
     fi
 }
 
-# ensure_packages PACKAGE...: installs those of Debian's packages that are missing.
+# ensure_packages PACKAGE...: installs those of Debian's packages that are missing. Other systems get only a reminder.
 ensure_packages() {
     local missing=() package
     for package; do
         dpkg-query -W -f '${db:Status-Status}\n' "$package" 2>/dev/null | grep -qx installed || missing+=("$package")
     done
     [ ${#missing[@]} -gt 0 ] || return 0
-    has_command dpkg-query || { echo "Install what Debian calls ${missing[*]}, then start again." >&2; return 1; }
+    has_command dpkg-query || { echo "This needs what Debian calls: ${missing[*]}" >&2; return 0; }
     apt_satisfy "${missing[@]}"
 }
 
@@ -100,7 +104,7 @@ ensure_packages() {
 ensure_commands() {
     local wanted packages=()
     for wanted; do has_command "${wanted%=*}" || packages+=("${wanted#*=}"); done
-    ensure_packages "${packages[@]}"
+    [ ${#packages[@]} = 0 ] || { ensure_packages "${packages[@]}" && has_command dpkg-query; }
 }
 
 # ensure_conda DIRECTORY PACKAGE...: installs packages from conda-forge in the directory, unless that exists.

@@ -11,7 +11,7 @@ cd "$top"
 source tests/build.sh
 
 ensure_commands git
-has_commit "$1" || { echo "The git history lacks $1. In a shallow clone, run: git fetch --unshallow" >&2; exit 1; }
+has_commit "$1" || { echo "The git history lacks $1. This needs a whole clone; a shallow one needs: git fetch --unshallow" >&2; exit 1; }
 commit=$(git rev-parse --short=8 "$1^{commit}")
 sources=build/released-sources/$commit program=build/released/$commit/lockstep
 configure_build   # installs missing dependencies, which are those of the releases too

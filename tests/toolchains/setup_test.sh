@@ -84,7 +84,8 @@ echo "only another compiler or prefix begins a new cache"
 system g++ clang++
 mkdir -p build/default
 printf '%s\n' "CMAKE_HOME_DIRECTORY:INTERNAL=$work" LOCKSTEP_FIRST_CXX:STRING=g++ >build/default/CMakeCache.txt
-program cmake ': >build/default/build.ninja'
-configure 0
+touch build/default/build.ninja
+program cmake ': >build/default/build.ninja; echo "CXX=$CXX prefixes=$CMAKE_PREFIX_PATH" >>calls'
 for same in CXX=g++ CXX=; do configure 0 "$same"; lacks calls --fresh; done
-for other in CXX=clang++ CMAKE_PREFIX_PATH=/opt; do configure 0 "$other"; has calls --fresh; done
+for other in CXX=clang++ CMAKE_PREFIX_PATH=bin/; do configure 0 "$other"; has calls --fresh; done
+has calls "CXX=g++ prefixes=/.*/bin$"
