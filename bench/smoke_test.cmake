@@ -112,7 +112,11 @@ foreach(at RANGE ${last})
 endforeach()
 check([[repetitions STREQUAL " commit/1 commit/1 file/1KiB file/1KiB"]])
 
-run_program(--benchmark_filter=nothing)
+file(WRITE ${plot} "the last plot")
+run_program(--benchmark_filter=nothing --svg ${plot})
+file(READ ${plot} drawn)
+file(REMOVE ${plot})
+check([[drawn STREQUAL "the last plot"]])
 check([[code EQUAL 2 AND trouble MATCHES "no benchmark matches"]])
 
 foreach(wrong "--only;nothing" "--only;commits,nothing" "--svg;${DIRECTORY}/no/such/plot.svg"
