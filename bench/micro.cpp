@@ -54,7 +54,7 @@ void chunker_cut(benchmark::State& state) {
     std::int64_t chunks = 0;
     for (auto _ : state)
         for (lockstep::byte_view rest(bytes); !rest.empty(); ++chunks) {
-            const auto size = lockstep::content::next_cut(rest);
+            auto size = lockstep::content::next_cut(rest);
             benchmark::DoNotOptimize(size);
             rest = rest.subspan(size);
         }
