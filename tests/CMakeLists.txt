@@ -52,7 +52,7 @@ function(add_file_test area file)
     endif()
     # Time out before ctest does, so that Catch names the hanging case and earlier failures.
     add_test(NAME ${name} COMMAND timeout --foreground --signal=ABRT 890
-        $<TARGET_FILE:test_${area}> --filenames-as-tags "[#${stem}]")
+        $<TARGET_FILE:test_${area}> --order decl --filenames-as-tags "[#${stem}]")   # Catch2 3.16 would shuffle
     set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS ${area} ${properties_of_${area}})
     set(suites everyday)
     foreach(tier long thorough)

@@ -104,7 +104,9 @@ TEST_CASE("a node that listens on all addresses gets into the list of members at
     scratch s;
     open_machine one(s, 1), two(s, 2);
     machine three(s, "node3");
-    one.start({"--id", "1", "--listen", "0.0.0.0" + one.listen.substr(one.listen.rfind(':')), "--insecure"});
+    const std::string everywhere = wildcard_address();
+    one.listen = one.listen.substr(0, one.listen.rfind(':')) + everywhere.substr(everywhere.rfind(':'));
+    one.start({"--id", "1", "--listen", everywhere, "--insecure"});
     one.barrier();
     two.start_with({&one});
     one.ask({"member", "add", two.as_peer()});
