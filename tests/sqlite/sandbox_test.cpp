@@ -87,8 +87,9 @@ TEST_CASE("a new column cannot change the meaning of an index") {
     scratch_store s;
     s.run("CREATE TABLE p (name)", "INSERT INTO p VALUES ('a')", "CREATE INDEX i ON p (name) WHERE rowid < 0 OR false");
     CHECK_THAT(s.error_of("CREATE INDEX j ON p (\"email\")"), says("no such column"));
+    // SQLite 3.54 refuses the names of the rowid itself.
     for (const std::string change : {"ADD rowid DEFAULT -1", "ADD \"FALSE\" DEFAULT 1", "RENAME name TO _rowid_"})
-        CHECK_THAT(s.error_of("ALTER TABLE p " + change), says("no column named"));
+        CHECK_THAT(s.error_of("ALTER TABLE p " + change), says("no column named") || says("rowid alias"));
     s.run("ALTER TABLE p ADD email DEFAULT true", "ALTER TABLE p RENAME TO \"a\"\"b\"", "ALTER TABLE \"a\"\"b\" ADD x",
           "DELETE FROM \"a\"\"b\" WHERE name = 'a'");
 }
