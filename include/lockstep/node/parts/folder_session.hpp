@@ -149,10 +149,10 @@ private:
         node_identity identity = member_.identity();
         const auto seen = committed_.session(member_.id());
         std::uint64_t last = std::max(identity.session, seen ? seen->number : 0);
-        // After the state directory was wiped, the session numbers of earlier runs are unknown. Their commands may
+        // After a wipe or a rollback of the state, the session numbers of earlier runs are unknown. Their commands may
         // still be in transit, and only a higher session number makes the cluster reject them. The current time in
         // nanoseconds is higher than any earlier number.
-        if (identity.session == 0 && !member_.members().is_founder()) {
+        if (identity.unmatched || (identity.session == 0 && !member_.members().is_founder())) {
             sometimes(probe::session_numbers_lost);
             last = std::max(last, static_cast<std::uint64_t>(fs_.clock_ns()));
         }
