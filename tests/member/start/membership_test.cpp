@@ -38,6 +38,7 @@ struct member {
         from.tell = [this](raft::input::peer_standing s) { told.push_back(s); };
         from.fail = [this](std::string why) { failed = std::move(why); };
         from.warn = [this](std::string text) { warnings.push_back(std::move(text)); };
+        from.changed = [](bool) {};
         from.fresh_cluster = [this] { return cluster_id::from(7, self.value); };
         return from;
     }
@@ -241,4 +242,27 @@ TEST_CASE("a log format is used only after every member has announced support fo
     CHECK(m.part.log_format(2) == 2);
     CHECK(hears(2, 2) == 2);  // started again with an older program
     CHECK(hears(2, 3) == 3);
+}
+
+TEST_CASE("a new node waits for its addition, although the founders have raised their log format") {
+    cluster c;
+    member& m = c.add(4, {3});
+    const founding_record record = record_of({1, 2, 3});
+    raft::configuration committed = founding_configuration(record);
+    const auto hears = [&](std::uint64_t index) {
+        m.part.handle(node_id(3), members_notice{{log_index(index), committed}, ""});
+        m.part.handle(node_id(3), founding_state{false, record});
+        m.write_done();
+    };
+    m.part.connected(hello_of(3));  // node 3 has logged the addition
+
+    committed.log_format = shapes_log_format;
+    hears(5);
+    CHECK(m.failed.empty());
+    CHECK(!m.part.founded());
+
+    committed.members[node_id(4)].address = "four:1";
+    hears(9);
+    CHECK(m.failed.empty());
+    CHECK(m.begun == 1);
 }

@@ -303,6 +303,8 @@ public:
         // Until the entry that adds this node is committed, it may be lost, and the id may become unusable.
         const raft::configuration& told = notice.committed.value;
         if (is_guest(from) && (told.keyed || !told.members.contains(self_))) return;
+        // A founder admits a new node once it has logged the addition. Its committed configuration may be older.
+        if (only_raises_format(told) && !told.members.contains(self_)) return;
         const std::string before = known_.address_told_by(from);
         const bool is_newer = known_.learn(notice.committed);
         known_.told_address(from, notice.address);
