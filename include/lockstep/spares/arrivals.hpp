@@ -146,7 +146,7 @@ private:
         }
         if (!is_thin && !is_in_tree && !missing.empty()) promise(file);
         if (!r.taken) return receive(ticket, std::move(missing));
-        if (!missing.empty()) return give(ticket, make_error_code(errc::not_found));
+        if (!missing.empty()) return give(ticket, sync::taken_draft{.name = {}, .lacks_chunks = true});
         const auto is_packed = [this](const content::chunk_ref& chunk) { return context_.node.is_packed(chunk.hash); };
         if (std::ranges::all_of(r.chunks, is_packed)) give(ticket, sync::taken_draft{});
         else give_thin(ticket, {.name = {}, .equal_file = c ? path_to_clone(*c, r.volume) : std::string()});

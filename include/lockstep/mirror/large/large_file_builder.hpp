@@ -132,7 +132,7 @@ private:
                 alive_.guard([this, entry, number](std::optional<std::vector<content::chunk_ref>> chunks) {
                     building* const b = still(entry, number);
                     if (!b) return;
-                    if (!chunks) return not_built(entry, make_error_code(errc::not_found));
+                    if (!chunks) return lacks_chunks(*b);
                     b->chunks = std::move(*chunks);
                     if (context_.may_be_thin(b->what.size)) take_draft(*b);
                     else continue_guess(*b);
@@ -146,6 +146,7 @@ private:
             building& same = buildings_.at(entry);  // drop() cancels this call
             same.drafting.reset();
             if (!found) return not_built(entry, found.error());
+            if (found->lacks_chunks) return lacks_chunks(same);
             same.equal_file = found->equal_file;
             if (found->name.empty()) return continue_guess(same);
             same.taken = found->name;
@@ -294,11 +295,18 @@ private:
         start_waiting();
     }
 
+    /// Users may change one thin file after the other that the chunks come from.
+    bool may_mend(const building& b) const { return b.mends < (context_.may_be_thin(b.what.size) ? 3 : 1); }
+
+    /// no_content lets a user's edit replace the version. So an error of this disk must never turn into it.
+    void lacks_chunks(const building& b) {
+        const bool is_nowhere = context_.may_be_thin(b.what.size) && !may_mend(b);
+        not_built(b.what.entry, is_nowhere ? errc::no_content : errc::not_found);
+    }
+
     void not_built(entry_id entry, error_code why) {
         const auto at = buildings_.find(entry);
-        // Users may change one thin file after the other that the chunks come from.
-        const bool may_be_thin = context_.may_be_thin(at->second.what.size);
-        if ((why == errc::corrupt || why == errc::not_found) && at->second.mends < (may_be_thin ? 3 : 1)) {
+        if ((why == errc::corrupt || why == errc::not_found) && may_mend(at->second)) {
             mend(at->second);
         } else {
             const wanted_large_file failed = at->second.what;
@@ -307,7 +315,6 @@ private:
                 drafts_.discard_all();
                 twins_.drop_all();
             }
-            if (may_be_thin && why == errc::not_found) why = errc::no_content;
             if (why != errc::halted) built_(failed, why);
         }
         start_waiting();
