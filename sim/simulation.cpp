@@ -513,6 +513,9 @@ private:
             if (!users_[i]->racer.idle()) return "a racing user is not done";
             // The nodes have settled with the rule. Without it, their directories must become equal.
             if (users_[i]->privately && !users_[i]->privately->remove_rules()) return "ignore rules remain";
+            // A lone node has no other disk to differ from, and may poll.
+            if (users_[i]->privately && running(id)->committed().resolve(folder::ignore_file_name))
+                return "ignore rules are still committed";
             if (!users_[i]->asker.idle() && !faults_->atlas().is_wiped(id)) return "no barrier passes";
         }
         if (some([](const node_status& s) { return !s.locks.empty(); })) return "a lock is held";

@@ -71,13 +71,14 @@ struct taken_draft {
     std::string name;                         ///< in staging; empty if the caller must build the file
     std::optional<std::uint64_t> checksum{};  ///< the file's sparse_checksum
     std::string equal_file{};  ///< without a draft: the path of a file with this content on that volume, if any
+    bool lacks_chunks = false;  ///< without a draft: chunks must first be fetched into packs
 };
 
 /// All functions run on the event loop, and no callback runs inside its call.
 class thin_files : public content::plain_files {
 public:
     /// Call before a committed file is built. The caller may move the draft into the directory, but never deletes it.
-    /// Errors: not_found if chunks must first be fetched into packs; no_content; those of the disk. Returns a ticket.
+    /// Errors: no_content; those of the disk. Returns a ticket.
     virtual std::uint64_t take_draft(entry_id entry, const content_hash& manifest, std::string volume,
                                      std::vector<content::chunk_ref> chunks,
                                      unique_function<void(result<taken_draft>)> done) = 0;
