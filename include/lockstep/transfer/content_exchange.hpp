@@ -152,6 +152,7 @@ public:
     void stop_preparing(id ticket) { preparer_.stop_preparing(ticket); }
     void hint(const shared_bytes& manifest, node_id from) { preparer_.hint(manifest, from); }
     void applied(const shared_bytes& manifest) { preparer_.applied(manifest); }
+    void forget_unconfirmed_requests() { preparer_.forget_unconfirmed_requests(); }
     std::size_t preparing() const noexcept { return preparer_.preparing(); }
 
     /// Call when a garbage collection begins. Adds the manifests and chunks of transfers in progress, which must be

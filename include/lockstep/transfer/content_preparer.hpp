@@ -108,6 +108,15 @@ public:
         forget_peers(fetched_for - stale_after);
     }
 
+    /// Call for a purge. A query that came after its command protects a content that nobody will propose. Chunks that
+    /// are needed after all are fetched again, as after a restart.
+    void forget_unconfirmed_requests() {
+        pins_.clear();
+        for (auto& [key, wish] : for_peers_)
+            if (wish.questions.empty()) wish.until = rt_.now();
+        forget_stale_requests();
+    }
+
     void turn() {
         const bool needs_peers = !preparations_.empty() && !are_enough({});
         for (auto at = preparations_.begin(); at != preparations_.end();) {
