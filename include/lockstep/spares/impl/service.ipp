@@ -56,7 +56,9 @@ public:
         arrivals_.committed(e->manifest);
     }
     void removed(const folder::entry* e) override {
-        if (known_.is_large(e)) known_.remove_entry(*e);
+        if (!known_.is_large(e)) return;
+        known_.remove_entry(*e);
+        known_.fresh.needs_sweep = true;  // `lockstep restore` retires files too
     }
     void record_committed(log_position at, unique_function<void()> done) override {
         progress_.record(at, std::move(done));
