@@ -51,8 +51,7 @@ struct mirror_context {
                                 .open_file_interval = options.open_file_interval,
                                 .racy = options.racy,
                                 .unreadable = options.unreadable,
-                                .changing_scans_max = options.changing_scans_max,
-                                .inline_max = options.inline_max}};
+                                .changing_scans_max = options.changing_scans_max}};
     sync::set_back set_back{tracker, committed};  ///< used only on a reader
     sync::scan_queue scans{};                     ///< any part adds scans, and folder_reader runs them
     proposal_log<Runtime, Journal> proposals{rt};

@@ -158,8 +158,10 @@ public:
     // For spares::directory.
     std::vector<sync::retired_file> large_displaced() const { return displaced_.large_files(); }
     large_file_builder<context_type>& builder() noexcept { return builder_; }
+    /// Call for a file that differs from its record, although its timestamps do not. The mirror reads it again. It keeps
+    /// damaged bytes in a conflict copy, or aside on a reader, and writes the committed version.
     void distrust(const sync::local_record& record) {
-        distrusted_.push_back(record);
+        distrusted_.push_back(record.id);
         turn_soon();
     }
 
@@ -321,11 +323,7 @@ private:
                 return context_.node.fatal(std::move(*why));
             }
         }
-        for (const sync::local_record& record : std::exchange(distrusted_, {})) {
-            tracker_.distrust(record);
-            if (auto path = tracker_.local().path_of(record.id))
-                context_.scans.add({.path = *path}, context_.generation);
-        }
+        if (!distrusted_.empty()) scan_distrusted();
         reader_.prepare();
         plan_set_back();
         const bool moves = !tracker_.delayed().empty() || names_.next_due() <= context_.now();
@@ -484,15 +482,22 @@ private:
 
     // --- reading ----------------------------------------------------------------------------------------------------
 
+    void scan_distrusted() {
+        for (entry_id id : std::exchange(distrusted_, {})) tracker_.distrust(id, context_.generation);
+        context_.collect_scans();
+        reader_.write_records();
+    }
+
     bool begin_scan() {
-        if (!ignore_.may_scan() || !reader_.scan([this](scan_done scan) { scanned(scan); })) return false;
+        if (!ignore_.may_scan() || !reader_.scan([this](const scan_done& scan) { scanned(scan); })) return false;
         busy_ = true;
         return true;
     }
 
-    void scanned(scan_done scan) {
+    void scanned(const scan_done& scan) {
         if (scan.root_error) return root_trouble(scan.root_error);
         collect_findings(scan.learned);
+        for (const sync::scan_target& target : scan.targets) writer_.was_read(target.path);
         reader_.write_records();
         end_turn();
         context_.node.progress();
@@ -546,6 +551,7 @@ private:
     // --- large files ------------------------------------------------------------------------------------------------
 
     void large_file_read(large_read read) {
+        writer_.was_read(read.found.path);
         if (!read.staged.empty()) {
             if (!displaced_.was_read(std::move(read.found), read.staged)) return;
             collect();
@@ -579,8 +585,8 @@ private:
     large_file_builder<context_type> builder_{context_,
                                               [this](const auto& file, error_code e) { large_file_built(file, e); }};
 
-    std::vector<sync::local_record> distrusted_;  ///< until the next turn
-    bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet
+    std::vector<entry_id> distrusted_;  ///< until the next turn
+    bool awaits_first_scan_ = false;    ///< some committed files are not in the backlog, and are not checked yet
     bool started_ = false;
     bool stopped_ = false;
     bool busy_ = false;  ///< a piece of disk work is running

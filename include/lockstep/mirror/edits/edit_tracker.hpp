@@ -39,7 +39,6 @@ struct tracker_options {
     duration unreadable = std::chrono::seconds(10);  ///< time before an unreadable file is tried again
     /// After this number of scans, a file that is still being written is read as it is.
     unsigned changing_scans_max = 5;
-    std::uint64_t inline_max = 64 << 10;             ///< bytes; larger files take noticeable time to read
     duration absent_disk = std::chrono::seconds(1);  ///< pause between checks for an unmounted volume
 };
 
@@ -173,14 +172,20 @@ public:
 
     gone_versions& gone_everywhere() noexcept { return gone_; }
 
-    /// Call when a file differs from `record`, although its timestamps do not. The next scan treats it as after a power
-    /// failure. Does nothing if the record has changed since.
-    void distrust(local_record record) {
-        if (local_.find(record.id) != record) return;
-        record.doubted = true;
-        record.stamps_trusted = false;
-        put(record);
+    /// Has a scan read the file, even if its timestamps are unchanged. Damaged bytes become a conflict copy.
+    void suspect(entry_id file, std::uint64_t generation) {
+        set_suspect(file, true);
+        if (auto path = local_.path_of(file))
+            scan_again({.path = std::move(*path), .written = open_file::between_writes}, {}, generation);
     }
+    /// Like suspect(), for a file that was seen to differ. The suspicion outlasts a restart.
+    void distrust(entry_id file, std::uint64_t generation) {
+        const known_record known = local_.find(file);
+        if (known && !known->suspect && !drifted_.contains(file)) rerecorded_.push_back(file);
+        suspect(file, generation);
+    }
+    /// Call for a damaged file that needs no repair.
+    void end_suspicion(entry_id file) { set_suspect(file, false); }
 
     /// Whether this node must not write, move or remove the file or directory. Either a user's edit of it is pending or
     /// cannot be proposed, or it is missing (see held_entry), or another local record has the same inode.
@@ -345,6 +350,12 @@ private:
     LOCKSTEP_DECL void unblock(entry_id entry);
     LOCKSTEP_DECL void plan_from(entry_id directory);
 
+    void set_suspect(entry_id file, bool is_suspect) {
+        known_record record = local_.find(file);
+        if (!record) return;
+        record->suspect = is_suspect;
+        local_.put(*record);
+    }
     void scan_again(scan_target target, duration after, std::uint64_t generation) {
         scans_.push_back({std::move(target), after, generation});
     }

@@ -37,6 +37,8 @@ struct local_record : folder::local_entry {
     /// For the top directory of a volume: the number that identifies the volume (volume_identity.hpp). 0: unknown.
     std::uint64_t volume = 0;
     bool subvolume = false;  ///< `volume` identifies a Btrfs subvolume, not a mounted file system
+    /// The next scan reads the file even if its timestamps are trusted, to look for damage. Not stored in the journal.
+    bool suspect = false;
     friend bool operator==(const local_record&, const local_record&) = default;
 };
 
@@ -71,6 +73,15 @@ inline bool same_state_but_ctime(const file_status& a, const file_status& b) noe
 /// Whether no write, chmod or rename happened between two stat results.
 inline bool same_state(const file_status& a, const file_status& b) noexcept {
     return same_state_but_ctime(a, b) && a.ctime_ns == b.ctime_ns;
+}
+
+/// Whether the stat result `now` proves that no program has written to the file since `known`.
+inline bool rules_out_writes(const local_record& known, const file_status& now) noexcept {
+    return known.stamps_trusted && same_state(known.disk, now);
+}
+/// Whether a scan that finds the stat result `now` must read the file.
+inline bool needs_read(const local_record& known, const file_status& now) noexcept {
+    return known.suspect || !rules_out_writes(known, now);
 }
 
 /// Whether the same file may be at another path too, through a hard link or a bind mount.

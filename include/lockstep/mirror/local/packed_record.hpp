@@ -23,7 +23,7 @@ public:
     /// Shares `candidate` if the record holds that entry. It may be null.
     packed_record(const local_record& r, folder::shared_entry candidate)
         : held_(r.held), parked_(r.parked), stamps_trusted_(r.stamps_trusted), doubted_(r.doubted),
-          maybe_open_(r.maybe_open), subvolume_(r.subvolume),
+          maybe_open_(r.maybe_open), subvolume_(r.subvolume), suspect_(r.suspect),
           entry_(candidate && holds(r, *candidate) ? std::move(candidate) : make_record(entry_of(r))), disk_(r.disk),
           listed_ns_(r.listed_ns), volume_(r.volume) {}
 
@@ -38,7 +38,8 @@ public:
                 held_,
                 listed_ns_,
                 volume_,
-                subvolume_};
+                subvolume_,
+                suspect_};
     }
 
     const folder::shared_entry& entry() const noexcept { return entry_; }
@@ -59,6 +60,7 @@ private:
     bool doubted_ : 1;
     bool maybe_open_ : 1;
     bool subvolume_ : 1;
+    bool suspect_ : 1;
     folder::shared_entry entry_;
     file_status disk_;
     std::int64_t listed_ns_;

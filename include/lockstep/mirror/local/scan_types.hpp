@@ -143,6 +143,12 @@ inline void compare_with(finding& found, const local_record& known, bool content
     if (!content_changed) found.content = {};
 }
 
+/// Whether the file's bytes differ from `known` without a sign of a write.
+inline bool is_damage(const finding& found, const local_record& known) noexcept {
+    if (found.what != finding::kind::changed || !found.content_changed || found.size != known.size) return false;
+    return (known.stamps_trusted || known.doubted) && same_state(known.disk, found.disk);
+}
+
 /// Whether another known file was moved over `known`. `mv a b` must count as an edit of `b` even if the contents are
 /// equal. Otherwise only the removal of `a` would be proposed. If another node ran `mv b a` at the same time, both
 /// files would be removed.

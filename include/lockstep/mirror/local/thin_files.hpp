@@ -70,7 +70,7 @@ struct retired_file {
 struct taken_draft {
     std::string name;                         ///< in staging; empty if the caller must build the file
     std::optional<std::uint64_t> checksum{};  ///< the file's sparse_checksum
-    std::string equal_file{};  ///< without a draft: the path of a file with this content on that volume, if any
+    std::string equal_file{};   ///< without a draft: the path of a file with this content on that volume, if any
     bool lacks_chunks = false;  ///< without a draft: chunks must first be fetched into packs
 };
 
@@ -96,6 +96,8 @@ public:
     virtual void end_lending(const std::string& path) = 0;
     /// Call after disk work that may have retired a large file, or moved a draft.
     virtual void staging_changed() = 0;
+    /// Call when a file of any size differs from `good`, although nobody has written to it.
+    virtual void found_damage(const local_record& /*good*/) {}
     virtual bool reaches_all_members() const = 0;
 
 protected:

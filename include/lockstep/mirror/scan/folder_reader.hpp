@@ -37,6 +37,7 @@ namespace lockstep {
 struct scan_done {
     error_code root_error{};  ///< the root could not be read, and the paths are queued again
     bool learned = false;     ///< an unchanged file has a new stat result
+    std::vector<sync::scan_target> targets{};
 };
 
 /// `Context` is a mirror_context. Runs on the event loop.
@@ -248,7 +249,7 @@ public:
         // The file may have changed since it was read, so scan it again if a stat can reveal that. Otherwise a scan now
         // would read the whole file in vain; the tracker requests one at a better time.
         const auto now_known = tracker_.local().find_path(found.path);
-        if (now_known && now_known->stamps_trusted && sync::same_state(now_known->disk, found.disk))
+        if (now_known && !sync::needs_read(*now_known, found.disk))
             queue_.add({.path = found.path}, std::max(generation, found.scanned_in));
         tracker_.scan_ended();
         return learned;
@@ -372,7 +373,7 @@ private:
         std::erase_if(emptied_, [this](entry_id id) { return tracker_.held().contains(id); });
         context_.reports.held(tracker_);
         context_.reports.coarse(result.coarse_volumes);
-        return {.learned = learned};
+        return {.learned = learned, .targets = std::move(targets)};
     }
 
     /// Takes what a scan has learned about ignore rules. Call before its findings change the local tree.
@@ -498,6 +499,12 @@ private:
     }
 
     void tell_tracker(const sync::finding& found, std::uint64_t generation) {
+        if (const auto known = tracker_.local().find(found.entry); known && sync::is_damage(found, *known)) {
+            // An edit wins against a removal. Damage must not.
+            if (known->stamps_trusted && known->suspect && !committed_.find(known->id))
+                return tracker_.end_suspicion(known->id);
+            if (context_.node.thin) context_.node.thin->found_damage(*known);
+        }
         if (options_.is_reader) {
             for (auto& target : context_.set_back.find(found, generation, context_.now()))
                 queue_.add(std::move(target), generation);

@@ -179,6 +179,8 @@ public:
                is_change(delayed_, [](const delayed_item& i) { return i.grace_over != never; });
     }
 
+    /// Whether a scan of the name at `path` is queued without a delay.
+    bool is_ready(const std::string& path) const { return ready_.contains(key{path, false}); }
     bool idle() const noexcept { return ready_.empty(); }
     /// The number of queued scans, not counting the next periodic full scan.
     std::size_t size() const {

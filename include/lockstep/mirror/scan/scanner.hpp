@@ -409,7 +409,7 @@ private:
                       const scan_target& how) {
         const auto type = entry_type_of(found.disk.type);
         const bool is_held = known && known->held != hold::none;
-        if (known && known->type == type && known->stamps_trusted && !is_held && same_state(known->disk, found.disk)) {
+        if (known && known->type == type && !is_held && !needs_read(*known, found.disk)) {
             if (how.by_other_name && found.disk.links <= 1 &&
                 needs_own_watch(found.disk, /*by_other_name=*/true, writers_of(parent, name)))
                 watch(found.path, name, found.disk.inode);

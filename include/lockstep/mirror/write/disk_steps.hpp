@@ -31,7 +31,7 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
         const sync::known_record local = before != latest.end() ? before->second : tracker.local().find(step.entry);
         sync::local_record record = local ? *local : sync::local_record{};
         static_cast<folder::local_entry&>(record) = step.result;
-        if (step.what == planned_kind::write_content) record.doubted = false;
+        if (step.what == planned_kind::write_content) record.doubted = record.suspect = false;
         if (step.what == planned_kind::adopt) {
             adopt(record);
         } else {

@@ -18,6 +18,7 @@
 #include <lockstep/mirror/write/backlog.hpp>
 #include <lockstep/mirror/write/cross_volume_steps.hpp>
 #include <lockstep/mirror/write/disk_steps.hpp>
+#include <lockstep/mirror/write/prior_reads.hpp>
 #include <lockstep/mirror/write/publications.hpp>
 #include <lockstep/mirror/write/step_scans.hpp>
 #include <lockstep/mirror/write/taken_names.hpp>
@@ -75,6 +76,11 @@ public:
             backlog_.reached(edit.entry, context_.committed_index);
     }
     void plan_deferred() { backlog_.ready_all(); }
+    /// Call when a scan of the path, or the read of a large file there, has ended.
+    void was_read(const std::string& path) {
+        for (entry_id id : reads_.take_waiting(path))
+            if (backlog_.since(id)) plan_again(id);
+    }
 
     /// Queues the writes and fsyncs that the edit tracker has requested.
     void collect_writes() {
@@ -93,6 +99,7 @@ public:
         scans_.batch_begins();
         if (!context_.scanned_once) return confirm_some();
         early_.clear();
+        if (backlog_.empty()) reads_.forget_all();
         names_.free(tracker_.local(), [this](entry_id id) { plan_again(id); });
         // Many entries need no step, so plan four batches' worth at a time. More would waste work: the excess is
         // planned again. If a round yields no step, go on with the next entries, about once through the backlog.
@@ -239,7 +246,8 @@ private:
         const folder::plan plan = plan_for(next, entries);
         for (entry_id id : plan.deferred) {
             todo.erase(id);
-            backlog_.defer(id);
+            if (reads_.request(id, next)) backlog_.suspend(id);
+            else backlog_.defer(id);
             if (tracker_.is_contested(id)) scan_rivals(id);
         }
         for (entry_id id : plan.rest) {
@@ -277,7 +285,7 @@ private:
     folder::plan plan_for(const folder::tree& wanted, const std::vector<entry_id>& entries) const {
         return folder::make_plan(
             wanted, tracker_.local(), entries,
-            [this](entry_id id) { return is_busy(id) || displaced_.is_returning(id); },
+            [&](entry_id id) { return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted); },
             folder::plan_limits{options_.batch_actions_max, options_.batch_bytes_max});
     }
 
@@ -352,6 +360,7 @@ private:
         context_.unconfirmed.done(id);
         tracker_.gone_everywhere().forget(id);
         builder_.forget(id);
+        reads_.forget(id);
     }
 
     // --- writing ----------------------------------------------------------------------------------------------------
@@ -603,6 +612,7 @@ private:
     sync::backlog backlog_;
     sync::publications publications_{committed_, tracker_.local(), backlog_, context_.link_targets};
     step_scans<Context> scans_{context_};
+    prior_reads<Context> reads_{context_, large_reader_};
     std::vector<entry_id> lost_;
     std::set<entry_id> early_;  // for confirm_some()
     unwritable_paths unwritable_;

@@ -244,7 +244,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     // A rolled-back disk may also lack files. Find them now: once this node writes to their directories, the new
     // directory mtimes would make the files look removed by a user.
     if (found.older) scan_again(whole_directory(), {}, generation);
-    command.content_base = maybe_damage ? log_index{} : version_seen(old);
+    command.content_base = maybe_damage || is_damage(found, old) ? log_index{} : version_seen(old);
     command.placement_base = found.content_changed ? old.placement_version : log_index{};
     set_what_changed(command, old);
     local_record record = old;
@@ -252,7 +252,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     record.disk = found.disk;
     record.stamps_trusted = found.stamps_trusted;
     record.maybe_open = found.maybe_open;
-    record.doubted = false;
+    record.doubted = record.suspect = false;
     record.mode = command.mode;
     record.mtime_ns = command.mtime_ns;
     if (found.content_changed) {
@@ -320,12 +320,10 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         const bool same = same_state_but_ctime(old.disk, found.disk);
         if (same) record.disk = found.disk;  // otherwise the next scan notices the difference
         record.stamps_trusted = false;
-        // Hashing a large file again is slow and rarely finds an edit, so barriers in progress do not wait for it.
-        const bool behind = same && old.stamps_trusted && found.disk.size > options_.inline_max;
         scan_target there{.path = found.path, .grace_over = true};
         // If the file was moved by link() and unlink(), a program may have it open under its old name.
         there.by_other_name = true;
-        scan_when_decided(old.id, std::move(there), generation + (behind ? 1 : 0));
+        scan_when_decided(old.id, std::move(there), generation);
     }
     if (is_directory && old.disk.mode != found.disk.mode) {
         record.disk.mode = old.disk.mode;  // keep the old mode, so that the next scan reports the chmod
@@ -357,7 +355,7 @@ LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t gen
     record.disk = found.disk;
     record.stamps_trusted = found.stamps_trusted;
     record.maybe_open = found.maybe_open;
-    record.doubted = false;
+    record.doubted = record.suspect = false;
     // The directory has a new inode. A user who replaced it would have changed the parent's mtime, but that is
     // unchanged. Take the current mtime as the baseline, so that files missing in the directory do not count as
     // removed.
@@ -367,6 +365,9 @@ LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t gen
     // A changed stat result may not be durable, so it must stay out of the journal until the file is fsynced.
     if (!same) drifted_.insert(record.id);
     else if (!was_trusted && record.stamps_trusted && !drifted_.contains(record.id)) rerecorded_.push_back(record.id);
+    // With the old ctime in the journal, each start would read the file, and take any later damage for an edit.
+    const bool is_trusted_file = record.type == folder::entry_type::file && record.stamps_trusted;
+    if (is_trusted_file && drifted_.contains(record.id)) unconfirmed_.insert(record.id);
     scan_once_trusted(found, generation);
 }
 

@@ -45,6 +45,8 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     step.done(*now);
     step.outcome.rights_dropped = (before->mode & set_id_bits) != 0 && (mode & set_id_bits) == 0;
     step.outcome.record.stamps_trusted = false;
+    // No scan could read the file before this step (prior_reads.hpp), so it may have been damaged all along.
+    if (action.expected->suspect && action.expected->stamps_trusted) step.outcome.record.doubted = true;
 }
 
 template <file_system FileSystem, class Journal>
