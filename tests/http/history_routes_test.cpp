@@ -71,8 +71,9 @@ TEST_CASE("a port gives contents and history only for the token, and the socket 
     with_history h;
     const testing::temporary_directory state;
     REQUIRE(h.s.server->listen_in(state.path()));
-    for (const std::string request : {"GET /history", "GET /log", "GET /tree", "GET /file", "GET /conflicts",
-                                      "GET /events", "POST /history/trim", "POST /history/purge?path=a"}) {
+    for (const std::string request :
+         {"GET /history", "GET /log", "GET /tree", "GET /file", "GET /conflicts", "GET /copy?path=a", "GET /events",
+          "POST /history/trim", "POST /history/purge?path=a"}) {
         for (const char* header : {"Host: x", "Authorization: Bearer ", "Authorization: Bearer secreT",
                                    "Authorization: Bearer secrets", "Authorization: Digest secret"})
             CHECK(h.c.status_for(request, header) == 401);
@@ -242,9 +243,9 @@ TEST_CASE("streams of events are limited, and a client that leaves frees its pla
 
 TEST_CASE("a purge answers with what it has left") {
     with_history h;
-    h.past.purge_ends = {.absent = {node_id(3)}, .holders = {"copy"}};
+    h.past.purge_ends = {.absent = {node_id(3)}, .holders = {"copy"}, .left = {{node_id(4), "why"}}};
     CHECK(h.c.ask("POST", "/history/purge?path=k%FF").body() ==
-          R"({"ok":true,"waiting_for":"","not_waited_for":[3],"holders":["copy"]})");
+          R"({"ok":true,"waiting_for":"","not_waited_for":[3],"holders":["copy"],"left":[{"node":4,"reason":"why"}]})");
     CHECK(h.past.purged == texts{"k\xff"});
     h.past.purge_ends = {.waiting_for = "node 2"};
     CHECK(h.c.ask("POST", "/history/purge?path=k").result_int() == 504);

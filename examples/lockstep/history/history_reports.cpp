@@ -143,6 +143,8 @@ int purge_history(node_connection& node, const history_request& asked) {
     if (has(got.body, "not_waited_for", boost::json::kind::array))
         for (const boost::json::value& id : got.body.at("not_waited_for").get_array())
             complain("node " + boost::json::serialize(id) + " is unreachable; it purges when it is back");
+    for (const boost::json::object* left : list_of(got.body, "left"))
+        complain("node " + text_of(*left, "node") + " may still have such a content: " + text_of(*left, "reason"));
     if (has(got.body, "holders", boost::json::kind::array))
         for (const boost::json::value& path : got.body.at("holders").get_array())
             if (path.is_string()) complain(holder_text(std::string(path.get_string()), asked.path));

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/history/host.hpp>
+#include <lockstep/history/retention.hpp>
 
 #include <cstdint>
 #include <utility>
@@ -14,7 +15,8 @@ namespace lockstep::history {
 class eraser {
 public:
     /// `erased` is called when the purges up to an index are carried out.
-    eraser(host& node, unique_function<void(log_index)> erased) : host_(node), erased_(std::move(erased)) {}
+    eraser(host& node, const retention& kept, unique_function<void(log_index)> erased)
+        : host_(node), kept_(kept), erased_(std::move(erased)) {}
     void close() { alive_.end(); }
 
     /// Call at the start, with what an earlier run has carried out.
@@ -29,7 +31,7 @@ public:
 
     void turn() {
         if (host_.now() < next_try_at_ && !is_log_cut()) return;
-        if (stage_ == stage::idle && (!trims_.empty() || newest_purge() > purged_)) begin_pass();
+        if (stage_ == stage::idle && (!trims_.empty() || due_purge() > purged_)) begin_pass();
         else if (stage_ == stage::cutting) is_log_cut() ? scrub() : cut_log();
         else if (stage_ == stage::scrub_again) scrub();
     }
@@ -43,9 +45,11 @@ private:
     /// A chunk that is in use during a collection survives it. A purge tries until none does, a trim this often.
     static constexpr unsigned scrubs_max = 5;
 
-    log_index newest_purge() const {
+    /// A purge waits for the directory, since the writer still fetches and retires former contents.
+    log_index due_purge() const {
         const auto purges = host_.committed().purges();
-        return purges.empty() ? log_index{} : purges.back().index;
+        const log_index newest = purges.empty() ? log_index{} : purges.back().index;
+        return newest > purged_ && host_.is_writing(newest) ? purged_ : newest;
     }
     bool is_purge() const noexcept { return purging_ > purged_; }
     bool is_log_cut() const {
@@ -60,11 +64,12 @@ private:
 
     void begin_pass() {
         stage_ = stage::waiting;
-        purging_ = newest_purge();
+        purging_ = due_purge();
         cut_to_ = host_.applied();
         trims_covered_ = trims_.size();
         scrubs_ = 0;
         if (!is_purge()) return go_on(stage::cutting, {});
+        host_.forget_requests();
         host_.begin_log_segment(alive_.guard([this](bool begun) {
             if (begun) go_on(stage::cutting, {});
             else go_on(stage::idle, retry_failure_after);
@@ -80,6 +85,10 @@ private:
         stage_ = stage::waiting;
         host_.scrub(alive_.guard([this](const std::optional<storage::collection_report>& report) {
             if (!report) return go_on(stage::scrub_again, retry_failure_after);
+            if (is_purge() && kept_.needs_purged()) {
+                host_.forget_requests();
+                return go_on(stage::scrub_again, retry_failure_after);
+            }
             if (report->left_garbage && ++scrubs_ < scrubs_max) return go_on(stage::scrub_again, retry_after);
             if (report->left_garbage && is_purge()) return go_on(stage::scrub_again, retry_slowly_after);
             finish();
@@ -95,6 +104,7 @@ private:
     }
 
     host& host_;
+    const retention& kept_;
     unique_function<void(log_index)> erased_;
     log_index purged_;
     std::vector<unique_function<void()>> trims_;

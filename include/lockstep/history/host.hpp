@@ -65,11 +65,17 @@ public:
     virtual void peek(const std::vector<content_hash>& chunks, chunks_handler done) = 0;
     virtual void collect_soon() = 0;
     virtual void scrub(scrubbed_handler done) = 0;
+    /// Lets a collection take the chunks that were fetched for peers' coming proposals, unless a peer still asks.
+    virtual void forget_requests() = 0;
     virtual bool lacks_room() const = 0;
 
     // --- the directory ---
     virtual arrivals arrived() const = 0;
     virtual std::vector<kept_file> kept_files() const = 0;
+    /// Whether it lacks edits up to `index`, and gets them without a person's help.
+    virtual bool is_writing(log_index index) const = 0;
+    /// Why it may keep contents after the purge at `index`, for a person.
+    virtual std::vector<std::string> purge_obstacles(log_index index) const = 0;
 
     // --- the other members ---
     virtual node_id self() const = 0;
@@ -81,10 +87,12 @@ public:
     virtual std::string why_no_purge() const = 0;
     virtual void propose(shared_bytes command) = 0;
     /// The answer comes to service::peer_purged().
-    virtual void ask_purged(node_id peer) = 0;
+    virtual void ask_purged(node_id peer, log_index index) = 0;
 
     // --- contents that may be stored once ---
     virtual bool may_be_thin(std::uint64_t size) const = 0;
+    /// Whether the directory may have this node's only copy of a content of the tree.
+    virtual bool lacks_spare(const content_hash& manifest) const = 0;
     /// The bytes that keeping a chunk costs. 0 if the node lacks it, or a thin file of the tree has it.
     virtual std::uint64_t old_bytes_of(const content_hash& chunk) const = 0;
     /// The part of store_bytes() that was in the directory before, and took no new room.

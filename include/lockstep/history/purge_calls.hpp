@@ -31,9 +31,16 @@ public:
         host_.turn_soon();
     }
 
-    /// `node`, which may be this one, has carried out the purges up to `index`.
-    void purged(node_id node, log_index index) {
-        if (std::exchange(purged_[node], index) != index) host_.turn_soon();
+    /// `node`, which may be this one, has carried out the purges up to `index`. `left` is as in purge_result.
+    void purged(node_id node, log_index index, const std::string& left) {
+        for (call& c : calls_) {
+            find_index(c);
+            if (c.what.index == log_index{}) continue;
+            c.patient_until[node] = host_.now() + patience;
+            if (index < c.what.index) continue;
+            c.finished.try_emplace(node, left);
+            host_.turn_soon();
+        }
     }
 
     void turn() {
@@ -43,31 +50,61 @@ public:
 private:
     static constexpr duration propose_again_after = std::chrono::seconds(1);
     static constexpr duration ask_again_after = std::chrono::milliseconds(100);
+    /// How long a connected peer may be silent. A busy one misses an election timeout, and followers seldom talk.
+    static constexpr duration patience = std::chrono::seconds(10);
 
     struct call {
         folder::purge what;  ///< without an index until it is committed
         time_point deadline;
         unique_function<void(purge_result)> done;
         time_point send_at{};
+        std::map<node_id, time_point> patient_until{};
+        std::map<node_id, std::string> finished{};  ///< with what each node has left
     };
 
     void answer(unique_function<void(purge_result)> done, purge_result result) {
         host_.post(alive_.guard([then = std::move(done), r = std::move(result)] { then(r); }));
     }
 
+    void find_index(call& c) const {
+        if (c.what.index != log_index{}) return;
+        for (const folder::purge& p : host_.committed().purges()) {
+            if (p.request != c.what.request) continue;
+            c.what.index = p.index;
+            c.send_at = {};
+            for (const node_id peer : host_.peers()) c.patient_until[peer] = host_.now() + patience;
+        }
+    }
+
+    std::set<node_id> awaited_by(const call& c) const {
+        std::set<node_id> awaited = host_.reachable();
+        for (const auto& [peer, until] : c.patient_until)
+            if (host_.now() < std::min(until, c.deadline) && host_.is_connected(peer)) awaited.insert(peer);
+        std::erase_if(awaited, [&](node_id node) { return c.finished.contains(node); });
+        return awaited;
+    }
+
+    purge_result result_of(const call& c, const std::set<node_id>& awaited) const {
+        if (c.what.index == log_index{}) return {.waiting_for = "a majority of the nodes"};
+        purge_result result{.waiting_for = awaited.empty() ? std::string() : nodes_text(awaited), .left = c.finished};
+        std::erase_if(result.left, [](const auto& node) { return node.second.empty(); });
+        for (const node_id peer : host_.peers())
+            if (!c.finished.contains(peer) && !awaited.contains(peer)) result.absent.push_back(peer);
+        return result;
+    }
+
     /// Returns whether the call has ended.
     bool go_on(call& c) {
-        for (const folder::purge& p : host_.committed().purges())
-            if (p.request == c.what.request) c.what.index = p.index;
+        find_index(c);
         const bool is_committed = c.what.index != log_index{};
-        std::set<node_id> awaited = host_.reachable();
-        std::erase_if(awaited, [&](node_id node) { return is_committed && purged_[node] >= c.what.index; });
+        const std::set<node_id> awaited = awaited_by(c);
         if (awaited.empty()) {
             find_holders(std::move(c));
             return true;
         }
         if (host_.now() >= c.deadline) {
-            answer(std::move(c.done), {.waiting_for = is_committed ? nodes_text(awaited) : "a majority of the nodes"});
+            purge_result result = result_of(c, awaited);
+            answer(std::move(c.done), std::move(result));
             return true;
         }
         if (host_.now() < c.send_at) return false;
@@ -75,7 +112,7 @@ private:
         if (!is_committed) propose(c.what);
         else
             for (const node_id node : awaited)
-                if (node != host_.self()) host_.ask_purged(node);
+                if (node != host_.self()) host_.ask_purged(node, c.what.index);
         return false;
     }
 
@@ -91,9 +128,7 @@ private:
     }
 
     void find_holders(call c) {
-        purge_result result;
-        for (const node_id peer : host_.peers())
-            if (purged_[peer] < c.what.index) result.absent.push_back(peer);
+        purge_result result = result_of(c, {});
         if (!records_.is_open()) return answer(std::move(c.done), std::move(result));
         const auto found = std::make_shared<purged_contents>(std::vector{c.what});
         records_.fill(found, [this, found, result, path = c.what.path, done = std::move(c.done)](bool) mutable {
@@ -125,7 +160,6 @@ private:
     host& host_;
     recorder& records_;
     std::list<call> calls_;
-    std::map<node_id, log_index> purged_;
     lifetime alive_;
 };
 

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,6 +42,14 @@ public:
     bool covers(const content_hash& hash, log_index ended = {}) const {
         const auto found = contents_.find(hash);
         return found != contents_.end() && ended <= found->second;
+    }
+
+    /// Whether the sorted `needed` chunks include the manifest of a purged content that no file of `tree` has.
+    bool has_former_among(const std::vector<content_hash>& needed, const folder::tree& tree) const {
+        std::set<content_hash> former = manifests_;
+        std::erase_if(former, [&](const content_hash& one) { return !std::ranges::binary_search(needed, one); });
+        if (!former.empty()) tree.for_each([&](const folder::entry& e) { former.erase(e.manifest); });
+        return !former.empty();
     }
 
 private:
@@ -129,8 +138,12 @@ private:
         if (r.gap_from && !e.after)
             for (const name& n : names_) raise(purge, n.purge);
         if (purge < first_index_of(r)) return;
-        for (const auto* side : {&e.before, &e.after})
-            if (*side && (*side)->entry.size != 0) raise(contents_[(*side)->entry.hash], purge);
+        for (const auto* side : {&e.before, &e.after}) {
+            if (!*side || (*side)->entry.size == 0) continue;
+            const folder::entry& version = (*side)->entry;
+            raise(contents_[version.hash], purge);
+            if (!version.manifest.empty()) manifests_.insert(version.manifest);
+        }
     }
 
     static void raise(log_index& value, log_index at_least) noexcept { value = std::max(value, at_least); }
@@ -142,6 +155,7 @@ private:
     std::map<entry_id, entry_id> winners_;        ///< by conflict copy
     std::map<entry_id, log_index> files_;         ///< with the index of the newest purge that names each
     std::map<content_hash, log_index> contents_;  ///< likewise
+    std::set<content_hash> manifests_;            ///< of the large ones among them
 };
 
 }  // namespace lockstep::history

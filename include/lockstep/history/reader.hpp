@@ -10,8 +10,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace lockstep::history {
@@ -91,6 +93,8 @@ struct purge_result {
     std::string waiting_for{};           ///< what was unfinished at the timeout; or empty
     std::vector<node_id> absent{};       ///< unreachable nodes, which purge when they are back
     std::vector<std::string> holders{};  ///< current files that have such a content, which therefore stays
+    /// Why nodes that have purged may still have such a content, for a person: an absent disk, or files that are aside.
+    std::map<node_id, std::string> left{};
 };
 
 /// Use it on the node's event loop. No callback runs inside the call that was given it, and none after the node stops.
@@ -112,6 +116,11 @@ public:
     /// Opens the bytes of a file, or the target of a link, from a tree of tree_at(). Refuses unless all of it is kept.
     /// For a file that may be thin, the chunks that other members keep count too.
     virtual void open(const folder::entry& file, unique_function<void(past_content)> done) = 0;
+
+    /// Like open(), for a file of the present tree. Also refuses if this node's directory may have the last copy.
+    virtual void open_copy(const folder::entry& file, unique_function<void(past_content)> done) {
+        open(file, std::move(done));
+    }
 
     /// Applies the limits now, and gives the space back.
     virtual void trim(unique_function<void()> done) = 0;

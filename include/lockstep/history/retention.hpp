@@ -29,6 +29,10 @@ public:
     LOCKSTEP_DECL void turn(bool is_directory_full);
     /// Call with the index up to which this node has carried out the purges.
     void set_purged(log_index index) noexcept { purged_ = index; }
+    /// Whether the last collection had to keep a purged content, as for a transfer that is still under way.
+    bool needs_purged() const noexcept { return needs_purged_; }
+    /// Whether the latest purges of this run have named the content.
+    bool has_just_purged(const content_hash& hash) const { return last_purged_ && last_purged_->covers(hash); }
 
     /// The warnings about limits that may be mistakes.
     LOCKSTEP_DECL std::vector<std::string> doubts() const;
@@ -59,6 +63,8 @@ private:
     options limits_;
     bool is_directory_full_ = false;
     log_index purged_;
+    std::shared_ptr<const purged_contents> last_purged_;
+    bool needs_purged_ = false;
     log_index spared_;  ///< doubted limits spare the records up to here
     std::int64_t spared_until_ms_ = survey::no_expiry;
     std::optional<std::uint64_t> chunk_bytes_;  ///< unknown before the first choice

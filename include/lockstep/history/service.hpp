@@ -42,7 +42,9 @@ public:
 
     /// Up to which index this node has carried out the purges.
     log_index purged() const noexcept { return eraser_.purged(); }
-    void peer_purged(node_id peer, log_index index) { purges_.purged(peer, index); }
+    /// See purge_result::left. Empty unless this node has carried out a purge at `index`.
+    LOCKSTEP_DECL std::string left_by_purge(log_index index) const;
+    void peer_purged(node_id peer, log_index index, const std::string& left) { purges_.purged(peer, index, left); }
     LOCKSTEP_DECL void peer_holds(node_id peer, const holdings_answer& answer);
 
     LOCKSTEP_DECL extent range() const override;
@@ -51,6 +53,7 @@ public:
                                                  unique_function<void(record_page)> done) override;
     LOCKSTEP_DECL void tree_at(moment at, unique_function<void(past_tree)> done) override;
     LOCKSTEP_DECL void open(const folder::entry& file, unique_function<void(past_content)> done) override;
+    LOCKSTEP_DECL void open_copy(const folder::entry& file, unique_function<void(past_content)> done) override;
     LOCKSTEP_DECL void trim(unique_function<void()> done) override;
     LOCKSTEP_DECL void purge(std::string path, duration timeout, unique_function<void(purge_result)> done) override;
     void catch_up(unique_function<void(bool)> done) override { host_.catch_up(alive_.guard(std::move(done))); }

@@ -18,11 +18,15 @@ public:
     /// A user may have just changed a thin file. Up to this size, a content is read once ahead to rule that out.
     static constexpr std::uint64_t read_ahead_bytes_max = 1 << 30;
 
+    /// Where the data of a content must be found.
+    enum class sources : std::uint8_t { any, peers };
+
     thin_contents(host& node, recorder& records) : host_(node), search_(node), purges_(node, records) {}
     void close() { alive_.end(); }
 
-    void open(const folder::entry& file, unique_function<void(past_content)> done) {
-        locate(std::make_shared<reading>(reading{file, std::move(done), {{file.manifest, usual_manifest_bytes}}}));
+    void open(const folder::entry& file, sources from, unique_function<void(past_content)> done) {
+        locate(
+            std::make_shared<reading>(reading{file, from, std::move(done), {{file.manifest, usual_manifest_bytes}}}));
     }
     void handle(node_id from, const holdings_answer& answer) { search_.handle(from, answer); }
 
@@ -50,6 +54,7 @@ private:
     enum class level : std::uint8_t { manifest, list, data };
     struct reading {
         folder::entry file;
+        sources from;
         unique_function<void(past_content)> opened;
         chunk_refs chunks;  ///< of the present level
         level at = level::manifest;
@@ -71,6 +76,8 @@ private:
     static void answer(reading& r, past_content content) { std::exchange(r.opened, {})(std::move(content)); }
 
     void locate(const shared_reading& r) {
+        if (r->at == level::data && r->from == sources::peers)
+            while (r->next < r->chunks.size()) r->lacking.push_back(r->chunks[r->next++].hash);
         if (r->next == r->chunks.size()) return r->lacking.empty() ? descend(r) : ask_peers(r);
         holdings_query own{0, r->reads_ahead(), {}};
         while (r->next < r->chunks.size() && own.chunks.size() < holdings_query::chunks_max)

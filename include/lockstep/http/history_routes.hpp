@@ -89,14 +89,17 @@ inline admin_reaction post_trim(const shared_history& source, const query&, cons
 inline admin_answer answer_to_purge(const history::purge_result& ended) {
     if (!ended.refusal.empty()) return admin_answer::failure(http_status::conflict, ended.refusal);
     const bool is_done = ended.waiting_for.empty();
-    boost::json::array absent, holders;
+    boost::json::array absent, holders, left;
     for (const node_id node : ended.absent) absent.emplace_back(node.value);
     for (const std::string& path : ended.holders) holders.emplace_back(json_text(path));
+    for (const auto& [node, reason] : ended.left)
+        left.emplace_back(boost::json::object{{"node", node.value}, {"reason", json_text(reason)}});
     return {is_done ? http_status::ok : http_status::gateway_timeout,
             boost::json::serialize(boost::json::object{{"ok", is_done},
                                                        {"waiting_for", json_text(ended.waiting_for)},
                                                        {"not_waited_for", std::move(absent)},
-                                                       {"holders", std::move(holders)}})};
+                                                       {"holders", std::move(holders)},
+                                                       {"left", std::move(left)}})};
 }
 
 inline admin_reaction post_purge(const shared_history& source, const query& given, const http_request&) {

@@ -1,4 +1,4 @@
-// GET /tree, GET /conflicts and GET /file: the directory at one moment. API: docs/formats/admin.md.
+// GET /tree, GET /conflicts, GET /file and GET /copy: the directory at one moment. API: docs/formats/admin.md.
 #pragma once
 
 #include <lockstep/folder/apply.hpp>
@@ -163,11 +163,26 @@ inline admin_reaction get_file(const shared_history& source, const query& given,
     return with_entry(source, given, send_content);
 }
 
+inline void confirm_copy(const shared_history& source, past_entry file, answer_taker answer) {
+    if (file.tree.is_directory(file.id))
+        return answer(admin_answer::failure(http_status::bad_request, "path must name a file"));
+    auto opened = [source, send = std::move(answer)](const history::past_content& copy) {
+        if (copy.refused == history::refusal::none) send({http_status::ok, R"({"ok":true})"});
+        else send(source->refusal(copy.refused, copy.silent));
+    };
+    source->reader->open_copy(*file.tree.find(file.id), std::move(opened));
+}
+
+inline admin_reaction get_copy(const shared_history& source, const query& given, const http_request&) {
+    return with_entry(source, given, confirm_copy);
+}
+
 inline std::vector<admin_route> tree_routes(const shared_history& source) {
     std::vector<admin_route> routes;
     routes.push_back(history_route(source, "/tree", http_verb::get, {"path", "at", "depth"}, get_tree));
     routes.push_back(history_route(source, "/conflicts", http_verb::get, {"path"}, get_conflicts));
     routes.push_back(history_route(source, "/file", http_verb::get, {"path", "at"}, get_file));
+    routes.push_back(history_route(source, "/copy", http_verb::get, {"path"}, get_copy));
     return routes;
 }
 

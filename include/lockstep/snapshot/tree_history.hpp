@@ -21,6 +21,8 @@ namespace lockstep {
 struct tree_history_callbacks {
     unique_function<history::arrivals()> arrived;
     unique_function<std::vector<history::kept_file>()> kept_files;
+    unique_function<bool(log_index)> is_writing;
+    unique_function<std::vector<std::string>(log_index)> purge_obstacles;
 };
 
 /// `Member` is a lockstep::member, `State` an applied_state and `Keeper` its snapshot_keeper. Runs on the event loop.
@@ -68,11 +70,13 @@ public:
 
     /// Returns false if the message is not about purges.
     bool handle(node_id from, const synced_query& q) {
-        if (q.id == purged_query) member_.send(from, synced_report{q.id, service_.purged(), {}}, channel::urgent);
+        if (q.id == purged_query)
+            member_.send(from, synced_report{q.id, service_.purged(), service_.left_by_purge(q.index)},
+                         channel::urgent);
         return q.id == purged_query;
     }
     bool handle(node_id from, const synced_report& r) {
-        if (r.id == purged_query) service_.peer_purged(from, r.synced);
+        if (r.id == purged_query) service_.peer_purged(from, r.synced, r.unwritable);
         return r.id == purged_query;
     }
     void handle(node_id from, const holdings_query& q) { holdings_.handle(from, q); }
@@ -136,6 +140,7 @@ private:
     void scrub(scrubbed_handler done) override {
         spares_.apply_budget([this, then = std::move(done)]() mutable { keeper_.collector().scrub(std::move(then)); });
     }
+    void forget_requests() override { keeper_.exchange().forget_unconfirmed_requests(); }
     bool lacks_room() const override {
         const auto free = keeper_.chunks().status().free_bytes;
         return keeper_.collector().lacks_room() || (free && *free < room_for_log);
@@ -143,6 +148,10 @@ private:
 
     history::arrivals arrived() const override { return callbacks_.arrived(); }
     std::vector<history::kept_file> kept_files() const override { return callbacks_.kept_files(); }
+    bool is_writing(log_index index) const override { return callbacks_.is_writing(index); }
+    std::vector<std::string> purge_obstacles(log_index index) const override {
+        return callbacks_.purge_obstacles(index);
+    }
 
     node_id self() const override { return member_.id(); }
     std::set<node_id> peers() const override { return without_witness(member_.members().peers()); }
@@ -167,9 +176,14 @@ private:
         else member_.read_barrier(std::move(answer));
     }
     void propose(shared_bytes command) override { member_.propose({std::move(command)}); }
-    void ask_purged(node_id peer) override { member_.send(peer, synced_query{purged_query, {}}, channel::urgent); }
+    void ask_purged(node_id peer, log_index index) override {
+        member_.send(peer, synced_query{purged_query, index}, channel::urgent);
+    }
 
     bool may_be_thin(std::uint64_t size) const override { return spares_.concerns(size); }
+    bool lacks_spare(const content_hash& manifest) const override {
+        return !spares_.is_ready() || spares_.is_thin(manifest);
+    }
     std::uint64_t old_bytes_of(const content_hash& chunk) const override {
         return spares_.covers(chunk) ? 0 : std::max(bytes_of(chunk), spares_.bytes_of(chunk));
     }

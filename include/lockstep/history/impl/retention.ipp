@@ -21,6 +21,7 @@ struct retention::choice {
     std::uint64_t bytes_max = 0;  ///< for chunks
     std::uint64_t bytes = 0;
     std::set<content_hash> kept{};
+    bool needs_purged = false;
 };
 
 LOCKSTEP_DECL std::vector<std::string> retention::doubts() const {
@@ -47,8 +48,9 @@ LOCKSTEP_DECL void retention::choose(std::vector<content_hash> needed, chosen_ha
     const auto c =
         std::make_shared<choice>(choice{std::move(needed), std::move(done), std::make_shared<purged_contents>(due),
                                         forgotten, survey(limits_, *looked_at_ms_, spared_)});
-    records_.fill(c->purged, [this, c](bool knows_purged) {
+    records_.fill(c->purged, [this, c, is_purge = !due.empty()](bool knows_purged) {
         if (!knows_purged) return c->done(std::nullopt);
+        if (is_purge) last_purged_ = c->purged;
         records_.for_each([c](const stored_record& r) { c->found.add(r); },
                           [this, c](bool is_read) { is_read ? weigh_needed(c) : c->done(std::nullopt); });
     });
@@ -71,7 +73,8 @@ LOCKSTEP_DECL void retention::drop_records(const std::shared_ptr<choice>& c) {
     const log_index last_kept = spares ? spared_ : log_index(UINT64_MAX);
     auto job = [c, spare, last_kept, given = spares ? std::nullopt : limits_.bytes_max, snapshot = host_.snapshot(),
                 is_full = gives_way(), retired = host_.retired_bytes(), retired_max = host_.retired_bytes_max(),
-                last_choice = chunk_bytes_.value_or(spare)](archive& a) {
+                last_choice = chunk_bytes_.value_or(spare), tree = host_.committed()](archive& a) {
+        c->needs_purged = c->purged->has_former_among(c->needed, tree);
         std::uint64_t limit = given.value_or(std::max(default_bytes_min, c->found.largest_tree_bytes()));
         const auto free = a.place().free_bytes();
         if (free && (!given || is_full)) {
@@ -90,6 +93,7 @@ LOCKSTEP_DECL void retention::drop_records(const std::shared_ptr<choice>& c) {
         return last;
     };
     records_.run(std::move(job), [this, c](log_index last) {
+        needs_purged_ = c->needs_purged;
         next_expiry_ms_ = c->found.next_expiry_ms();
         if (last > host_.snapshot() && last <= host_.applied()) {
             host_.cut_log(last);

@@ -3,12 +3,21 @@
 #include <lockstep/history/service.hpp>
 
 namespace lockstep::history {
+namespace detail {
+
+inline std::string joined_reasons(const std::vector<std::string>& reasons) {
+    std::string text;
+    for (const std::string& reason : reasons) text += (text.empty() ? "" : "; ") + reason;
+    return text;
+}
+
+}  // namespace detail
 
 LOCKSTEP_DECL service::service(host& node, std::unique_ptr<files> place, const options& limits, std::string directory)
     : host_(node), is_enabled_(limits.enabled), directory_(std::move(directory)),
       records_(node, std::make_shared<archive>(std::move(place), limits.segment_bytes)),
       retention_(node, records_, limits), trees_(node, records_), contents_(node), pages_(node, records_),
-      eraser_(node, [this](log_index index) { erased(index); }), purges_(node, records_) {}
+      eraser_(node, retention_, [this](log_index index) { erased(index); }), purges_(node, records_) {}
 
 LOCKSTEP_DECL void service::start(log_index log_end, unique_function<void()> done) {
     if (!is_enabled_) return done();
@@ -16,7 +25,6 @@ LOCKSTEP_DECL void service::start(log_index log_end, unique_function<void()> don
         eraser_.begin(purged_before);
         retention_.begin();
         retention_.set_purged(purged_before);
-        purges_.purged(host_.self(), purged_before);
         records_.run([directory = directory_](archive& a) { return a.place().is_on_disk_of(directory); },
                      [this](bool is_shared) { shares_disk_ = is_shared; });
         then();
@@ -46,9 +54,18 @@ LOCKSTEP_DECL void service::turn(bool is_directory_full) {
 LOCKSTEP_DECL void service::peer_holds(node_id peer, const holdings_answer& answer) { thin_.handle(peer, answer); }
 
 LOCKSTEP_DECL void service::erased(log_index index) {
-    purges_.purged(host_.self(), index);
+    purges_.purged(host_.self(), index, detail::joined_reasons(host_.purge_obstacles(index)));
     retention_.set_purged(index);
     if (records_.is_open()) records_.run([index](archive& a) { a.note_purged(index); }, [] {});
+}
+
+/// The node that was asked for the purge lists its own open files as holders.
+LOCKSTEP_DECL std::string service::left_by_purge(log_index index) const {
+    if (index == log_index{} || index > purged()) return {};
+    std::vector<std::string> reasons = host_.purge_obstacles(index);
+    for (const kept_file& file : host_.kept_files())
+        if (retention_.has_just_purged(file.hash)) reasons.push_back("a program may have " + file.path + " open");
+    return detail::joined_reasons(reasons);
 }
 
 LOCKSTEP_DECL extent service::range() const {
@@ -78,8 +95,15 @@ LOCKSTEP_DECL void service::tree_at(moment at, unique_function<void(past_tree)> 
 
 LOCKSTEP_DECL void service::open(const folder::entry& file, unique_function<void(past_content)> done) {
     if (!records_.is_open()) return refuse(std::move(done));
-    if (!file.manifest.empty() && host_.may_be_thin(file.size)) return thin_.open(file, std::move(done));
+    if (!file.manifest.empty() && host_.may_be_thin(file.size))
+        return thin_.open(file, thin_contents::sources::any, std::move(done));
     host_.post(alive_.guard([this, file, then = std::move(done)]() mutable { contents_.open(file, std::move(then)); }));
+}
+
+LOCKSTEP_DECL void service::open_copy(const folder::entry& file, unique_function<void(past_content)> done) {
+    const bool is_thin = !file.manifest.empty() && host_.may_be_thin(file.size) && host_.lacks_spare(file.manifest);
+    if (is_thin && records_.is_open()) thin_.open(file, thin_contents::sources::peers, std::move(done));
+    else open(file, std::move(done));
 }
 
 LOCKSTEP_DECL void service::trim(unique_function<void()> done) { eraser_.trim(std::move(done)); }
