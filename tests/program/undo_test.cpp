@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
+#include <thread>
 
 using namespace program_test;
 namespace fs = std::filesystem;
@@ -149,6 +150,40 @@ TEST_CASE("the command that undoes a restore works in a shell, whatever the name
     u.index();
     fs::remove(u.dir / "a\n1");
     CHECK(has(u.said({"restore", "a\n1"}), R"( restore $'a\0121' --at )"));
+}
+
+TEST_CASE("restore points to --at for a file that exists, and proposes no file of a hidden directory") {
+    const undoing u;
+    for (const char* path : {"p/.git/gc.pid", "p/file"}) u.save(path, "first");
+    u.index();
+    fs::remove(u.dir / "p/.git/gc.pid");
+    u.index();
+    std::this_thread::sleep_for(seconds(11));  // ends the run of removals
+    fs::remove_all(u.dir / "p");
+    CHECK(has(u.ask({"restore", "p"}).err, "earlier removals in p/.git are not undone"));
+    u.save("p/file", "edited");
+    const outcome again = u.ask({"restore", "p/file"});
+    CHECK(again.code == 0);
+    CHECK(has(again.err, "use --at"));
+}
+
+TEST_CASE("a moment before the history is refused with the time that the command history shows") {
+    const undoing u;
+    const std::string range = u.said({"history"});
+    const std::string start = range.substr(0, range.find('\n')).substr(range.find("index"));
+    for (const char* command : {"cat", "show", "restore"})
+        CHECK(has(u.ask({command, "file", "--at", "1d"}).err, start));
+}
+
+TEST_CASE("restore gives large files to the node, which deletes those that have a spare") {
+    const undoing u;
+    u.save("file", "small");
+    const std::string first = u.index();
+    u.save("file", std::string(1 << 20, 'x'));
+    std::ofstream(u.dir / ".lockstep/replaced-1") << "of a command that was killed";
+    u.said({"restore", "file", "--at", first});
+    CHECK(!fs::exists(u.dir / ".lockstep/replaced-1"));
+    CHECK(within(seconds(30), [&] { return fs::is_empty(u.dir / ".lockstep/staging"); }));
 }
 
 TEST_CASE("a purged version gives status 3, and nothing in its place") {

@@ -1,6 +1,7 @@
 #include "guarded_directory.hpp"
 
 #include <lockstep/folder/path.hpp>
+#include <lockstep/mirror/local/root.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/impl/attribute_access.hpp>
 
@@ -84,7 +85,7 @@ bool guarded_directory::holds(const std::string& path, const lockstep::file_stat
         return target && lockstep::sha256(lockstep::as_bytes(*target)).to_string() == item.sha256;
     }
     if (seen.type != file_type::regular) return false;
-    const auto file = files_.open_file(**parent, last_name(path), lockstep::open_mode::read, 0);
+    const auto file = open_to_read(path);
     if (!file) return false;
     lockstep::sha256_hasher hash;
     lockstep::byte_buffer piece(static_cast<std::size_t>(std::min<std::uint64_t>(seen.size, hash_step_bytes)));
@@ -96,30 +97,50 @@ bool guarded_directory::holds(const std::string& path, const lockstep::file_stat
     return hash.finish().to_string() == item.sha256;
 }
 
+lockstep::result<guarded_directory::open_file> guarded_directory::open_to_read(const std::string& path) {
+    const auto parent = parent_of(path, use::read);
+    if (!parent) return parent.error();
+    return files_.open_file(**parent, last_name(path), lockstep::open_mode::read, 0);
+}
+
 lockstep::result<> guarded_directory::check_unchanged(const std::string& path, const lockstep::file_status& seen) {
     const auto now = look(path);
     if (!now) return now.error();
     return *now == seen ? lockstep::result<>() : make_error_code(errc::busy);
 }
 
-lockstep::result<> guarded_directory::remove(const std::string& path, const lockstep::file_status& seen) {
+lockstep::result<> guarded_directory::remove(const std::string& path, const old_entry& old) {
     const auto parent = parent_of(path, use::write);
     if (!parent) return parent.error();
-    if (seen.type != file_type::directory) {
-        LOCKSTEP_TRY(check_unchanged(path, seen));
-        return files_.remove_file(**parent, last_name(path));
+    if (old.seen.type != file_type::directory) {
+        LOCKSTEP_TRY(check_unchanged(path, old.seen));
+        if (old.retired_sha256.empty()) return files_.remove_file(**parent, last_name(path));
+        auto retired = retired_files_for(path);
+        return retired ? retired->take(**parent, last_name(path), old.retired_sha256) : retired.error();
     }
     LOCKSTEP_TRY(files_.remove_directory(**parent, last_name(path)));
     final_modes_.erase(path);
     return {};
 }
 
-lockstep::result<> guarded_directory::rename(const std::string& from, const std::string& to, const seen_entry& seen) {
+lockstep::result<> guarded_directory::rename(const std::string& from, const std::string& to,
+                                             const std::optional<old_entry>& old) {
     const auto parent = parent_of(to, use::write);
     if (!parent) return parent.error();
-    if (seen) LOCKSTEP_TRY(check_unchanged(to, *seen));
-    return files_.rename(**parent, last_name(from), **parent, last_name(to),
-                         seen ? lockstep::rename_mode::replace : lockstep::rename_mode::no_replace);
+    return move_to(to, old, **parent, last_name(from));
+}
+
+lockstep::result<> guarded_directory::move_to(const std::string& path, const std::optional<old_entry>& old,
+                                              const directory& from, std::string_view name) {
+    const auto parent = parent_of(path, use::write);
+    if (!parent) return parent.error();
+    const auto how = old ? lockstep::rename_mode::replace : lockstep::rename_mode::no_replace;
+    const auto overwrite = [&] { return files_.rename(from, name, **parent, last_name(path), how); };
+    if (old) LOCKSTEP_TRY(check_unchanged(path, old->seen));
+    if (!old || old->retired_sha256.empty()) return overwrite();
+    auto retired = retired_files_for(path);
+    if (!retired) return retired.error();
+    return retired->take_replaced(**parent, last_name(path), old->retired_sha256, overwrite);
 }
 
 lockstep::result<> guarded_directory::make_directory(const std::string& path, std::uint32_t mode) {
@@ -166,6 +187,27 @@ bool guarded_directory::may_stage_in(const directory& control) {
     return files_.keep_private(control, "", lockstep::others_write).has_value();
 }
 
+/// The node's `.lockstep` on the volume of `path`.
+lockstep::result<guarded_directory::directory> guarded_directory::control_of(const std::string& path) {
+    const auto volume = volume_of(std::string(lockstep::folder::split_last(path).first));
+    if (!volume) return volume.error();
+    if (staging_ && staging_->volume == *volume && staging_->was_made) return make_error_code(errc::not_found);
+    auto control = files_.open_directory_at(*top_, lockstep::folder::join(*volume, lockstep::folder::reserved_name));
+    if (control && !may_stage_in(*control)) return make_error_code(errc::permission_denied);
+    return control;
+}
+
+lockstep::result<retired_files> guarded_directory::retired_files_for(const std::string& path) {
+    using lockstep::sync::staging_name;
+    auto control = control_of(path);
+    if (!control) return control.error();
+    const auto made = files_.make_directory(*control, staging_name, 0700);
+    if (made) give_owner(*control, staging_name);
+    auto opened = files_.open_directory_at(*control, staging_name);
+    if (!opened) return opened.error();
+    return retired_files(files_, std::move(*control), std::move(*opened));
+}
+
 lockstep::result<> guarded_directory::enter_volume(const std::string& volume) {
     if (staging_ && staging_->volume == volume) return {};
     leave_volume();
@@ -182,6 +224,9 @@ lockstep::result<> guarded_directory::enter_volume(const std::string& volume) {
     const auto items = files_.list(staging_->control);
     if (!items) return items.error();
     for (const lockstep::directory_item& item : *items) {
+        if (item.name.starts_with(retired_files::left_over_prefix))
+            if (auto retired = retired_files_for(lockstep::folder::join(volume, lockstep::folder::reserved_name)))
+                std::ignore = retired->take(staging_->control, item.name, {});
         if (!item.name.starts_with(staged_prefix)) continue;
         const auto status = files_.status_at(staging_->control, item.name);
         if (status && files_.clock_ns() - status->ctime_ns > staged_age_max_ns)
@@ -240,17 +285,17 @@ lockstep::result<> guarded_directory::name_staged(const directory& parent, std::
 
 /// Saves as an editor does: under a temporary name beside the file, which keeps its group and goes to this user.
 lockstep::result<> guarded_directory::replace_with_unnamed(const directory& parent, const std::string& path,
-                                                           const seen_entry& seen) {
+                                                           const old_entry& old) {
     // Another user could put any file under the temporary name, and root would change that file's owner.
     if (::geteuid() == 0) return make_error_code(errc::foreign_owner);
     const std::string name(last_name(path)), beside = "." + staged_name_;
-    struct ::stat old {};
-    if (staged_file_ && ::fstatat(parent.native_handle(), name.c_str(), &old, AT_SYMLINK_NOFOLLOW) == 0)
-        if (::fchown(staged_file_->native_handle(), static_cast<::uid_t>(-1), old.st_gid) != 0)
+    struct ::stat former {};
+    if (staged_file_ && ::fstatat(parent.native_handle(), name.c_str(), &former, AT_SYMLINK_NOFOLLOW) == 0)
+        if (::fchown(staged_file_->native_handle(), static_cast<::uid_t>(-1), former.st_gid) != 0)
             return make_error_code(errc::owner_not_kept);
     LOCKSTEP_TRY(name_staged(parent, beside));
     const lockstep::error_code why = files_.copy_attributes(parent, name, parent, beside).error();
-    const auto placed = why && why != errc::owner_not_kept ? lockstep::result<>(why) : rename(beside, path, seen);
+    const auto placed = why && why != errc::owner_not_kept ? lockstep::result<>(why) : rename(beside, path, old);
     if (!placed) std::ignore = files_.remove_file(parent, beside);
     return placed;
 }
@@ -270,6 +315,17 @@ lockstep::result<> guarded_directory::append(std::string_view bytes) {
     return {};
 }
 
+lockstep::result<> guarded_directory::append_all_of(const open_file& source) {
+    lockstep::byte_buffer piece(hash_step_bytes);
+    while (staged_bytes_ < staged_item_.size) {
+        const auto count = files_.read_at(source, staged_bytes_, piece);
+        if (!count) return count.error();
+        if (*count == 0) return make_error_code(errc::truncated);
+        LOCKSTEP_TRY(append(lockstep::as_text(lockstep::byte_view(piece).first(*count))));
+    }
+    return {};
+}
+
 lockstep::result<> guarded_directory::seal() {
     if (staged_hash_.finish().to_string() != staged_item_.sha256) return make_error_code(errc::corrupt);
     if (!staged_file_) return staging_ ? name_staged(staging_->control, staged_name_) : lockstep::result<>();
@@ -279,20 +335,18 @@ lockstep::result<> guarded_directory::seal() {
     return {};
 }
 
-lockstep::result<> guarded_directory::install(const std::string& path, const seen_entry& seen) {
+lockstep::result<> guarded_directory::install(const std::string& path, const std::optional<old_entry>& old) {
     const auto parent = parent_of(path, use::write);
     if (!parent) return parent.error();
-    if (!staging_) return seen ? replace_with_unnamed(**parent, path, seen) : name_staged(**parent, last_name(path));
+    if (!staging_) return old ? replace_with_unnamed(**parent, path, *old) : name_staged(**parent, last_name(path));
     const directory& control = staging_->control;
-    if (seen) {
+    if (old) {
         LOCKSTEP_TRY(files_.copy_attributes(**parent, last_name(path), control, staged_name_));
-        LOCKSTEP_TRY(check_unchanged(path, *seen));
     } else {
         give_owner(control, staged_name_);
         LOCKSTEP_TRY(files_.inherit_attributes(**parent, control, staged_name_));
     }
-    return files_.rename(control, staged_name_, **parent, last_name(path),
-                         seen ? lockstep::rename_mode::replace : lockstep::rename_mode::no_replace);
+    return move_to(path, old, control, staged_name_);
 }
 
 void guarded_directory::finish(const std::function<void(const std::string&, lockstep::error_code)>& failed) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "history_client.hpp"
+#include "retired_files.hpp"
 
 #include <lockstep/os/posix_file_system.hpp>
 
@@ -19,6 +20,13 @@ namespace program {
 class guarded_directory {
 public:
     using seen_entry = std::optional<lockstep::file_status>;  ///< nothing if the path is free
+    using open_file = lockstep::os::posix_file_system::file;
+
+    /// An entry that is to be replaced or removed.
+    struct old_entry {
+        lockstep::file_status seen;
+        std::string retired_sha256{};  ///< the hash of a file that the node is to keep; empty to delete the entry
+    };
 
     /// Until this has succeeded, look() finds nothing, and nothing else may be called.
     lockstep::result<> open(lockstep::result<lockstep::os::posix_file_system::directory> top);
@@ -29,11 +37,14 @@ public:
     lockstep::result<seen_entry> look(const std::string& path);
     /// Whether the entry has the type and content of `item`. Reads all of a file.
     bool holds(const std::string& path, const lockstep::file_status& seen, const tree_item& item);
+    lockstep::result<open_file> open_to_read(const std::string& path);
+    /// Whether this process may hand the file to the node. Not if `.lockstep` is another user's.
+    bool can_retire(const std::string& path) { return control_of(path).has_value(); }
 
     /// These fail with errc::busy if a file or link is no longer as it was `seen`.
-    lockstep::result<> remove(const std::string& path, const lockstep::file_status& seen);
+    lockstep::result<> remove(const std::string& path, const old_entry& old);
     /// Both paths are in the same directory.
-    lockstep::result<> rename(const std::string& from, const std::string& to, const seen_entry& seen);
+    lockstep::result<> rename(const std::string& from, const std::string& to, const std::optional<old_entry>& old);
 
     lockstep::result<> make_directory(const std::string& path, std::uint32_t mode);
     lockstep::result<> set_directory_mode(const std::string& path, std::uint32_t mode);
@@ -42,9 +53,10 @@ public:
     /// install(). It may be abandoned at any step. If `.lockstep` is another user's, the file is built without a name.
     lockstep::result<> stage(const std::string& path, const tree_item& item);
     lockstep::result<> append(std::string_view bytes);
+    lockstep::result<> append_all_of(const open_file& source);
     /// Fails with errc::corrupt if the bytes are not those of the item.
     lockstep::result<> seal();
-    lockstep::result<> install(const std::string& path, const seen_entry& seen);
+    lockstep::result<> install(const std::string& path, const std::optional<old_entry>& old);
 
     /// Sets the final modes of directories, and removes what is staged. Calls `failed` for each error.
     void finish(const std::function<void(const std::string& path, lockstep::error_code)>& failed);
@@ -57,12 +69,16 @@ private:
     lockstep::result<const directory*> parent_of(const std::string& path, use what_for);
     lockstep::result<> check_unchanged(const std::string& path, const lockstep::file_status& seen);
     lockstep::result<std::string> volume_of(const std::string& path);
+    lockstep::result<directory> control_of(const std::string& path);
+    lockstep::result<retired_files> retired_files_for(const std::string& path);
+    lockstep::result<> move_to(const std::string& path, const std::optional<old_entry>& old, const directory& from,
+                               std::string_view name);
     lockstep::result<> enter_volume(const std::string& volume);
     void leave_volume();
     bool may_stage_in(const directory& control);
     lockstep::result<> stage_unnamed();
     lockstep::result<> name_staged(const directory& parent, std::string_view name);
-    lockstep::result<> replace_with_unnamed(const directory& parent, const std::string& path, const seen_entry& seen);
+    lockstep::result<> replace_with_unnamed(const directory& parent, const std::string& path, const old_entry& old);
     void give_owner(const directory& parent, std::string_view name) const;
 
     lockstep::os::posix_file_system files_;

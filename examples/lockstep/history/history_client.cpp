@@ -26,6 +26,16 @@ std::uint64_t index_of_answer(const node_connection& node, const answer& got) {
     return got.status == 0 ? 0 : lockstep::detail::parse_number(node.header("Lockstep-Index")).value_or(0);
 }
 
+/// The refusal of a moment before the history ends with a time of RFC 3339. People get the form of `lockstep log`.
+answer with_local_time(answer got) {
+    if (got.status != 410) return got;
+    const std::string text = text_of(got.body, "error");
+    const std::size_t last_word = text.rfind(' ') + 1;
+    if (const auto time_ms = lockstep::detail::parse_rfc3339(text.substr(last_word)))
+        got.body["error"] = text.substr(0, last_word) + exact_time_text(*time_ms);
+    return got;
+}
+
 std::string change_text(const lockstep::history::change& change) {
     const std::string end = change.type == lockstep::folder::entry_type::directory ? "/" : "";
     std::string text = lockstep::detail::change_names[static_cast<std::size_t>(change.what)];
@@ -77,7 +87,7 @@ std::string record_text(const lockstep::history::record& record) {
 
 answer read_listing(node_connection& node, const std::string& target,
                     const std::function<void(std::string_view, const boost::json::object&)>& take) {
-    answer got = node.open(target);
+    answer got = with_local_time(node.open(target));
     if (got.status == 200 && !node.read_lines(take)) got.problem = cut_short;
     return got;
 }
@@ -143,7 +153,7 @@ answer read_content(node_connection& node, const std::string& path, const std::s
                     const std::function<void(std::string_view)>& take) {
     using reading = node_connection::reading;
     answer got = node.open(with_query("/file", {{"path", path}, {"at", at}}));
-    if (got.status != 200) return got;
+    if (got.status != 200) return with_local_time(std::move(got));
     std::string piece;
     reading state = reading::more;
     while (state == reading::more) {

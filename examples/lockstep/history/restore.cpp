@@ -150,7 +150,7 @@ int restore_paths(node_connection& node, const history_request& asked) {
     const bool edits = asked.to.empty() && !asked.is_dry;
     if (edits) {
         if (const std::string missing = pass_barrier(node); !missing.empty())
-            return complain(missing + ". Nothing was restored; --to DIR needs no other node");
+            return complain(missing + ". Nothing was restored; --to DIR needs no majority");
     } else if (asked.at.empty() || asked.is_dry) {
         node.post("/barrier?timeout_ms=3000");  // for the edits of a moment ago; these commands work without it
     }
@@ -174,6 +174,8 @@ int restore_paths(node_connection& node, const history_request& asked) {
     restorer::tally made = work.finish();
     made.restored += left_overs;
     print_tally(node.node(), asked, made, now.index);
+    if (made.present != 0)
+        complain("to go back to an older version of a file that exists, use --at: see `lockstep log`", 0);
     if (!plan.earlier_removals.empty()) complain(plan.earlier_removals, 0);
     if (plan.lacks_beginning)
         complain("these removals may have begun in a gap of this node's history: ask another node");
@@ -216,7 +218,7 @@ int resolve_conflict(node_connection& node, const history_request& asked) {
     const auto is_directory = [](const auto& seen) { return seen && seen->type == lockstep::file_type::directory; };
     bool is_done = false;
     if (asked.keeps_copy && *dropped && !is_directory(*kept) && !is_directory(*dropped))
-        is_done = work.is_in_history(loser, **dropped) && work.check(loser, disk.rename(copy, original, *dropped));
+        is_done = work.move_over(copy, original, **dropped);
     else is_done = work.remove_all(loser) && (!asked.keeps_copy || work.check(loser, disk.rename(copy, original, {})));
     if (work.finish().failed != 0 || !is_done) return 1;
 

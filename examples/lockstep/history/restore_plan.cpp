@@ -4,6 +4,7 @@
 
 #include <lockstep/folder/path.hpp>
 
+#include <algorithm>
 #include <set>
 #include <vector>
 
@@ -41,10 +42,22 @@ int read_runs(node_connection& node, const std::string& path, removal_run& lates
     return got.problem.empty() && got.status == 200 ? 0 : complain_of(got);
 }
 
+/// The topmost directory above `path` whose name starts with a dot. Empty if there is none.
+std::string hidden_directory_of(const std::string& path) {
+    const std::size_t end = path.find('/', ("/" + path).find("/."));
+    return end == std::string::npos ? std::string() : path.substr(0, end);
+}
+
+/// Proposes no path in a directory such as `.git`, where programs remove their own files.
 std::string earlier_removals_text(const removal_run& run) {
     const auto removed = run.removed();
     if (removed.empty()) return {};
-    const auto& [path, index] = *removed.begin();
+    const auto visible = std::ranges::find_if(
+        removed, [&](const auto& one) { return hidden_directory_of(run.present_path(one.first)).empty(); });
+    if (visible == removed.end())
+        return "earlier removals in " + hidden_directory_of(run.present_path(removed.begin()->first)) +
+               " are not undone: see `lockstep log`";
+    const auto& [path, index] = *visible;
     return "earlier removals are not undone: " + shown_path(run.present_path(path)) +
            (removed.size() == 1 ? "" : " and " + std::to_string(removed.size() - 1) + " more") +
            ". Name such a path, or use --at " + std::to_string(index);

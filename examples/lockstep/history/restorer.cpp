@@ -4,9 +4,12 @@
 
 #include <lockstep/folder/path.hpp>
 #include <lockstep/http/history_json.hpp>
+#include <lockstep/http/wording/figures.hpp>
 #include <lockstep/http/wording/json_fields.hpp>
 #include <lockstep/member/node_names.hpp>
+#include <lockstep/spares/options.hpp>
 
+#include <algorithm>
 #include <csignal>
 #include <filesystem>
 #include <set>
@@ -33,6 +36,13 @@ std::string silence_text(const answer& got) {
     return ", and " + lockstep::nodes_text(silent) + " did not answer";
 }
 
+/// Tells whether the node would send a content, without reading it. Only a GET tells the reason of a refusal.
+answer try_content(node_connection& node, const std::string& path, const std::string& at) {
+    const std::string target = with_query("/file", {{"path", path}, {"at", at}});
+    const answer got = node.head(target);
+    return got.status == 410 ? node.open(target) : got;
+}
+
 }  // namespace
 
 restorer::restorer(node_connection& node, const history_request& asked, guarded_directory& disk, tree_items current)
@@ -46,21 +56,32 @@ restorer::restorer(node_connection& node, const history_request& asked, guarded_
 }
 
 void restorer::restore(const restore_plan& plan) {
-    std::set<std::string, std::less<>> missing;  // paths that could not be made; only the topmost are named
+    moved_.expect(plan, current_);
+    path_set missing;  // paths that could not be made; only the topmost are named
     auto unread = plan.wanted.begin();
     for (const auto& [path, wanted] : plan.wanted) {
         if (!asked_.is_dry && unread != plan.wanted.end() && unread->first == path)
             unread = ahead_.read(unread, plan.wanted.end(), current_);
         if (is_stopped()) return;
         if (missing.contains(lockstep::folder::split_last(path).first) || !place(path, wanted)) missing.insert(path);
+        else moved_.placed(path, wanted.item);
     }
-    if (!asked_.deletes) return;
-    // Removals come last: a newer name may hold the only copy of a content that was to be restored.
+    if (asked_.deletes) remove_newer(plan, std::move(missing));
+}
+
+/// A newer file may be all that is left of a content that was not restored, perhaps in another form.
+void restorer::remove_newer(const restore_plan& plan, path_set missing) {
     std::vector<std::string> newer;
     for (const auto& [path, item] : current_) {
         if (plan.wanted.contains(path)) continue;
         if (missing.contains(lockstep::folder::split_last(path).first)) missing.insert(path);
         else newer.push_back(path);
+    }
+    const auto is_awaited = [this](const std::string& path) { return moved_.is_awaited(current_.at(path)); };
+    if (!newer.empty() && (has_missed_content_ || std::ranges::any_of(newer, is_awaited))) {
+        complain(counted(newer.size(), "newer path stays", "newer paths stay") +
+                 " despite --delete, since some files cannot be restored");
+        return;
     }
     for (auto at = newer.rbegin(); at != newer.rend() && !is_stopped(); ++at) remove(*at);
 }
@@ -95,25 +116,29 @@ bool restorer::replace(const std::string& path, const wanted_item& wanted, const
     const bool is_as_wanted = is_known && known->second == wanted.item;
     if (is_as_wanted && seen.size == wanted.item.size && seen.mtime_ns == wanted.item.mtime_ns) return true;
     if ((is_as_wanted || !is_known) && disk_.holds(path, seen, wanted.item)) return true;
-    if (!is_in_history(path, seen)) return false;
+    const auto old = release(path, seen);
+    if (!old) return false;
     bool has_entries = false;
     for_each_below(current_, path, [&](const std::string&, const tree_item&) { has_entries = true; });
     if (has_entries && !asked_.deletes)
         return fail(path, "it is a directory with newer files, which stay without --delete");
-    return create(path, wanted, seen);
+    return create(path, wanted, old);
 }
 
-bool restorer::create(const std::string& path, const wanted_item& wanted, seen_entry seen) {
-    if (!wanted.item.is_directory() && !fetch(path, wanted)) return false;
-    if (seen && (wanted.item.is_directory() || seen->type == lockstep::file_type::directory)) {
+bool restorer::create(const std::string& path, const wanted_item& wanted, std::optional<old_entry> old) {
+    if (!wanted.item.is_directory() && !fetch(path, wanted)) {
+        has_missed_content_ = true;
+        return false;
+    }
+    if (old && (wanted.item.is_directory() || old->seen.type == lockstep::file_type::directory)) {
         const std::uint64_t failed = tally_.failed;
         if (!remove_all(path))
             return !is_stopped() && tally_.failed == failed && fail(path, "it could not be replaced");
-        seen.reset();
+        old.reset();
     }
     if (asked_.is_dry) return done("restore", path, tally_.restored);
     const auto made =
-        wanted.item.is_directory() ? disk_.make_directory(path, wanted.item.mode) : disk_.install(path, seen);
+        wanted.item.is_directory() ? disk_.make_directory(path, wanted.item.mode) : disk_.install(path, old);
     return check(path, made) && done("restore", path, tally_.restored);
 }
 
@@ -123,7 +148,9 @@ bool restorer::fetch(const std::string& path, const wanted_item& wanted) {
     if (!asked_.is_dry && !check(path, disk_.stage(path, wanted.item))) return false;
     if (const std::string* const bytes = ahead_.find(wanted.item))
         return check(path, disk_.append(*bytes)) && check(path, disk_.seal());
-    const answer got = asked_.is_dry ? node_.head(with_query("/file", {{"path", wanted.source}, {"at", at}}))
+    if (const auto* const file = moved_.find(wanted.item))
+        return asked_.is_dry || (check(path, disk_.append_all_of(*file)) && check(path, disk_.seal()));
+    const answer got = asked_.is_dry ? try_content(node_, wanted.source, at)
                                      : read_content(node_, wanted.source, at, [&](std::string_view piece) {
                                            if (written) written = disk_.append(piece);
                                        });
@@ -163,14 +190,39 @@ bool restorer::remove(const std::string& path) {
     const auto seen = disk_.look(path);
     if (!seen) return check(path, seen.error());
     if (!*seen) return true;
-    if (!is_in_history(path, **seen)) return false;
-    const auto removed = asked_.is_dry ? lockstep::result<>() : disk_.remove(path, **seen);
+    const auto old = release(path, **seen);
+    if (!old) return false;
+    const auto removed = asked_.is_dry ? lockstep::result<>() : disk_.remove(path, *old);
     current_.erase(path);
     if (!removed && removed.error() == lockstep::errc::not_empty) {
         complain(shown_path(path) + " stays, since it holds files that are not in the history");
         return false;
     }
     return check(path, removed) && done("remove", path, tally_.removed);
+}
+
+bool restorer::move_over(const std::string& from, const std::string& to, const lockstep::file_status& seen) {
+    const auto old = release(to, seen);
+    return old && check(to, disk_.rename(from, to, old));
+}
+
+/// A large file is retired even if it has a spare, since the node may drop that at any time.
+std::optional<restorer::old_entry> restorer::release(const std::string& path, const lockstep::file_status& seen) {
+    if (!is_in_history(path, seen)) return std::nullopt;
+    if (seen.type != lockstep::file_type::regular) return old_entry{seen};
+    const tree_item& item = current_.at(path);
+    if (moved_.is_awaited(item))
+        if (auto file = disk_.open_to_read(path)) moved_.keep(item, std::move(*file));
+    if (item.size < lockstep::spares::options{}.thin_bytes_min) return old_entry{seen};
+    if (disk_.can_retire(path)) return old_entry{seen, item.sha256};
+    return has_other_copy(path) ? std::optional(old_entry{seen}) : std::nullopt;
+}
+
+bool restorer::has_other_copy(const std::string& path) {
+    const answer got = node_.get(with_query("/copy", {{"path", path}}));
+    if (!got.problem.empty()) return fail(path, got.problem);
+    return got.status == 200 || fail(path, "it may be the last copy" + silence_text(got) +
+                                               ". It stays: give the command as root or as the node's user");
 }
 
 bool restorer::is_in_history(const std::string& path, const lockstep::file_status& seen) {

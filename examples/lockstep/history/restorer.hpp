@@ -1,12 +1,15 @@
 // Brings a directory to a state of the history. It overwrites and removes only what the cluster has, since only that is
-// in the history afterwards.
+// in the history afterwards. It never deletes the last copy of a thin file.
 #pragma once
 
 #include "guarded_directory.hpp"
+#include "moved_contents.hpp"
 #include "restore_plan.hpp"
 #include "small_contents.hpp"
 
 #include <cstdint>
+#include <optional>
+#include <set>
 #include <string>
 
 namespace program {
@@ -26,19 +29,25 @@ public:
     void restore(const restore_plan& plan);
     /// Removes the current paths at and below `top`, unless it holds others too. Returns whether all are gone.
     bool remove_all(const std::string& top);
-    /// Whether the entry may be overwritten or removed. Complains if not.
-    bool is_in_history(const std::string& path, const lockstep::file_status& seen);
+    /// Renames a file or link over another in the same directory. Returns whether it did.
+    bool move_over(const std::string& from, const std::string& to, const lockstep::file_status& seen);
     /// Counts and names an error. Returns whether there was none.
     bool check(const std::string& path, const lockstep::result<>& outcome);
     tally finish();
 
 private:
-    using seen_entry = guarded_directory::seen_entry;
+    using old_entry = guarded_directory::old_entry;
+    using path_set = std::set<std::string, std::less<>>;
 
+    void remove_newer(const restore_plan& plan, path_set missing);
+    /// Call before an entry is overwritten or removed. Complains, and returns nothing, if the history would lack it.
+    std::optional<old_entry> release(const std::string& path, const lockstep::file_status& seen);
+    bool is_in_history(const std::string& path, const lockstep::file_status& seen);
+    bool has_other_copy(const std::string& path);
     bool place(const std::string& path, const wanted_item& wanted);
     bool leave_in_place(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen);
     bool replace(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen);
-    bool create(const std::string& path, const wanted_item& wanted, seen_entry seen);
+    bool create(const std::string& path, const wanted_item& wanted, std::optional<old_entry> old);
     bool fetch(const std::string& path, const wanted_item& wanted);
     bool holds_unknown(const std::string& top);
     bool remove(const std::string& path);
@@ -51,7 +60,9 @@ private:
     guarded_directory& disk_;
     tree_items current_;
     small_contents ahead_;
+    moved_contents moved_;
     tally tally_;
+    bool has_missed_content_ = false;
     bool is_hopeless_ = false;  ///< the node is gone, or the disk is full
 };
 

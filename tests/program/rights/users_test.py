@@ -131,6 +131,23 @@ class Commands(Host):
         self.start_unit("shared")
         root.does("lockstep barrier shared")
 
+    def test_the_admin_group_removes_a_thin_file_only_beside_a_copy(self) -> None:
+        def status() -> dict:
+            return json.loads(root.does("cd shared; lockstep history trim >/dev/null; lockstep status --json"))
+
+        if root.tries("echo x >original; cp --reflink=always original clone").returncode == 0:
+            self.skipTest("no file is thin where files can be cloned")
+        root.does("mkdir -p other")
+        self.start_unit("shared", "--spare-max 0")
+        peer = self.start_unit("other", self.join("shared"))
+        index = status()["applied"]
+        admin.does("cd shared; for name in a b; do head -c 1M /dev/urandom >$name; done")
+        until("both are thin", lambda: status()["thin_files"] == 2)
+        admin.does(f"cd shared; lockstep restore a --at {index} --delete; test ! -e a")
+        peer.stop()
+        admin.is_refused(f"lockstep -C shared restore b --at {index} --delete", "may be the last copy")
+        root.does(f"cd shared; cp b ..; lockstep restore b --at {index} --delete; lockstep restore b; cmp b ../b")
+
 
 class Team(Host):
     def setUp(self) -> None:
