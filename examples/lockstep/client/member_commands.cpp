@@ -2,6 +2,7 @@
 #include "../commands.hpp"
 #include "../printable.hpp"
 #include "admin_client.hpp"
+#include "lost_undo.hpp"
 #include "members_text.hpp"
 
 #include <lockstep/http/query.hpp>
@@ -165,6 +166,8 @@ int change_members(const node_target& node, lockstep::member_change change, std:
     const std::string name = words_for(change.kind).name;
     const auto step = change.kind == change_kind::promote ? promotion_step : change_step;
     await_start(node);
+    const lockstep::node_id leaving = change.kind == change_kind::remove ? change.node : change.replaces;
+    const auto undo = leaving == lockstep::no_node ? std::nullopt : std::optional(lost_undo(node, leaving));
     const auto deadline = steady_clock::now() + timeout;
     // A transfer to any voter must not be repeated once it has happened.
     const std::uint64_t old_leader = !goes_on && change.node == lockstep::no_node ? known_leader(node) : 0;
@@ -174,6 +177,7 @@ int change_members(const node_target& node, lockstep::member_change change, std:
         const answer got = post(node, change_request(change, wait), wait + std::chrono::seconds(10));
         if (!got.problem.empty()) return complain(got.problem);
         if (got.body.contains("warning")) complain(text_of(got.body, "warning"));
+        if (const std::string loss = undo && got.status == 200 ? undo->warning() : ""; !loss.empty()) complain(loss);
         if (got.status == 200) return report_change(node, change);
         if (got.status != 504) return complain(unexpected_answer_text(node, got));
         const std::uint64_t leader = old_leader == 0 ? 0 : known_leader(node);
