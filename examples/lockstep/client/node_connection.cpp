@@ -100,8 +100,8 @@ answer node_connection::post(const std::string& target, std::chrono::millisecond
 
 answer node_connection::head(const std::string& target) { return begin("HEAD", target, silence_max); }
 
-answer node_connection::open(const std::string& target) {
-    answer got = begin("GET", target, silence_max);
+answer node_connection::open(const std::string& target, const char* method) {
+    answer got = begin(method, target, silence_max);
     return got.status == 200 ? got : finish(std::move(got));
 }
 

@@ -45,8 +45,8 @@ public:
     /// Tells whether a GET would succeed. The body of an error is missing, too.
     answer head(const std::string& target);
 
-    /// Sends a GET. With status 200, it reads only the header, and leaves the body to the functions below.
-    answer open(const std::string& target);
+    /// Sends a request. With status 200, it reads only the header, and leaves the body to the functions below.
+    answer open(const std::string& target, const char* method = "GET");
     /// Sends a GET without waiting, if the connection is open and free. The next call must be get() or open() with this
     /// target.
     void send_ahead(const std::string& target);

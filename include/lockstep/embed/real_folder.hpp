@@ -47,6 +47,7 @@ public:
     }
     lockstep::history::reader& history() override { return node_.history(); }
     lock_service& locks() override { return node_.locks(); }
+    result<std::shared_ptr<verification>> verify(const std::string& path) override { return node_.verify(path); }
 
     invite_result invite(node_id replaces, newcomer_role role) override { return node_.invite(replaces, role); }
     std::uint64_t change_members(const member_change& change, duration timeout,

@@ -73,6 +73,7 @@ inline void write_files(metrics_writer& out, const node_status& s) {
               std::chrono::milliseconds(s.history_oldest_ms));
     out.gauge("conflict_copies", "Conflict copies of the last day that still exist.", s.conflict_copies.size());
     out.gauge("aside_files", "Local versions that a reader keeps in .lockstep/aside.", s.aside.count);
+    out.gauge("damaged_files", "Damaged files on this node that are not repaired yet.", s.damaged.count);
     out.begin("gauge", "problem_paths", "Paths on this node that need a person.");
     out.sample("kind", "held", s.held.count);
     out.sample("kind", "ignore_error", !s.ignore_error.empty());
@@ -92,6 +93,7 @@ inline void write_locks(metrics_writer& out, const node_status& s) {
 inline void write_totals(metrics_writer& out, const node_status& s) {
     out.counter("commands_total", "Applied commands.", s.commands);
     out.counter("conflicts_total", "Applied commands that made a conflict copy.", s.conflicts);
+    out.counter("damages_found_total", "Damaged files that were found on this node.", s.damages_found);
     out.counter("leader_changes_total", "Times that this node learned of a leader.", s.leader_changes);
     out.counter("snapshots_installed_total", "Snapshots taken from another node.", s.installs);
     out.counter("rescans_total", "Scans of the whole directory.", s.rescans);

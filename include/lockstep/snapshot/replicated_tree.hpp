@@ -134,6 +134,8 @@ public:
     /// Whether this node has had every content of the tree at `index` or later. If not, starts to check and to fetch.
     /// Precondition: `index` is applied.
     bool audit(log_index index) {
+        if (failed_reads_ != spares().failed_reads()) audit_.doubt();
+        failed_reads_ = spares().failed_reads();
         if (!audit_.has_passed(index) && !audit_.under_way())
             audit_.begin(state_.applied().index, committed(), state_.newest_snapshot().tree, rt_.now());
         return spares().may_lose_member() && audit_.has_passed(index);
@@ -285,6 +287,7 @@ private:
     tree_spares<Member, applied_type, Runtime, FileSystem, keeper_type> spares_;
     tree_history<Member, applied_type, Runtime, FileSystem, keeper_type> history_;
     std::vector<folder::entry> former_;  ///< scratch for apply()
+    std::uint64_t failed_reads_ = 0;     ///< of the spares, at the last audit()
     time_point yield_again_at_{};
     lifetime alive_;
 };

@@ -153,7 +153,7 @@ public:
             const bool is_new = records_.try_emplace({after->hash, id}, read_at).second;
             known_content* const c = find_by_hash(after->hash);
             if (!c) return;
-            std::erase_if(c->failed, [](const place& p) { return p.in == area::directory; });
+            if (!after->suspect) std::erase_if(c->failed, [](const place& p) { return p.in == area::directory; });
             for (const place& at : c->extras)
                 if (is_new && extras_.at(at).what == role::shelved) fresh.restored.insert(at);
             if (is_new && !c->is_packed && !c->is_released) fresh.to_list.insert(c->manifest);

@@ -16,9 +16,11 @@ struct context {
     std::map<std::string, bool> clones{};               ///< for each volume that was tried, whether it can clone files
     time_point try_clones_at = never;                   ///< on the volumes that could not
     std::map<std::string, std::uint64_t> free_bytes{};  ///< of each volume, at the last sweep
-    std::set<content_hash> suspects{};                  ///< the manifests of contents with a failed place
-    std::set<place> vanishing{};                        ///< files that are being deleted; a sweep may still find them
-    bool is_active = false;                             ///< the cluster allows thin files
+    /// The manifests of contents with a failed place. Each has the ids of its failed user files, which may move.
+    std::map<content_hash, std::set<entry_id>> suspects{};
+    std::uint64_t failed_reads = 0;  ///< of contents of the tree
+    std::set<place> vanishing{};     ///< files that are being deleted; a sweep may still find them
+    bool is_active = false;          ///< the cluster allows thin files
     bool follows_mirror = false;
     lifetime alive{};
 
@@ -72,7 +74,10 @@ struct context {
         if (!c || catalog::has_failed(*c, at) || std::ranges::count(known.places_of(*c), at) == 0) return;
         sometimes(probe::source_file_failed);
         c->failed.push_back(at);
-        suspects.insert(manifest);
+        if (!c->entries.empty()) ++failed_reads;
+        std::set<entry_id>& ids = suspects[manifest];
+        for (const catalog::user_file& file : known.user_files(c->hash))
+            if (file.at == at) ids.insert(file.record.id);
         known.fresh.has_lost_place = known.fresh.has_changed = true;
         node.turn_soon();
     }

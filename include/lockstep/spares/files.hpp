@@ -31,6 +31,10 @@ public:
     virtual ~source_file() = default;
     virtual result<std::size_t> read_at(std::uint64_t offset, std::span<std::byte> into) = 0;
     virtual result<file_status> status() = 0;
+    /// False also if the kernel cannot tell.
+    virtual bool has_writers() = 0;
+    /// Asks the kernel to read the first `bytes` from the disk again.
+    virtual void release_cache(std::uint64_t bytes) = 0;
 };
 
 /// Calls for one file must not overlap.

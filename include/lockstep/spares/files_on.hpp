@@ -125,6 +125,13 @@ private:
             return fs.read_at(file, at, into);
         }
         result<file_status> status() override { return fs.status(file); }
+        bool has_writers() override {
+            const auto writers = fs.has_writers(file);
+            return writers && *writers;
+        }
+        void release_cache([[maybe_unused]] std::uint64_t bytes) override {
+            if constexpr (releases_cache<FileSystem>) fs.release_cache(file, 0, bytes);
+        }
 
         FileSystem& fs;
         file_type file;

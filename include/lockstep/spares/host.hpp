@@ -5,6 +5,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/mirror/local/local_tree.hpp>
+#include <lockstep/mirror/local/path_state.hpp>
 #include <lockstep/raft/configuration.hpp>
 #include <lockstep/spares/files.hpp>
 #include <lockstep/spares/options.hpp>
@@ -30,6 +31,9 @@ public:
     virtual std::vector<sync::retired_file> displaced() const = 0;
     /// The file differs from its record, although its timestamps do not.
     virtual void distrust(const sync::local_record& record) = 0;
+    virtual void standing_of(const std::string& path, unique_function<void(path_standing)> done) = 0;
+    /// What keeps the node from committing or writing edits, such as "a leader". Empty if nothing does.
+    virtual std::string waiting_for() const = 0;
     /// Offers a file that is about to be deleted. After `true`, the mirror owns it.
     virtual bool adopt_twin(const sync::retired_file& file) = 0;
     virtual void drop_twins() = 0;

@@ -5,9 +5,11 @@
 #pragma once
 
 #include <lockstep/base/config.hpp>
+#include <lockstep/mirror/local/status.hpp>
 #include <lockstep/spares/held_versions.hpp>
 #include <lockstep/spares/host.hpp>
 #include <lockstep/spares/options.hpp>
+#include <lockstep/spares/verification.hpp>
 
 namespace lockstep::spares {
 
@@ -37,8 +39,18 @@ public:
     virtual void set_budget(std::optional<std::uint64_t> bytes) = 0;
     /// Drops and makes spares without the usual pauses, and removes twins. `done` may run inside the call.
     virtual void apply_budget(unique_function<void()> done) = 0;
-    /// Call repeatedly while a member is to be dropped. False until the last data member has all spares.
+    /// Call repeatedly while a member is to be dropped. False until the last data member has all spares, and
+    /// while a damaged file has none.
     virtual bool may_lose_member() = 0;
+    /// Rises when a file does not give its content of the tree.
+    virtual std::uint64_t failed_reads() const = 0;
+
+    /// Checks the files at or below `path`. Errors: not_found; would_block until the mirror works.
+    virtual result<std::shared_ptr<verification>> verify(const std::string& path) = 0;
+    /// The damaged files that are not repaired yet.
+    virtual named_paths damaged() const = 0;
+    /// The number of damaged files that were found since the start.
+    virtual std::uint64_t damage_found() const = 0;
 
     virtual spares::status status() const = 0;
     /// Whether this content of the tree is in the directory, and has no spare.

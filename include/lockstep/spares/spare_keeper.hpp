@@ -4,6 +4,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/spares/budget.hpp>
+#include <lockstep/spares/file_check.hpp>
 #include <lockstep/spares/progress_note.hpp>
 #include <lockstep/spares/reads.hpp>
 
@@ -34,7 +35,8 @@ public:
     /// Ignores the budget for a while. Returns whether all contents have their spares.
     bool keep_all() {
         keeps_all_until_ = context_.now() + std::chrono::seconds(30);
-        return totals_.budget == all_spares && totals_.thin_files == 0;
+        return std::ranges::all_of(known_.by_age(),
+                                   [this](const auto& age) { return known_.find(age.second)->is_packed; });
     }
 
     /// Calls `done` once no work is left that can be done now.
@@ -185,8 +187,8 @@ private:
         if (c.is_packed && c.extras.empty()) known_.unlist(c);
         if (c.is_packed) return;
         const bool follows_draft = context_.is_very_large(c.size) && offered_ <= s.sums.budget;
-        const bool is_urgent =
-            c.closed_files != 0 || ((must_keep || follows_draft || !hurried_.empty()) && known_.has_record(c.hash));
+        const bool is_urgent = c.closed_files != 0 || context_.now() < keeps_all_until_ ||
+                               ((must_keep || follows_draft || !hurried_.empty()) && known_.has_record(c.hash));
         if (!is_urgent && context_.now() < refill_at_)
             s.sums.look_again_at = std::min(s.sums.look_again_at, refill_at_);
         else if (s.copies.size() < jobs_max) s.copies.push_back({action::pack, c.manifest, c.version});
@@ -252,12 +254,12 @@ private:
         if (!file) return end(j, errc::not_found);
         const duration age = file->read_at ? context_.now() - *file->read_at : fresh_for;
         if (!file->record.stamps_trusted && age < trusted_within) return end(j, errc::would_block);
-        const bool is_fresh = file->record.stamps_trusted && age < fresh_for;
+        const bool is_fresh = file->record.stamps_trusted && !file->record.suspect && age < fresh_for;
         compare(context_, {file->at, file->record.disk, is_fresh ? chunk_list() : chunks},
                 [this, j, chunks, file](error_code why) {
                     known_content* const still = content_of(j);
                     if (still) known_.list(*still, chunks);
-                    if (why == errc::corrupt) context_.failed(j.manifest, file->at);
+                    if (shows_damage(why)) context_.failed(j.manifest, file->at);
                     if (why || !still) return end(j, why);
                     if (j.what == action::clone) clone(j, *file);
                     else release(j, *file);

@@ -1,14 +1,17 @@
-// Compares files with their manifests: each thin file once in a long time, and any file soon after a failed read.
+// Compares files with their hashes: each thin file once in a long time, and any file soon after a failed read.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>
+#include <lockstep/spares/damaged_files.hpp>
 #include <lockstep/spares/reads.hpp>
+
+#include <variant>
 
 namespace lockstep::spares {
 
 class thin_check {
 public:
-    explicit thin_check(context& shared) : context_(shared) {}
+    thin_check(context& shared, damaged_files& damaged) : context_(shared), damaged_(damaged) {}
 
     /// `is_quiet`: no large file is arriving.
     void turn(bool is_quiet) {
@@ -16,9 +19,10 @@ public:
         if (queue_.empty() && !context_.suspects.empty() && suspects_at_ <= context_.now()) queue_suspects();
         if (queue_.empty() && is_quiet && !known_.by_age().empty()) queue_next();
         while (!is_working_ && !queue_.empty()) {
-            const auto [manifest, at] = queue_.back();
+            const auto next = queue_.back();
             queue_.pop_back();
-            check(manifest, at);
+            if (known_content* const c = known_.find(next.first))
+                std::visit([&](const auto& file) { check(*c, file); }, next.second);
         }
     }
 
@@ -33,12 +37,16 @@ private:
 
     void queue_suspects() {
         suspects_at_ = context_.now() + suspects_pause;
-        for (const content_hash& manifest : std::exchange(context_.suspects, {})) {
+        for (const auto& [manifest, ids] : std::exchange(context_.suspects, {})) {
             known_content* const c = known_.find(manifest);
             if (!c) continue;
             const std::vector<place> present = known_.places_of(*c);
             std::erase_if(c->failed, [&](const place& at) { return std::ranges::count(present, at) == 0; });
-            for (const place& at : c->failed) queue_.emplace_back(manifest, at);
+            for (const place& at : c->failed)
+                if (known_.find_extra(at)) queue_.emplace_back(manifest, at);
+            for (const catalog::user_file& file : known_.user_files(c->hash))
+                if (ids.contains(file.record.id) || catalog::has_failed(*c, file.at))
+                    queue_.emplace_back(manifest, file.record.id);
         }
     }
 
@@ -56,7 +64,8 @@ private:
         position_ = position{next->first, position_->at_ms + pause_ms};
         const known_content& c = *known_.find(next->second);
         if (c.is_packed) return;
-        for (const catalog::user_file& file : known_.user_files(c.hash)) queue_.emplace_back(c.manifest, file.at);
+        for (const catalog::user_file& file : known_.user_files(c.hash))
+            queue_.emplace_back(c.manifest, file.record.id);
         remember();
     }
 
@@ -82,49 +91,55 @@ private:
             lane::chunks, [bytes](files& disk) { return disk.write_note(file_name, bytes); }, [](const result<>&) {});
     }
 
-    void check(const content_hash& manifest, const place& at) {
-        known_content* const c = known_.find(manifest);
-        if (!c) return;
-        if (c->list == 0) return c->failed.clear();
-        sync::known_record record;
-        for (const catalog::user_file& file : known_.user_files(c->hash))
-            if (file.at == at) record = file.record;
-        const extra_file* const extra = known_.find_extra(at);
-        if (!record && (!extra || extra->is_damaged)) return;
+    /// Needs no list of chunks, which a content loses with its new spare.
+    void check(const known_content& c, entry_id id) {
+        const std::vector<catalog::user_file> all = known_.user_files(c.hash);
+        const auto found = std::ranges::find_if(all, [id](const auto& file) { return file.record.id == id; });
+        if (found == all.end()) return;
+        if (damaged_.contains(id)) {  // no use in reading it before its repair
+            context_.suspects[c.manifest].insert(id);
+            return context_.failed(c.manifest, found->at);
+        }
         is_working_ = true;
-        compare(context_, {at, record ? std::optional(record->disk) : std::nullopt, known_.index.chunks(c->list)},
-                [this, manifest, at, record, began = known_.tick()](error_code why) {
+        check_whole(context_, std::make_shared<file_check>(found->at, found->record),
+                    [this, manifest = c.manifest, file = *found](error_code why) {
+                        is_working_ = false;
+                        note(manifest, file.at, why);
+                        damaged_.checked(file.record, why);
+                        const bool has_read_all = !why || shows_damage(why) || why == errc::would_block;
+                        const bool is_outdated = why && known_.local().find(file.record.id) != file.record;
+                        // A scan or a mount will end these retries.
+                        if (!has_read_all || is_outdated) context_.suspects[manifest].insert(file.record.id);
+                    });
+    }
+
+    void check(known_content& c, const place& at) {
+        const extra_file* const extra = known_.find_extra(at);
+        if (!extra || extra->is_damaged) return;
+        if (c.list == 0) return note(c.manifest, at, {});
+        is_working_ = true;
+        compare(context_, {at, std::nullopt, known_.index.chunks(c.list)},
+                [this, manifest = c.manifest, at, began = known_.tick()](error_code why) {
                     is_working_ = false;
-                    const extra_file* const now = known_.find_extra(at);
-                    if (record || (now && now->noted_at < began)) checked(manifest, at, record, why);
+                    extra_file* const now = known_.find_extra(at);
+                    if (!now || now->noted_at > began) return;
+                    note(manifest, at, why);
+                    if (shows_damage(why)) now->is_damaged = true;
+                    else if (why) context_.suspects.try_emplace(manifest);  // a sweep or a mount will end this
                 });
     }
 
-    void checked(const content_hash& manifest, const place& at, const sync::known_record& record, error_code why) {
+    void note(const content_hash& manifest, const place& at, error_code why) {
+        if (why) return context_.failed(manifest, at);
         known_content* const c = known_.find(manifest);
-        if (!c) return;
-        if (!why) {
-            if (std::erase(c->failed, at) != 0) known_.fresh.has_changed = true;
-            return;
-        }
-        context_.failed(manifest, at);
-        const bool is_damaged = why == errc::corrupt || why == errc::io_error;
-        if (!is_damaged) context_.suspects.insert(manifest);  // a scan, a sweep or a mount will end this
-        else if (!record) known_.find_extra(at)->is_damaged = true;
-        else if (record->stamps_trusted) distrust(at, *record);
-    }
-
-    /// The conflict copy alone would look like a user's edit.
-    void distrust(const place& at, const sync::local_record& record) {
-        context_.node.observe({report::level::warning,
-                               at.name + " seems damaged on this node: its bytes differ, although its timestamps do "
-                                         "not. They go into a conflict copy, and the cluster's version returns"});
-        context_.mirror.distrust(record);
+        if (c && std::erase(c->failed, at) != 0) known_.fresh.has_changed = true;
     }
 
     context& context_;
     catalog& known_ = context_.known;
-    std::vector<std::pair<content_hash, place>> queue_;
+    damaged_files& damaged_;
+    /// Manifests, each with a user's file or an extra file.
+    std::vector<std::pair<content_hash, std::variant<entry_id, place>>> queue_;
     std::optional<position> position_;
     time_point suspects_at_{};
     bool is_working_ = false;

@@ -65,7 +65,7 @@ public:
         if (now - progress_at_ >= stall_max) stop();
     }
 
-    /// Call when damaged chunks were found.
+    /// Call when damaged chunks were found, or a file has failed a read.
     void doubt() {
         stop();
         passed_ = {};

@@ -21,8 +21,9 @@ inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
  *   synced: number, files: number, bytes: number, encrypted: boolean, may_fail: number, peers: Peer[],
  *   members: Member[], transfers: Transfer[], held: Problem[], skipped: Problem[], unwritable: Problem[],
  *   conflict_copies: Conflict[], left_over: Problem[], ignore_error: string, warnings: string[], machine: string,
- *   locks: HeldLock[],
- *   counters: {skipped_files: number, unwritable_files: number, conflict_copies: number, left_over: number}}} Status
+ *   locks: HeldLock[], damaged: Problem[],
+ *   counters: {damaged_files: number, skipped_files: number,
+ *     unwritable_files: number, conflict_copies: number, left_over: number}}} Status
  * @typedef {{tone: import("./page-dom.js").Tone, text: string}} NodeLine
  * @typedef {{in_sync: boolean, headline: string, detail: string, catching_up: boolean,
  *   nodes: Record<string, NodeLine>, notes: string[], status: Status}} Overview

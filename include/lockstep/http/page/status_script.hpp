@@ -28,7 +28,7 @@ function showVerdict(tone, headline, detail) {
 function toneOfCluster({ in_sync: isInSync, nodes, status }) {
   if (isInSync) return "good";
   if (status.leader === 0 || status.waiting_for !== "") return "bad";
-  const isStuck = status.held.length + status.unwritable.length + status.skipped.length > 0;
+  const isStuck = status.held.length + status.unwritable.length + status.skipped.length + status.damaged.length > 0;
   const others = status.peers.filter((peer) => peer.kind !== "reader");
   const othersWork = others.every((peer) => ["good", "busy"].includes(nodes[peer.id]?.tone ?? ""));
   return othersWork && !isStuck ? "busy" : "warn";

@@ -20,6 +20,13 @@ public:
         return works() ? node_->mirror()->large_displaced() : std::vector<sync::retired_file>();
     }
     void distrust(const sync::local_record& record) override { node_->mirror()->distrust(record); }
+    void standing_of(const std::string& path, unique_function<void(path_standing)> done) override {
+        node_->mirror()->standing_of(path, std::move(done));
+    }
+    std::string waiting_for() const override {
+        const std::string why = node_->waiting_for();
+        return why.empty() && node_->member.leader() == no_node ? "a leader" : why;
+    }
     bool adopt_twin(const sync::retired_file& file) override { return node_->mirror()->builder().adopt_twin(file); }
     void drop_twins() override {
         if (works()) node_->mirror()->builder().drop_twins();

@@ -6,6 +6,7 @@
 #include <lockstep/spares/content_files.hpp>
 #include <lockstep/spares/service.hpp>
 #include <lockstep/spares/thin_check.hpp>
+#include <lockstep/spares/verify_run.hpp>
 
 namespace lockstep::spares {
 namespace detail {
@@ -33,6 +34,8 @@ public:
             known_.index.set_salt(node_.random());
         }
         context_.follow();
+        damaged_.turn();
+        turn_verifications();
         if (context_.is_active) progress_.turn();
         inventory_.turn();
         for (const place& part : inventory_.take_parts()) drafts_.found(part);
@@ -85,14 +88,30 @@ public:
             return m.first != node_.self() && m.second.kind == member_kind::data &&
                    m.second.goal != raft::member_goal::gone;
         };
-        return std::ranges::any_of(node_.newest_members().members, is_other_data) || keeper_.keep_all();
+        if (std::ranges::none_of(node_.newest_members().members, is_other_data)) return keeper_.keep_all();
+        return !damaged_.may_need_peer();
     }
+    std::uint64_t failed_reads() const override { return context_.failed_reads; }
     spares::status status() const override { return keeper_.status(); }
     bool is_thin(const content_hash& manifest) const override {
         const known_content* const c = known_.find(manifest);
         return c && known_.is_thin(*c);
     }
     std::uint64_t unpacked_bytes() const override { return keeper_.unpacked_bytes(); }
+
+    // --- damage ---
+
+    result<std::shared_ptr<verification>> verify(const std::string& path) override {
+        if (!context_.mirror.works()) return make_error_code(errc::would_block);
+        const auto top = node_.committed().resolve(path);
+        if (!top) return make_error_code(errc::not_found);
+        const auto run = std::make_shared<verify_run>(context_, damaged_, *top);
+        verifications_.push_back(run);
+        return std::shared_ptr<verification>(run);
+    }
+    void found_damage(const sync::local_record& good) override { damaged_.add(good, errc::corrupt); }
+    named_paths damaged() const override { return damaged_.unrepaired(); }
+    std::uint64_t damage_found() const override { return damaged_.found(); }
 
     // --- chunks ---
 
@@ -216,6 +235,12 @@ private:
 
     bool stands_in(const known_content& c) const { return c.is_released && c.list != 0 && known_.is_in_directory(c); }
 
+    void turn_verifications() {
+        std::erase_if(verifications_, [](const auto& run) { return run.expired(); });
+        for (const auto& watched : std::vector(verifications_))  // a handler may begin another one
+            if (const auto run = watched.lock()) run->turn();
+    }
+
     void pass_on_losses() {
         if (std::exchange(known_.fresh.has_lost_place, false) && context_.is_active) {
             node_.doubt_contents();
@@ -235,7 +260,9 @@ private:
     spare_keeper keeper_{context_, progress_};
     arrivals arrivals_{context_, drafts_, keeper_, progress_};
     content_files files_{context_, inventory_};
-    thin_check check_{context_};
+    damaged_files damaged_{context_};
+    thin_check check_{context_, damaged_};
+    std::vector<std::weak_ptr<verify_run>> verifications_;
     time_point doubt_edits_at_ = never;
     bool collects_ = false;
 };
