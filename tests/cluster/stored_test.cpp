@@ -13,7 +13,7 @@ namespace {
 
 struct store_counts {
     std::atomic<int> applies = 0, checkpoints = 0;
-    std::atomic<bool> commit_throws = false, checkpoint_throws = false;
+    std::atomic<bool> commit_throws = false, checkpoint_throws = false, copies_nothing = false, doubles_lines = false;
 };
 std::array<store_counts, 5> counts_by_node;
 
@@ -36,6 +36,7 @@ public:
     answer apply(const command& line) {
         ++counts_.applies;
         lines.push_back(line);
+        if (counts_.doubles_lines) lines.push_back(line);
         return lines.size();
     }
     void commit(const shared_bytes& mark, bool /*durable*/) {
@@ -51,7 +52,7 @@ public:
     auto checkpoint(const fs::path& to) const {
         ++counts_.checkpoints;
         if (counts_.checkpoint_throws) throw std::runtime_error("no copy");
-        fs::create_hard_link(file_, to / "diary");
+        if (!counts_.copies_nothing) fs::create_hard_link(file_, to / "diary");
         return [&to] {
             fs::create_directories(to / "extra/empty");
             std::ofstream(to / "extra/note") << "late";
@@ -76,10 +77,13 @@ public:
     explicit stored_nodes(std::uint64_t founders, std::uint64_t log_bytes_max = 64 << 20)
         : nodes(founders), log_bytes_max_(log_bytes_max) {
         for (store_counts& c : counts_by_node)
-            c.applies = c.checkpoints = c.commit_throws = c.checkpoint_throws = false;
+            c.applies = c.checkpoints = c.commit_throws = c.checkpoint_throws = c.copies_nothing = c.doubles_lines =
+                false;
         for (std::uint64_t id = 1; id <= founders; ++id) run(id);
         for (std::uint64_t id = 1; id <= founders; ++id) lines(id);
     }
+
+    ~stored_nodes() { apply_gate.open(); }
 
     void run(std::uint64_t id, const std::string& found_anew = {}) {
         cluster_options o = options(id);
@@ -102,8 +106,10 @@ public:
     fs::path store(std::uint64_t id) const { return fs::path(directory(id)) / "store"; }
     /// Why a start is refused.
     template <class Machine = filed_diary>
-    std::string refusal(std::uint64_t id) {
-        const auto node = make<Machine>(options(id));
+    std::string refusal(std::uint64_t id, const std::string& found_anew = {}) {
+        cluster_options o = options(id);
+        o.found_anew = found_anew;
+        const auto node = make<Machine>(o);
         CHECK(error_of(node->async_start(use_future)));
         return node->failure();
     }
@@ -262,9 +268,97 @@ TEST_CASE("a leader that cannot make a checkpoint hands over to one that can") {
     n.add(1, 40, 1000);
     for (const std::uint64_t id : {1U, 2U}) n.await_cut(id, left + 5);
     get(n.at(1).async_transfer_leadership(node_id(1), use_future));
-    counts_by_node[1].checkpoint_throws = true;
+    SECTION("it throws") { counts_by_node[1].checkpoint_throws = true; }
+    SECTION("its copy is empty") { counts_by_node[1].copies_nothing = true; }
+    SECTION("a read does not end") {
+        apply_gate.close();
+        n.at(1).async_read([](const filed_diary&) { apply_gate.pass(); }, [](error_code) {});
+        apply_gate.await_visitors(1);
+    }
     n.run(3);
     CHECK(n.lines(3).size() == 40);
+}
+
+TEST_CASE("a leader without a checkpoint also hands over for a member that has lost only its machine") {
+    stored_nodes n(3, short_log);
+    n.add(2, 40, 1000);
+    n.await_cut(2);
+    n.stop(2);
+    fs::remove_all(n.store(2));
+    get(n.at(1).async_transfer_leadership(node_id(1), use_future));
+    counts_by_node[1].checkpoint_throws = true;
+    n.run(2);
+    CHECK(n.lines(2).size() == 40);
+}
+
+TEST_CASE("a diverged machine on disk does not start again, nor does its checkpoint") {
+    stored_nodes n(3);
+    if (GENERATE(false, true)) {  // the majority needs a node that has installed a checkpoint
+        n.stop(2);
+        n.add(1, 1);
+        for (const std::uint64_t id : {1U, 3U}) leave_behind(n.at(id), node_id(2));
+        n.run(2);
+        n.lines(2);
+    }
+    counts_by_node[3].doubles_lines = true;
+    (void)error_of(n.at(3).async_apply("doubled", use_future));
+    counts_by_node[3].doubles_lines = false;
+    (void)error_of(n.at(3).async_snapshot(use_future));
+    for (int i = 0; i < 1024; ++i) n.at(1).async_apply("fills the window", [](error_code, std::uint64_t) {});
+    CHECK(error_of(n.at(3).async_stopped(use_future)));
+    n.add(1, 1);
+    for (int start = 0; start < 2; ++start) CHECK(has_text(n.refusal(3), "Move " + n.store(3).string() + " away"));
+    fs::remove_all(n.store(3));
+    for (int start = 0; start < 2; ++start) {
+        n.run(3);
+        CHECK((n.lines(3) == n.lines(1)));
+        n.stop(3);
+    }
+}
+
+TEST_CASE("the backup of a machine founds a cluster") {
+    stored_nodes n(3, short_log);
+    const testing::temporary_directory place;
+    const fs::path backup = fs::path(place.path()) / "store";
+    n.add(1, 3);
+    n.stop(1);
+    fs::copy(n.store(1), backup, fs::copy_options::recursive);
+    n.run(1);
+    const log_index saved = get(n.at(1).async_status(use_future)).snapshot;
+    n.add(1, 40, 1000);
+    for (const std::uint64_t id : {1U, 2U, 3U}) n.await_cut(id, saved);
+    for (const std::uint64_t id : {1U, 2U, 3U}) {
+        n.stop(id);
+        fs::remove_all(n.store(id));
+        fs::copy(backup, n.store(id), fs::copy_options::recursive);
+    }
+    SECTION("after all members have got it, and have said so") {
+        for (const std::uint64_t id : {1U, 2U, 3U}) n.run(id);
+        CHECK(soon([&] { return n.reported("no member that this node reaches has the machine"); }));
+        for (const std::uint64_t id : {1U, 2U, 3U}) n.stop(id);
+    }
+    SECTION("after an interrupted attempt, which must not lead back to the old cluster") {
+        const std::string obstacle = n.directory(1) + "/identity.new";
+        fs::create_directory(obstacle);
+        CHECK(has_text(n.refusal(1, "restored"), "identity"));
+        fs::remove(obstacle);
+        CHECK(has_text(n.refusal(1), "restore was interrupted"));
+    }
+    SECTION("in a directory that has nothing else") {
+        fs::remove_all(n.directory(1));
+        fs::create_directories(n.store(1));
+        CHECK(has_text(n.refusal(1, "restored"), "belongs to no cluster"));
+        fs::copy(backup, n.store(1), fs::copy_options::recursive);
+    }
+    n.run(1, "restored");
+    CHECK(n.reported("is a backup of log index " + std::to_string(saved.value) + ": all later commands are lost"));
+    n.add(1, 1);
+    n.stop(1);
+    n.run(1, "restored");
+    n.run(4);
+    get(n.at(1).async_add_member({node_id(4), n.address(4)}, use_future));
+    n.add(4, 1);
+    CHECK(n.lines(4).size() == 5);
 }
 
 TEST_CASE("the machine of another cluster is refused at the same index too, and at an earlier one") {

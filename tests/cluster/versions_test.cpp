@@ -141,6 +141,24 @@ TEST_CASE("a node whose answers differ from those of the majority stops, even if
     CHECK(n.write(1, "line") % 1024 == 1);
 }
 
+TEST_CASE("a diverged machine in memory comes back only from its log, with a corrected program") {
+    nodes n(3);
+    n.start(1);
+    n.start(2);
+    auto wrong = n.started<wrong_diary>(n.options(3));
+    lines_of(*wrong);
+    const bool has_snapshot = GENERATE(false, true);
+    if (has_snapshot) save_all(*wrong);
+    fill_window(n[1]);
+    CHECK(error_of(wrong->async_stopped(use_future)));
+    wrong = n.make<wrong_diary>(n.options(3));
+    CHECK(error_of(wrong->async_start(use_future)).failed() == has_snapshot);
+    CHECK(error_of(wrong->async_read_local([](const wrong_diary&) {}, use_future)));
+    CHECK(error_of(wrong->async_stopped(use_future)));
+    CHECK_THAT(wrong->failure(), Catch::Matchers::StartsWith("this node's state differs"));
+    if (!has_snapshot) CHECK(lines_of(n.start(3)).size() == 1024);
+}
+
 TEST_CASE("if one command has another answer on each node, all tell so and go on") {
     nodes n(3);
     const auto all = start_careless(n);

@@ -93,6 +93,8 @@ public:
     /// Call for each committed log entry, in order.
     void add(const raft::entry& e) { queued_.push_back(e); }
     bool is_idle() const noexcept { return jobs_ == 0; }
+    /// How long the lane has worked on its present job.
+    duration busy_time() const { return is_idle() ? duration::zero() : rt_.now() - job_began_at_; }
     /// Whether the queued entries may wait for more. Ask only if no caller waits for them.
     bool gathers() { return !queued_.empty() && batch_timer_.goes_on(); }
     /// Gives the queued entries to the lane.
@@ -186,6 +188,7 @@ public:
     /// Runs `job(machine_state&)` on the lane, and passes its result to `done`. The owner's next turn follows.
     template <class Job, class Done>
     void run(Job job, Done done, job_length length = job_length::any) {
+        if (is_idle()) job_began_at_ = rt_.now();
         ++jobs_;
         auto unless_stopped = [state = state_, stop = stop_, work = std::move(job)]() mutable {
             return *stop ? std::nullopt : std::optional(std::tuple(work(*state)));
@@ -193,6 +196,7 @@ public:
         offload(rt_, machine_lane, std::move(unless_stopped),
                 alive_.guard([this, then = std::move(done)](auto made) mutable {
                     --jobs_;
+                    if (!is_idle()) job_began_at_ = rt_.now();
                     member_.turn_soon();
                     if (made) then(std::get<0>(std::move(*made)));
                 }),
@@ -228,6 +232,7 @@ private:
     cluster_origin origin_;
     std::vector<raft::entry> queued_;  ///< bounded by raft::options::apply_bytes_max
     std::size_t jobs_ = 0;
+    time_point job_began_at_{};
     std::size_t installs_ = 0;  ///< among the jobs
     bool is_lost_ = false;
     batch_timer<Member, Runtime> batch_timer_{member_, rt_};

@@ -20,7 +20,7 @@ inline constexpr std::uint8_t bookmark_format = 1;
 
 /// Tells whose machine a directory holds.
 struct cluster_origin {
-    cluster_id cluster{};
+    cluster_id cluster{};        ///< empty in a backup that is about to found a cluster
     std::uint64_t founders = 0;  ///< a checksum of their random disk ids. Unlike `cluster`, it outlasts `found_anew`
 };
 

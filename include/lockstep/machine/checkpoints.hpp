@@ -1,6 +1,6 @@
 // Opens a machine on disk, and makes and unpacks its checkpoints. Removes each directory once nothing uses it.
 //
-//   make:    commit() and checkpoint(), on the machine's lane ─► the rest of the copy, on another lane ─► chunks
+//   make:    commit() and checkpoint(), on the machine's lane ─► the rest, on another lane ─► a trial opening ─► chunks
 //   unpack:  chunks ─► a new directory, on that other lane ─► a trial opening ─► at the install, a rename and the opening
 #pragma once
 
@@ -10,6 +10,7 @@
 #include <lockstep/machine/applied_machine.hpp>
 #include <lockstep/machine/checkpoint_format.hpp>
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <set>
@@ -68,7 +69,9 @@ public:
     /// Commits durably, and copies that state if `copies`. A failed commit stops the node instead of calling `done`.
     void make(bool copies, unique_function<void(made_checkpoint)> done) {
         const lease number = copies ? new_lease() : nullptr;
-        auto begin = [store = store_, number](const machine_state& state) {
+        *waits_ = true;
+        auto begin = [store = store_, number, waits = waits_](const machine_state& state) {
+            *waits = false;
             return number ? begin_copy(store, *number, state) : begun_copy{};
         };
         auto begun = [this, number, then = std::move(done)](log_position at, begun_copy copy) mutable {
@@ -78,14 +81,16 @@ public:
         machine_.commit(/*durable=*/true, std::move(begin), std::move(begun));
     }
 
+    /// Whether a make() has not got past its commit.
+    bool waits_for_machine() const noexcept { return *waits_; }
+
     /// Returns a job for `copying_lane`. It leaves the state closed: machine_state::reopen() puts it in its place.
     unique_function<storage_error(machine_state&, byte_source&)> unpacking(log_position at) {
         return [store = store_, number = new_lease(), at](machine_state& state, byte_source& from) -> storage_error {
             const std::string path = store.path_of_new(*number);
             storage_error failure = run_guarded([&] { check(unpack_checkpoint(store, path, from), path); });
-            if (!failure.code) failure = state.open(path, number);
+            if (!failure.code) failure = open_copy(state, path, number, at);
             if (failure.code) return failure;
-            if (state.position() != at) return {errc::machine_failed, "checkpoint() has not copied the last commit"};
             state.close([store, number] {
                 check(store.adopt(*number), store.path_of(*number));
                 return store.path_of(*number);
@@ -118,6 +123,13 @@ private:
         if (!done) throw std::runtime_error(path + ": " + done.error().message());
     }
 
+    static storage_error open_copy(machine_state& state, const std::string& path, const lease& number,
+                                   log_position at) {
+        if (storage_error failure = state.open(path, number); failure.code) return failure;
+        if (state.position() != at) return {errc::machine_failed, "checkpoint() has not copied the last commit"};
+        return {};
+    }
+
     lease new_lease() {
         lease number = thin::make_shared<const std::uint64_t>(next_number_++);
         leases_.push_back(number);
@@ -141,11 +153,16 @@ private:
     void finish_copy(log_position at, const lease& number, checkpoint_rest rest,
                      unique_function<void(made_checkpoint)> done) {
         auto job = [files = thin::make_shared<reader_type>(store_, number), path = store_.path_of_new(*number), at,
-                    finish = std::move(rest), stop = machine_.stopping()]() -> made_checkpoint {
+                    number, trial = machine_.fresh_state(), finish = std::move(rest),
+                    stop = machine_.stopping()]() mutable -> made_checkpoint {
             storage_error failure = run_guarded([&] {
                 if (finish) finish(*stop);
-                check(files->open(path), path);
+                if (*stop) throw broken_pipe{errc::halted};
             });
+            finish = {};  // it may still have the files open
+            if (!failure.code) failure = open_copy(*trial, path, number, at);
+            trial.reset();
+            if (!failure.code) failure = run_guarded([&] { check(files->open(path), path); });
             return {at, failure.code ? nullptr : files, std::move(failure)};
         };
         offload(rt_, copying_lane, std::move(job), alive_.guard(std::move(done)));
@@ -156,6 +173,7 @@ private:
     store_type store_;
     thin::deque<std::weak_ptr<const std::uint64_t>> leases_;
     std::uint64_t next_number_ = 1;
+    std::shared_ptr<std::atomic<bool>> waits_ = std::make_shared<std::atomic<bool>>(false);
     bool has_swept_ = false;
     lifetime alive_;
 };

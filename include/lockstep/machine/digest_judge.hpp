@@ -1,6 +1,6 @@
 // Decides what a node does if the digest of its machine differs from another's. If serialize() leaves out a field, all
 // nodes that have loaded a snapshot are wrong, even if they are the majority. So an older load is trusted more, until a
-// reload_trial shows that a load changes nothing.
+// reload_trial shows that a load changes nothing. A machine on disk gets no trial: it stops, and keeps its files.
 #pragma once
 
 #include <lockstep/base/thin_deque.hpp>
@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <string>
 
 namespace lockstep {
 
@@ -42,6 +43,7 @@ public:
     /// Call when a follower asks for the snapshot. A leader whose state is in doubt hands over to a more trusted member
     /// instead. If that does not succeed in time, a doubtful state is better than a follower that never catches up.
     bool may_offer_snapshot(node_id to) {
+        if (member_.divergence().is_condemned()) return false;
         const node_id trusted = member_.divergence().peer_with_older_load(to);
         if (trusted == no_node) return true;
         if (!withholds_until_ && member_.is_leader()) withhold(to, trusted);
@@ -51,7 +53,7 @@ public:
     /// May fail the member.
     void turn() {
         if (!member_.is_leader()) withholds_until_.reset();
-        if (stop_at_ != never && rt_.now() >= stop_at_) member_.divergence().stop_outvoted(outvoted_at_);
+        if (stop_at_ != never && rt_.now() >= stop_at_) member_.divergence().stop_outvoted();
     }
 
 private:
@@ -68,16 +70,15 @@ private:
     }
 
     void act_on(const digest_finding& found) {
-        if (found.verdict == digest_verdict::upheld || stop_at_ != never) return;
-        if (found.verdict == digest_verdict::disputed && std::ranges::count(confirmed_, found.mine.index) == 0)
-            return begin_trial();
-        if (found.verdict == digest_verdict::disputed)
-            member_.observe(
-                report::level::error,
-                "the majority has loaded newer snapshots. If serialize() leaves out a field that few commands "
-                "use, only this node's state is right: keep its directory");
-        outvoted_at_ = found.mine.index;
-        stop_at_ = rt_.now() + stop_delay;
+        if (found.verdict == digest_verdict::upheld || member_.divergence().is_condemned()) return;
+        if (found.verdict == digest_verdict::disputed) {
+            if (!machine_.is_stored() && std::ranges::count(confirmed_, found.mine.index) == 0) return begin_trial();
+            const std::string loss = machine_.is_stored() ? "checkpoint() leaves out a part of the state"
+                                                          : "serialize() leaves out a field that few commands use";
+            member_.observe(report::level::error, "the majority has loaded newer snapshots. If " + loss +
+                                                      ", only this node's state is right: keep its directory");
+        }
+        member_.divergence().condemn(found.mine, [this] { stop_at_ = rt_.now() + stop_delay; });
     }
     void begin_trial() {
         const auto job = [](machine_state& state) {
@@ -103,7 +104,6 @@ private:
     const duration withhold_time_max_;
     thin::deque<log_index> confirmed_;  ///< the newest windows in which a reloaded copy behaved like the machine
     bool has_reported_trial_ = false;
-    log_index outvoted_at_;
     time_point stop_at_ = never;
     std::optional<time_point> withholds_until_;
 };

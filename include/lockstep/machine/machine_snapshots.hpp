@@ -13,7 +13,6 @@
 #include <lockstep/machine/checkpoints.hpp>
 #include <lockstep/machine/snapshot_takers.hpp>
 #include <lockstep/machine/spool_file.hpp>
-#include <lockstep/member/member_change.hpp>
 #include <lockstep/snapshot/missing_contents.hpp>
 #include <lockstep/transfer/snapshot_writer.hpp>
 
@@ -87,6 +86,8 @@ public:
         wants_checkpoint_ = true;
         asked();
     }
+    /// Returns true once after a checkpoint has failed.
+    bool take_failed_checkpoint() noexcept { return std::exchange(has_failed_checkpoint_, false); }
     /// Call when a member asks for a checkpoint or its chunks.
     void asked() {
         if (state_.is_stored()) asked_until_ = rt_.now() + options_.checkpoint_keep_time;
@@ -132,7 +133,9 @@ private:
         auto made = [this, &into, then = std::move(done)](const made_checkpoint& c) mutable {
             into = {.at = c.at};
             auto end = [this, saved = std::move(then)](const std::string& failure) {
-                if (!failure.empty()) checkpoint_failed(failure);
+                has_failed_checkpoint_ = !failure.empty();
+                if (has_failed_checkpoint_)
+                    member_.observe(report::level::error, "this node cannot make a checkpoint (" + failure + ")");
                 saved({});
             };
             if (c.files) store(c.files, store_.path(), into, std::move(end));
@@ -140,15 +143,6 @@ private:
             else end({});
         };
         store_.make(std::exchange(wants_checkpoint_, false) || has_asked_checkpoint(), std::move(made));
-    }
-
-    /// Another leader may have the room that this one lacks.
-    void checkpoint_failed(const std::string& why) {
-        constexpr duration transfer_time_max = std::chrono::seconds(5);
-        member_.observe(report::level::error, "this node cannot make a checkpoint (" + why + ")");
-        if (std::ranges::any_of(member_.peers(), [this](node_id peer) { return member_.gives_snapshot_to(peer); }))
-            member_.changes().change({member_change::what::transfer, no_node}, transfer_time_max,
-                                     [](const change_result&) {});
     }
 
     void spool(unique_function<void(byte_sink&)> frozen, machine_snapshot& into, saved_handler done) {
@@ -235,6 +229,7 @@ private:
     shared_bytes measured_;  ///< the manifest whose size is `newest_bytes_`
     std::uint64_t newest_bytes_ = 0;
     bool wants_checkpoint_ = false;
+    bool has_failed_checkpoint_ = false;
     time_point asked_until_{};
     lifetime alive_;
 };

@@ -104,6 +104,8 @@ public:
     LOCKSTEP_DECL storage_error reopen();
     /// Call before the first log entry. Later bookmarks name this cluster.
     void set_origin(const cluster_origin& origin) noexcept { origin_ = origin; }
+    /// For a backup that founds a cluster: the entries up to `at` are never applied.
+    void skip_to(log_position at) noexcept { at_ = at; }
     /// After a failure, the state must not be used any more.
     LOCKSTEP_LAZY_DECL storage_error commit(bool durable);
     /// Whether a durable commit() would keep more.

@@ -6,14 +6,18 @@
 
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/node_messages.hpp>
+#include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/machine/applied_machine.hpp>
+#include <lockstep/machine/machine_holders.hpp>
+#include <lockstep/member/member_change.hpp>
+#include <lockstep/member/node_names.hpp>
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <iterator>
-#include <set>
+#include <string>
+#include <vector>
 
 namespace lockstep {
 
@@ -40,19 +44,24 @@ public:
     /// A query of term 0 is for any checkpoint from its index on.
     void handle(node_id from, const snapshot_query& query) {
         const machine_snapshot& newest = machine_.newest_snapshot();
-        if (!member_.core() || machine_.is_lost() || machine_.applied().index < query.at.index) return;
+        if (!member_.core() || machine_.is_lost()) return;
+        if (machine_.applied().index < query.at.index) return hand_over_if_busy(from);
         keeper_.snapshots().asked();
         if (query.at.term != term{} && query.at != newest.at) return keeper_.handle(from, query);
         if (!newest.manifest.empty() && newest.at.index >= query.at.index) {
             member_.send(from, snapshot_answer{newest.at, newest.manifest});
         } else if (!keeper_.is_saving()) {  // the member repeats its query
+            if (keeper_.snapshots().take_failed_checkpoint()) hand_over();
             keeper_.snapshots().want_checkpoint();
             keeper_.save_again();
+        } else if (keeper_.snapshots().store().waits_for_machine()) {
+            hand_over_if_busy(from);
         }
     }
 
     /// Call after the keeper has seen the answer. Begins a fetch if ask() has found another checkpoint.
     void handle(node_id from, const snapshot_answer& answer) {
+        if (answer.at == log_position{}) return holders_.lacks_machine(from, rt_.now());
         if (!machine_.is_stored() || !member_.core() || !needs_checkpoint() || answer.manifest.empty()) return;
         const machine_snapshot fetching = keeper_.fetching();
         if (answer.manifest == fetching.manifest) return;
@@ -74,7 +83,8 @@ public:
         keeper_.snapshots().store().turn();
         if (machine_.is_lost() && member_.peers().empty())
             return member_.fail("the machine in " + keeper_.snapshots().store().path() +
-                                    " is older than the Raft log, and no other member has it: this node stops",
+                                    " is older than the Raft log, and no other member has it: this node stops" +
+                                    backup_advice,
                                 errc::corrupt);
         if (rt_.now() >= ask_at_ && needs_checkpoint() && !member_.peers().empty()) ask();
         if (machine_.is_lost()) return;
@@ -84,6 +94,12 @@ public:
 
 private:
     static constexpr duration ask_interval = std::chrono::seconds(1);
+    /// How long one job of the machine may keep a member waiting for a checkpoint.
+    static constexpr duration busy_time_max = std::chrono::seconds(5);
+    static constexpr duration transfer_time_max = std::chrono::seconds(5);
+    static constexpr duration report_pause = std::chrono::minutes(1);
+    static constexpr const char* backup_advice =
+        ". To go on from a backup of the machine, start one node with a new name in `found_anew`";
 
     bool is_replacing() const { return keeper_.is_catching_up() || machine_.is_installing(); }
     bool needs_checkpoint() const {
@@ -106,23 +122,51 @@ private:
             });
     }
 
+    void report_seldom(report::level level, const std::string& text) {
+        if (rt_.now() < report_at_) return;
+        report_at_ = rt_.now() + report_pause;
+        member_.observe(level, text);
+    }
+
+    /// Members ask only the leader for a checkpoint.
+    void hand_over() {
+        const node_id next = member_.is_leader() ? holders_.successor(rt_.now()) : no_node;
+        if (next != no_node)
+            member_.changes().change({member_change::what::transfer, next}, transfer_time_max,
+                                     [](const change_result&) {});
+    }
+    void hand_over_if_busy(node_id waiting) {
+        if (machine_.busy_time() < busy_time_max) return;
+        report_seldom(report::level::warning,
+                      node_text(waiting) +
+                          " waits for a checkpoint, but a long read or command keeps this node's machine busy");
+        hand_over();
+    }
+
     /// Goes on during a fetch: the giver then keeps its checkpoint, or tells of the one that has replaced it. Asks only
-    /// one member, since each makes a copy of its machine. A leader without a machine first finds a successor.
+    /// one member, since each makes a copy of its machine. A leader without a machine makes way for a voter with one.
     void ask() {
         ask_at_ = rt_.now() + ask_interval;
-        member_.yield_leadership();
+        if (machine_.is_lost()) tell_lack();
+        if (holders_.successor(rt_.now()) != no_node) member_.yield_leadership();
         if (!keeper_.is_catching_up()) ++unanswered_;
-        const node_id giver = member_.is_leader() ? next_learner() : member_.leader();
+        const node_id giver = member_.is_leader() ? next_holder() : member_.leader();
         const log_index wanted = std::max(member_.core()->snapshot().index, keeper_.fetching().at.index);
         if (giver != no_node) member_.send(giver, snapshot_query{{wanted, term{}}});
     }
 
-    /// For the only voter. A learner may lack the machine too, so each gets its turn.
-    node_id next_learner() const {
+    void tell_lack() {
+        for (const node_id peer : member_.peers()) member_.send(peer, snapshot_answer{});
+        if (member_.leader() == no_node || !holders_.all(rt_.now()).empty()) return;
+        const std::string lack = "no member that this node reaches has the machine, so the cluster waits";
+        report_seldom(report::level::error, lack + backup_advice);
+    }
+
+    /// For a leader without a successor. A learner may fail to make a copy, so each gets its turn.
+    node_id next_holder() const {
         constexpr std::size_t queries_each = 10;
-        const std::set<node_id> peers = member_.peers();
-        const auto turn = static_cast<std::ptrdiff_t>(unanswered_ / queries_each % peers.size());
-        return *std::next(peers.begin(), turn);
+        const std::vector<node_id> holders = holders_.all(rt_.now());
+        return holders.empty() ? no_node : holders[unanswered_ / queries_each % holders.size()];
     }
 
     Member& member_;
@@ -130,9 +174,11 @@ private:
     Keeper& keeper_;
     Runtime& rt_;
     const duration commit_interval_;
+    machine_holders<Member> holders_{member_};
     log_index committed_;
     time_point commit_at_{};
     time_point ask_at_{};
+    time_point report_at_{};
     std::size_t unanswered_ = 0;
 };
 

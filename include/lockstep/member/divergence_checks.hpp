@@ -12,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 
 namespace lockstep {
@@ -29,13 +30,14 @@ public:
     }
     void handle(node_id from, const digest_report& said) {
         const auto found = compare(from, {said.index, said.digest});
-        if (found && found->verdict == digest_verdict::outvoted) stop_outvoted(said.index);
+        if (found && found->verdict == digest_verdict::outvoted) condemn(found->mine, [this] { stop_outvoted(); });
     }
 
     /// Takes the digest of a member, which may be this one, and reports each peer that begins to differ. Returns
     /// nothing if the digest is known, or if all agree at its index.
     std::optional<digest_finding> compare(node_id from, const machine_digest& said) {
         if (!is_member(from) || !digests_.say(from, said)) return std::nullopt;
+        if (from == member_.id() && repeats_verdict(said)) return digest_finding{said, {}, digest_verdict::outvoted};
         if (from == member_.id()) loaded_ = said.loaded;
         else if (peers_[from].differing_load != said.loaded) peers_[from].differing_load.reset();
         auto found = digests_.compare(said.index, member_.id(), member_.members().voters());
@@ -47,10 +49,17 @@ public:
         }
         return found;
     }
-    void stop_outvoted(log_index at) {
-        member_.fail("this node's state differs from that of the majority of nodes at log index " +
-                     std::to_string(at.value) + ": this node stops");
+    /// Records for later runs that a majority contradicts this node. `recorded` must lead to stop_outvoted(). Only the
+    /// first call has an effect.
+    void condemn(const machine_digest& mine, unique_function<void()> recorded) {
+        if (std::exchange(is_condemned_, true)) return;
+        member_.write_verdict({mine.index, mine.digest}, [this, mine, then = std::move(recorded)](error_code error) {
+            stop_text_ = stop_text(mine, error);
+            then();
+        });
     }
+    bool is_condemned() const noexcept { return is_condemned_; }
+    void stop_outvoted() { member_.fail(stop_text_); }
     /// 0 if this run has seen none.
     log_index first_difference() const noexcept { return first_difference_; }
 
@@ -92,6 +101,23 @@ private:
 
     bool is_member(node_id node) const { return member_.members().known().newest().members.contains(node); }
 
+    /// Whether the log has led to the wrong state again. The others do not send their old digests a second time.
+    bool repeats_verdict(const machine_digest& mine) const {
+        return member_.verdict().outvoted == digest_report{mine.index, mine.digest};
+    }
+
+    std::string stop_text(const machine_digest& mine, const error_code& unwritten) const {
+        const std::string& remedy = member_.verdict().remedy;
+        const std::string file = verdict_path(member_.options());
+        std::string text = outvoted_text(mine.index) + ": this node stops. ";
+        if (unwritten)
+            text += "Do not start it with this state: " + file + " cannot be written (" + unwritten.message() + "). ";
+        else if (repeats_verdict(mine))
+            text += "Its log has led to the same state again. Correct its program, or remove " + file +
+                    " if the program is right. ";
+        return text + (remedy.empty() ? "If it has a snapshot, it needs a new state directory" : remedy);
+    }
+
     void report_difference(node_id peer, log_index loaded, const machine_digest& mine) {
         std::string text = "the states of this node and " + node_text(peer) + " differ at log index " +
                            std::to_string(mine.index.value) + ". Likely cause: ";
@@ -114,6 +140,8 @@ private:
     thin::map<node_id, peer_state> peers_;
     log_index loaded_;  ///< of this node's newest digest
     log_index first_difference_;
+    bool is_condemned_ = false;
+    std::string stop_text_;
     rollback_watch rollbacks_;
 };
 

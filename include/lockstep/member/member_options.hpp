@@ -29,6 +29,17 @@ struct former_cluster {
     roster known;
 };
 
+inline constexpr std::string_view verdict_file_name = "diverged";
+
+/// The file that tells a later run that this node's state has differed from the majority's.
+struct kept_verdict {
+    std::optional<digest_report> outvoted{};  ///< this node's digest; empty if there is no file
+    /// Durably replaces or removes the file. Blocking; runs outside the event loop.
+    std::function<result<>(const std::optional<digest_report>&)> write{};
+    /// How to replace a state that is not loaded from the snapshot. A node that sets it checks that state itself.
+    std::string remedy{};
+};
+
 /// The arguments of member::start(), known once the state directory and the log are open.
 struct member_start {
     /// Replaces the identity file and fsyncs it. Blocking; runs outside the event loop.
@@ -51,6 +62,8 @@ struct member_start {
     std::function<void(former_cluster, unique_function<void(start_result)>)> may_leave{};
     bool has_files = false;    ///< the state describes files outside it, which a rollback may have spared
     log_position committed{};  ///< as in raft::initial_state
+    kept_verdict verdict{};
+    bool is_restored = false;  ///< the state comes from a backup without a log, so `found_anew` needs none
 };
 
 struct member_options {

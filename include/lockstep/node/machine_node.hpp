@@ -456,7 +456,7 @@ private:
     void turn() {
         if (class_versions_.take()) observer_.observe({report::level::warning, class_version_warning::text});
         keeper_.exchange().turn();
-        if (can_read_ && machine_.is_idle() && !machine_.is_lost()) {
+        if (can_read_ && machine_.is_idle() && !machine_.is_lost() && !member_.divergence().is_condemned()) {
             if (machine_.applied().index >= notes_.replay_end()) reads_.run_ready();
             meter_.batch_begins(rt_.now());
             if (!puts_off_applying()) machine_.flush();

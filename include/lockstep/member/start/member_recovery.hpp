@@ -11,6 +11,7 @@
 #include <lockstep/member/start/logged_configurations.hpp>
 #include <lockstep/member/start/member_records.hpp>
 #include <lockstep/member/start/new_cluster.hpp>
+#include <lockstep/member/start/outdated_state.hpp>
 #include <lockstep/member/start/start_checks.hpp>
 
 #include <algorithm>
@@ -32,6 +33,7 @@ public:
     void stop() noexcept {
         alive_.end();
         scan_.stop();
+        with_.verdict.write = {};  // it keeps the state directory locked
     }
 
     /// Opens the log, and ignores its entries up to `base`.
@@ -56,15 +58,13 @@ public:
         if (recovered_.torn_bytes > 0)
             member_.observe(report::level::warning, "discarded " + std::to_string(recovered_.torn_bytes) +
                                                         " bytes of an interrupted write at the end of the Raft log");
-        if (!is_leaving_cluster() && has_lost_votes(identity(), recovered_)) return give_up_vote();
-        if (!records_.is_configured() && !with_.see_logged) return scanned();
-        auto done = [this](start_result why, std::vector<raft::configuration_at> found) {
-            if (!records_.is_configured()) return scanned();  // only the configurations are indispensable
-            if (why.code) return member_.refuse_start(std::move(why));
-            logged_ = std::move(found);
-            scanned();
-        };
-        scan_.find(with_.snapshot.index + 1, recovered_.last_index, std::move(done), with_.see_logged);
+        if (with_.verdict.outvoted) lift_verdict(with_.verdict.outvoted->index);
+        else scan_log();
+    }
+
+    void write_verdict(const std::optional<digest_report>& outvoted, unique_function<void(error_code)> done) {
+        auto job = [write = with_.verdict.write, outvoted] { return write ? write(outvoted).error() : error_code(); };
+        offload(rt_, lane::files, std::move(job), alive_.guard(std::move(done)));
     }
 
     /// Gives up the vote of a running node whose state was rolled back. The node must stop when `done` is called.
@@ -110,6 +110,28 @@ private:
         return Id::from(rt_.random(), low);
     }
 
+    /// A snapshot may hold the wrong state. Without one, the log makes a new state.
+    void lift_verdict(log_index outvoted_at) {
+        if (with_.verdict.remedy.empty() && with_.snapshot.index != log_index{})
+            return member_.refuse_start(diverged_failure(options_, outvoted_at, {}));
+        write_verdict(std::nullopt, [this](error_code error) {
+            if (error) member_.refuse_start({error, verdict_path(options_) + ": " + error.message()});
+            else scan_log();
+        });
+    }
+
+    void scan_log() {
+        if (!is_leaving_cluster() && has_lost_votes(identity(), recovered_)) return give_up_vote();
+        if (!records_.is_configured() && !with_.see_logged) return scanned();
+        auto done = [this](start_result why, std::vector<raft::configuration_at> found) {
+            if (!records_.is_configured()) return scanned();  // only the configurations are indispensable
+            if (why.code) return member_.refuse_start(std::move(why));
+            logged_ = std::move(found);
+            scanned();
+        };
+        scan_.find(with_.snapshot.index + 1, recovered_.last_index, std::move(done), with_.see_logged);
+    }
+
     void scanned() {
         if (!is_leaving_cluster()) return ready_();
         if (const std::string why = refusal_of(describe_cluster().known.own_kind()); !why.empty())
@@ -135,10 +157,10 @@ private:
             changed.copied_from = retired;
         records_.write(std::move(changed), [this] {
             with_.copy_reported = true;
-            member_.observe(report::level::warning,
-                            lost_log_text() + ": " + node_text(options_.id) +
-                                " catches up with the other nodes and does not vote any more",
-                            report_kind::lost_vote);
+            const report told = outdated_state_report(lost_log_text() + ": " + node_text(options_.id) +
+                                                          " catches up with the other nodes",
+                                                      options_.id, with_.files);
+            member_.observe(told.severity, told.text, told.kind);
             ready_();
         });
     }
@@ -147,7 +169,7 @@ private:
     // The first write keeps the forced entry from the old members. Until the last one, each start begins again.
 
     void leave_cluster() {
-        if (is_blank(recovered_))
+        if (is_blank(recovered_) && !with_.is_restored)
             return member_.refuse_start({errc::corrupt, lost_log_text(), start_option::found_anew});
         const auto former = former_configurations();
         const bool is_keyed = with_.files.is_keyed() || std::prev(former.end())->second.keyed;

@@ -51,12 +51,16 @@ start_result check_founders(const std::vector<peer_address>& founders) {
     return {};
 }
 
+inline start_result no_cluster_failure(const std::string& state) {
+    return {errc::invalid_argument, state + " belongs to no cluster, so it cannot found one anew",
+            start_option::found_anew};
+}
+
 /// Why a node with these options cannot start on a state that belongs to no cluster.
 template <class Streams>
 start_result check_new_state(const member_options& options) {
     if (options.found_anew.empty()) return check_founders<Streams>(options.founders);
-    return {errc::invalid_argument, options.directory + " belongs to no cluster, so it cannot found one anew",
-            start_option::found_anew};
+    return no_cluster_failure(options.directory);
 }
 
 /// Why a node with these options cannot start with this identity. `listed` are the node and its configured peers.
@@ -90,6 +94,20 @@ inline start_result rolled_back_failure(node_id self, node_id witness) {
                     " was rolled back, or a copy of it has run: " + node_text(witness) +
                     " knows a newer one. From its next start on, this node catches up and does not vote any more",
             .kind = report_kind::lost_vote};
+}
+
+inline std::string outvoted_text(log_index at) {
+    return "this node's state differs from that of the majority of nodes at log index " + std::to_string(at.value);
+}
+
+inline std::string verdict_path(const member_options& options) {
+    return options.directory + "/" + std::string(verdict_file_name);
+}
+
+/// For a node that still has the state that a majority has contradicted. `remedy` is that of kept_verdict.
+inline start_result diverged_failure(const member_options& options, log_index at, const std::string& remedy) {
+    const std::string why = outvoted_text(at) + ", as " + verdict_path(options) + " records";
+    return remedy.empty() ? needs_new_state(errc::corrupt, why) : start_result{errc::corrupt, why + ". " + remedy};
 }
 
 inline start_result already_running_failure(node_id self, node_id witness) {

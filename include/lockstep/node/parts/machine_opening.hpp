@@ -7,13 +7,19 @@
 //   before a received checkpoint         unpacks that again, since a crash has interrupted its install
 //   before the snapshot, in the log      applies the log from the bookmark on
 //   before the log                       fetches a checkpoint from another member
+//
+// With `found_anew`, a machine that the log cannot continue counts as a backup. Its bookmark moves behind the end of the
+// log, and the new cluster begins there.
 #pragma once
 
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/machine/applied_machine.hpp>
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/newer_format.hpp>
+#include <lockstep/member/start/new_cluster.hpp>
+#include <lockstep/member/start/start_checks.hpp>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -40,7 +46,11 @@ public:
     }
 
 private:
+    const std::string& found_anew() const { return member_.options().found_anew; }
+
     void finish() {
+        if (!with_.identity.founding && !found_anew().empty())
+            return member_.refuse_start(no_cluster_failure(member_.options().directory));
         with_.snapshot = snapshot_.at;
         with_.configuration = snapshot_.configuration;
         ready_(std::exchange(with_, {}));
@@ -66,9 +76,11 @@ private:
 
     std::string name() const { return "the machine in " + keeper_.snapshots().store().path(); }
 
+    bool is_new() const { return stored_.at.index == log_index{}; }
+
     /// A bookmark counts as committed, even beyond the log. That of another cluster would spread to all members.
     bool is_foreign() const {
-        if (stored_.at.index == log_index{}) return false;
+        if (is_new()) return false;
         if (!with_.identity.founding) return true;
         const cluster_origin own = origin_of(*with_.identity.founding);
         if (stored_.origin.cluster == own.cluster) return false;
@@ -85,19 +97,38 @@ private:
     }
 
     void open_on_disk() {
+        with_.verdict.remedy = "Move " + keeper_.snapshots().store().path() +
+                               " away: the node then gets the machine from its log or from another member";
         keeper_.snapshots().store().open([this](const storage_error& error, const bookmark& stored) {
             if (error.code) return refuse_damaged(error);
             stored_ = stored;
-            opened();
+            if (with_.verdict.outvoted) heed_verdict(with_.verdict.outvoted->index);
+            else opened();
         });
     }
 
+    /// A machine that has differed must be gone. A checkpoint of it must not bring it back.
+    void heed_verdict(log_index outvoted_at) {
+        if (!is_new())
+            return member_.refuse_start(diverged_failure(member_.options(), outvoted_at, with_.verdict.remedy));
+        if (snapshot_.manifest.empty()) return opened();
+        snapshot_.manifest = {};
+        machine_.run([write = write_, record = snapshot_](machine_state&) { return write(record).error(); },
+                     [this](error_code error) { error ? member_.fail_writing("snapshot", error) : opened(); });
+    }
+
     void opened() {
+        if (may_restore() && (is_half_restored() || (is_foreign() && is_alone())))
+            return keeper_.open({snapshot_.at, snapshot_.log_base, {}, {}}, write_, [this] { restore(); });
+        if (is_half_restored() && found_anew().empty())
+            return member_.refuse_start(
+                {errc::invalid_argument,
+                 name() + " is a backup whose restore was interrupted: start with `found_anew` again"});
         if (is_foreign())
             return member_.refuse_start(
                 {errc::wrong_cluster,
-                 name() +
-                     " belongs to another cluster, or this node has lost its other files. Move that directory away"});
+                 name() + " belongs to another cluster, or this node has lost its other files. Move that directory "
+                          "away. A backup founds a cluster with `found_anew`, in a directory that has nothing else"});
         const log_index at = stored_.at.index, recorded = snapshot_.at.index;
         if (at < recorded) {
             // The interrupted install may have left a copy, which takes the room for the next one.
@@ -105,7 +136,7 @@ private:
             return keeper_.open(snapshot_, write_, [this] { bring_up(); });
         }
         if (at == recorded) open_log();
-        else record_bookmark();
+        else record_bookmark([this] { open_log(); });
     }
     /// A checkpoint of this position stays for other members, and is not unpacked.
     void open_log() {
@@ -115,7 +146,7 @@ private:
         });
     }
 
-    void record_bookmark() {
+    void record_bookmark(unique_function<void()> done) {
         snapshot_ = {stored_.at, snapshot_.log_base, {}, stored_.configuration};
         auto job = [write = write_, record = snapshot_](machine_state& state) {
             storage_error failure = state.commit(/*durable=*/true);
@@ -123,8 +154,8 @@ private:
             const error_code error = write(record).error();
             return storage_error{error, error.message()};
         };
-        machine_.run(std::move(job), [this](const storage_error& error) {
-            if (!error.code) return open_log();
+        machine_.run(std::move(job), [this, then = std::move(done)](const storage_error& error) {
+            if (!error.code) return then();
             member_.refuse_start({error.code, name() + " cannot be committed (" + error.detail + ")"});
         });
     }
@@ -139,6 +170,8 @@ private:
             member_.observe(report::level::warning, loss + ": this node applies them again");
             snapshot_ = {stored_.at, {}, {}, stored_.configuration};
             machine_.begin({.at = snapshot_.at, .configuration = snapshot_.configuration}, write_);
+        } else if (may_restore()) {
+            return restore();
         } else {
             member_.observe(report::level::warning, loss + ": this node needs a copy from another member");
             machine_.lose();
@@ -147,6 +180,43 @@ private:
             };
         }
         finish();
+    }
+
+    // --- the backup of a machine on disk -----------------------------------------------------------------------------
+
+    bool may_restore() const {
+        if (is_new() || found_anew().empty()) return false;
+        return !with_.identity.founding || founds_anew(with_.identity, found_anew());
+    }
+    bool is_alone() const { return !with_.identity.founding || lists_only_itself(with_.identity, with_.files); }
+    /// Such a machine lacks entries before its bookmark, so it must never work in the former cluster.
+    bool is_half_restored() const { return !is_new() && stored_.origin.cluster.empty(); }
+
+    /// The log is open. The member empties it, since it does not hold the new bookmark.
+    void restore() {
+        const log_index end = std::max({member_.log_end(), snapshot_.at.index, stored_.at.index});
+        if (!is_half_restored()) report_loss(end);
+        node_identity& self = with_.identity;
+        if (!self.founding) self.founding = founding_record{cluster_id{self.disk.bytes}, {{self.node, self.disk}}};
+        with_.is_restored = true;
+        stored_.at = {end + 1, std::max(snapshot_.at.term, stored_.at.term)};
+        auto move_bookmark = [at = stored_.at, founders = origin_of(*self.founding).founders](machine_state& state) {
+            state.skip_to(at);
+            state.set_origin({.founders = founders});
+            return true;
+        };
+        machine_.run(std::move(move_bookmark), [](bool) {});
+        record_bookmark([this] {
+            machine_.begin({.at = snapshot_.at, .configuration = snapshot_.configuration}, write_);
+            finish();
+        });
+    }
+
+    void report_loss(log_index end) {
+        std::string text = name() + " is a backup of log index " + std::to_string(stored_.at.index.value) +
+                           ": all later commands are lost";
+        if (end > stored_.at.index) text += ". This node's log had reached index " + std::to_string(end.value);
+        member_.observe(report::level::warning, text);
     }
 
     Member& member_;

@@ -1,5 +1,5 @@
-// The files that every kind of node has in its state directory: identity, key, members and the snapshot record. Decides
-// whether a node may use them, and with which disk id. Blocking: runs outside the event loop.
+// The files that every kind of node has in its state directory: identity, key, members, verdict and snapshot record.
+// Decides whether a node may use them, and with which disk id. Blocking: runs outside the event loop.
 #pragma once
 
 #include <lockstep/member/member_options.hpp>
@@ -8,9 +8,11 @@
 #include <lockstep/node/state/copied_state.hpp>
 #include <lockstep/node/state/member_files.hpp>
 #include <lockstep/node/state/state_files.hpp>
+#include <lockstep/node/state/verdict_file.hpp>
 #include <lockstep/storage/reserve.hpp>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -35,6 +37,7 @@ public:
     // As they were when the directory was opened. write() does not update them.
     const node_identity& identity() const noexcept { return identity_; }
     const member_files& files() const noexcept { return files_; }
+    const std::optional<digest_report>& outvoted() const noexcept { return outvoted_; }
 
     // Each replaces one file durably.
     result<> write(const node_identity& identity) const {
@@ -42,6 +45,9 @@ public:
     }
     result<> write(const raft::configuration_at& members) const { return write_members(fs_, home(), members); }
     result<> write(const private_key& key) const { return write_key(fs_, home(), key, key_purpose::securing); }
+    result<> write(const std::optional<digest_report>& verdict) const {
+        return drawing([&] { return write_verdict(fs_, home(), verdict); });
+    }
     result<> write(const snapshot_record& snapshot) const {
         const shared_bytes record = encode_snapshot_record(snapshot);
         return drawing([&] { return storage::replace_file_durably(fs_, home(), snapshot_file_name, record.view()); });
@@ -94,10 +100,15 @@ protected:
         return {};
     }
 
-    /// Reads key and members, and makes the member's checks.
+    /// Reads key, members and verdict, and makes the member's checks.
     start_result check(const state_request& request) {
         if (identity_.configured && home_)
             if (auto why = read_member_files(fs_, home(), path_, files_); why.code) return why;
+        if (identity_.founding) {
+            const auto verdict = read_verdict(fs_, home());
+            if (verdict) outvoted_ = *verdict;
+            else if (verdict.error() != errc::not_found) return about_file(verdict_file_name, verdict.error());
+        }
         // A raised log format alone does not free the options from naming all founders.
         node_identity checked = identity_;
         if (files_.members ? only_raises_format(files_.members->value) : identity_.has_budget && !files_.is_keyed())
@@ -136,6 +147,7 @@ private:
 
     std::string path_;
     start_option option_;
+    std::optional<digest_report> outvoted_;
 };
 
 /// The result of opening a `State`, which is an identity_store. After a failure, the other members mean nothing.
@@ -158,6 +170,7 @@ struct opened_state {
         with.write_identity = writer();
         with.write_members = writer();
         with.write_key = writer();
+        with.verdict = {state->outvoted(), writer()};
         with.copy_reported = !copied.text.empty();
         with.snapshot = snapshot.at;
         with.configuration = snapshot.configuration;

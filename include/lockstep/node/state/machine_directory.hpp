@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/machine/spool_file.hpp>
+#include <lockstep/machine/store_directory.hpp>
 #include <lockstep/node/cluster_options.hpp>
 #include <lockstep/node/state/applied_notes.hpp>
 #include <lockstep/node/state/member_state.hpp>
@@ -32,6 +33,8 @@ machine_directory<FileSystem> open_machine_directory(FileSystem& fs, const clust
     if (!directory) return failed(directory.error());
     const auto has = [&](std::string_view name) { return fs.status_at(*directory, name).has_value(); };
     request.check = [&, check = request.check](const node_identity& stored) -> start_result {
+        // machine_opening decides whether this is the backup of a machine on disk.
+        if (!stored.founding && !options.found_anew.empty() && has(store_directory_name)) return {};
         if (!stored.founding || has(machine_file_name)) return check(stored);
         if (has(chunks_directory_name)) return {errc::wrong_cluster, path + " holds the state of a shared folder"};
         if (takes_bytes) return check(stored);
