@@ -1,6 +1,7 @@
 // Checks what the nodes make of a planted_flaw:
 // - if all states differ, every node tells so; if none differs, no node does;
 // - a damaged node stops, and no sound node does;
+// - a node that has stopped for that never starts with its stored state, unless the operator allows it;
 // - a node with an old library gets no mark, and no time entry.
 #pragma once
 
@@ -8,6 +9,7 @@
 
 #include <chrono>
 #include <functional>
+#include <set>
 #include <string>
 
 namespace lockstep::sim {
@@ -28,6 +30,17 @@ public:
                               (flaw_.kind() == machine_flaw::lost_field && flaw_.process_of(id).has_loaded);
         if (!is_wrong) wrong(id, "stops as diverged, although no other state is better");
         flaw_.cure();
+    }
+
+    /// Call when a node claims to have recorded that its state differs.
+    void condemned(node_id id) { condemned_.insert(id); }
+    /// Call when the operator removes that record.
+    void pardoned(node_id id) { condemned_.erase(id); }
+    void wiped(node_id id) override { pardoned(id); }
+    /// Call when a node has started with the state of this index.
+    void goes_on_from(node_id id, log_index state) {
+        const bool was_condemned = condemned_.erase(id) != 0;
+        if (was_condemned && state != log_index{}) wrong(id, "starts with the state that has diverged", state);
     }
 
     /// Call once the cluster has settled. `propose` gives a node one command.
@@ -64,6 +77,7 @@ private:
 
     const machine_site& site_;
     planted_flaw& flaw_;
+    std::set<node_id> condemned_;
 };
 
 }  // namespace lockstep::sim

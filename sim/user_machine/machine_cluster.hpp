@@ -48,6 +48,7 @@ private:
 
     std::shared_ptr<machine_program> make_program(machine& m, node_system& s) override {
         const node_id id = m.id();
+        if (refused_as_diverged_.contains(id)) mend_diverged(m);
         cluster_options o = cluster_options_of(what_.tuned);
         o.id = id;
         o.directory = state_path;
@@ -80,7 +81,9 @@ private:
             if (what.code) stop_soon(m.id(), who);
             if (what.code) reported(m, who, {report::level::error, "does not start: " + what.text});
             if (!what.code || !is_meant_to_stop(m, what.text)) started(m, who, what);
-            if (!what.code) operator_.has_started(m.id());
+            if (what.code) return;
+            operator_.has_started(m.id());
+            noticed_.goes_on_from(m.id(), program_of(m.id())->node.brief_status().applied);
         });
         w_.schedule({}, trace_kind::user, s.who, id.value, [this, id] {
             if (!site_.serving(id)) return;
@@ -134,11 +137,25 @@ private:
             upgrades_.erase(m.id());  // the others could not know of an old node that had never told its version
         } else if (says("differs from that of the majority")) {
             noticed_.outvoted(m.id());
+            if (!says("cannot be written")) noticed_.condemned(m.id());
+            if (!says("this node stops")) refused_as_diverged_.insert(m.id());
         } else if (!(says(error_code(errc::no_space).message()) && says("/store/") && was_a_disk_full())) {
             return false;
         }
         begin_anew(m);
         return true;
+    }
+
+    /// The operator removes a machine on disk, or else the verdict. The flaw is cured by then.
+    void mend_diverged(machine& m) {
+        refused_as_diverged_.erase(m.id());
+        if (stores_.remove(m, *faults_)) return;
+        noticed_.pardoned(m.id());
+        const auto state = m.disk().open_directory(sim_disk::user, state_path);
+        if (!state) return;
+        (void)m.disk().remove_file(*state, verdict_file_name);
+        (void)m.disk().sync_directory(*state);
+        m.disk().close(*state);
     }
 
     /// A node does not begin to unpack a checkpoint that cannot fit, so the attendant sees no refused write.
@@ -280,6 +297,7 @@ private:
     bounds bounds_{[this](std::vector<bounded_size>& sizes) { measure(sizes); }};
     node_invariants invariants_{[this] { return check_nodes(); }};
     std::set<node_id> upgrades_;  ///< the nodes that still run the older version
+    std::set<node_id> refused_as_diverged_;
     std::uint64_t installed_ = 0;
     std::uint64_t upgraded_ = 0;
 };

@@ -13,6 +13,7 @@
 #include <limits>
 #include <memory>
 #include <set>
+#include <string>
 #include <utility>
 
 namespace lockstep::sim {
@@ -52,7 +53,11 @@ public:
         const machine_kind& real = kind.version == subject_.kind.version ? subject_.kind : *subject_.older;
         kind.shape = real.shape;
         kind.older_answer = real.older_answer;
-        kind.make = [this, id, make = kind.make] { return std::make_unique<flawed_machine>(*this, id, make()); };
+        if (kind.open)
+            kind.open = [this, id, open = kind.open](const std::string& directory) {
+                return std::make_unique<flawed_machine>(*this, id, open(directory));
+            };
+        else kind.make = [this, id, make = kind.make] { return std::make_unique<flawed_machine>(*this, id, make()); };
         p.has_old_library = upgraded_at_.contains(id) && world_.now() < upgraded_at_.at(id);
         if (p.has_old_library) tuning.log_format = members_log_format;
         p.has_changed_command = kind_ == machine_flaw::changed_command && id == victim_ && world_.now() < end_ &&
@@ -60,7 +65,7 @@ public:
         if (p.has_changed_command) kind.shape = [](std::uint32_t) { return command_shape{{0, 0}}; };
     }
 
-    /// From the next command on, all states are right.
+    /// From the next command on, all states are right. A replay does not repeat damage.
     void cure() { last_wrong_ = std::min(last_wrong_, history_.size()); }
     bool is_cured() const noexcept { return last_wrong_ != no_command; }
 
@@ -97,6 +102,11 @@ private:
             sound_->load(from, version);
         }
         const void* get() const noexcept override { return sound_->get(); }
+        void commit(const shared_bytes& mark, bool durable) override { sound_->commit(mark, durable); }
+        shared_bytes bookmark() const override { return sound_->bookmark(); }
+        checkpoint_rest checkpoint(const std::string& directory) const override {
+            return sound_->checkpoint(directory);
+        }
 
     private:
         const planted_flaw& flaw_;
@@ -129,7 +139,7 @@ private:
         if (commands < first_wrong_ || commands > last_wrong_) return 0;
         if (kind_ == machine_flaw::clock) return node.value;
         if (kind_ == machine_flaw::lost_field) return is_loaded ? 1 : 0;
-        return kind_ == machine_flaw::damage && node == victim_ ? 1 : 0;
+        return kind_ == machine_flaw::damage && node == victim_ && !is_cured() ? 1 : 0;
     }
 
     const machine_site& site_;

@@ -1,5 +1,6 @@
 #include <sim/user_machine/word_lists.hpp>
 
+#include <sim/user_machine/machine_flaw.hpp>
 #include <sim/user_machine/machine_runs.hpp>
 #include <sim/user_machine/store/filed_machine.hpp>
 
@@ -80,7 +81,8 @@ run_result simulate_word_lists(const scenario& what, const run_hooks& hooks) {
     machine_subject subject = what.tuned.machine_has_time ? subject_of<fading_lists>(&draw_word, {})
                                                           : subject_of<word_lists<2>>(&draw_word, {});
     subject.older = kind_of<word_lists<1>>();
-    subject.takes_flaws = !what.tuned.machine_on_disk;
+    subject.takes_flaws =
+        !what.tuned.machine_on_disk || what.tuned.machine_flaw == static_cast<std::uint64_t>(machine_flaw::damage);
     if (what.tuned.machine_on_disk) {
         subject.kind = filed(subject.kind);
         subject.older = filed(*subject.older);

@@ -71,6 +71,13 @@ public:
         return true;
     }
 
+    /// Removes the machine of a node that has not opened it. Returns false if the cluster cannot spare it.
+    bool remove(machine& m, fault_plan& plan) {
+        if (!m.disk().find(path_of(m)) || !plan.disks().may_damage(m)) return false;
+        put_in_place(m, {});
+        return true;
+    }
+
 private:
     static constexpr duration down_time = std::chrono::milliseconds(1);
     /// A commit that need not be durable may become so, even before the log is.
@@ -128,6 +135,9 @@ private:
         const inode_ptr store = m.disk().find(path_of(m));
         const bool has_room = m.disk().capacity() == m.options().disk.capacity_bytes;
         if (!m.is_down() || !store || store->serial != serial || !has_room) return;
+        put_in_place(m, backup);
+    }
+    void put_in_place(machine& m, const copied_thing& backup) {
         const sim_disk::fd directory = m.disk().open_directory(sim_disk::user, path_of(m)).value();
         empty_directory(m.disk(), directory);
         put_back(m.disk(), directory, backup);
