@@ -2,7 +2,7 @@
 // `.lockstep/aside`. After a barrier on the reader, it must have left its path. The exceptions are:
 // - A user replaced, changed or removed the content, or it equals a committed one.
 // - The power failed before the user or the node had synced it.
-// - The node deleted it while five newer versions of its path were aside.
+// - The node deleted it while five newer versions of its path were aside, or after its disk was nearly full.
 // trees_equal checks that the edits are set back. stood_somewhere checks that none is committed, since the users of a
 // reader have a history of their own.
 // Source: docs/operating/readers.md.
@@ -44,8 +44,10 @@ public:
 
 private:
     static constexpr std::ptrdiff_t versions_kept = 5;
+    static constexpr std::uint64_t little_room_bytes = 32 << 20;
 
     void node_changed(const disk_inode& directory, event_kind kind, bool is_directory, std::string_view name) override {
+        had_little_room_ = had_little_room_ || disk_.available_bytes() < little_room_bytes;
         if (is_directory || !is_aside(directory)) return;
         const std::pair place(directory.serial, std::string(name));
         if (kind == event_kind::moved_to || kind == event_kind::created) {
@@ -56,7 +58,7 @@ private:
             if (closed && closed->at < world_.now() && !file->durable && !disk_.denies(*file))
                 history_.synced(file->content);
         } else if (kind == event_kind::removed) {
-            check_deletion(directory, place.second);
+            if (!had_little_room_ && disk_.refused_for_room() == 0) check_deletion(directory, place.second);
             if (const auto gone = aside_.extract(place)) excuse(*gone.mapped());
         }
     }
@@ -104,6 +106,7 @@ private:
     std::string root_;
     std::function<bool(std::uint64_t)> is_committed_;
     edit_history history_;
+    bool had_little_room_ = false;
     std::map<std::pair<std::uint64_t, std::string>, inode_ptr> aside_;  ///< by the directory's serial, and the name
 };
 
