@@ -161,6 +161,13 @@ public:
 
     std::uint64_t bytes() const noexcept { return bytes_; }
 
+    /// An append calls `make_room` on the log's lane, before it fails for lack of a new segment. `written` runs on the
+    /// event loop after each write, and never at the same time as `make_room`.
+    void on_full_disk(room_maker make_room, task written) {
+        make_room_ = std::move(make_room);
+        written_ = std::move(written);
+    }
+
     /// Closes the files when the running jobs end. Drops the callbacks of pending appends, whose records may or may not
     /// be durable. Later calls fail with `halted`.
     void close() {
@@ -288,11 +295,12 @@ private:
             group.push_back(std::move(next.what));
             waiting_.pop_front();
         }
-        auto job = [writer = writer_, group = std::move(group)] {
-            auto written = writer->write(group);
+        auto job = [writer = writer_, group = std::move(group), make_room = make_room_] {
+            auto written = writer->write(group, make_room);
             return std::pair(std::move(written), writer_state(*writer));
         };
         offload(rt_, lane::log, std::move(job), alive_.guard([this](std::pair<wal_written, writer_state> result) {
+            if (written_) written_();
             update_state(result.second);
             finish(std::move(result.first));
         }),
@@ -429,6 +437,8 @@ private:
     FileSystem& fs_;
     std::string state_directory_;
     wal_options options_;
+    room_maker make_room_;
+    task written_;
     std::shared_ptr<log_writer> writer_;  ///< used only by jobs on the log lane
     std::shared_ptr<log_reader> reader_;  ///< used only by jobs on the reads lane
     log_index base_;

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -24,6 +25,9 @@ struct wal_append {
 
     std::uint64_t size() const noexcept { return anew ? wal_format::base_batch_size : wal_format::batch_size(batch); }
 };
+
+/// Tries to get this many free bytes on the disk of the log. Blocking.
+using room_maker = std::function<void(std::uint64_t bytes)>;
 
 /// The result of writing a group of appends.
 struct wal_written {
@@ -61,7 +65,7 @@ public:
     }
 
     /// Makes the appends durable, in order. Uses one write and one fsync per segment.
-    wal_written write(const std::vector<wal_append>& appends) {
+    wal_written write(const std::vector<wal_append>& appends, const room_maker& make_room = {}) {
         wal_written result;
         for (const auto& append : appends) {
             const std::uint64_t size = append.size() + (append.anew ? 0 : wal_format::base_batch_size);
@@ -72,6 +76,7 @@ public:
             }
             while (size > current().size - offset_ - buffer_.size() || (append.anew && !supports_base())) {
                 if (result.error = flush(result); result.error.code) return result;
+                if (result.error = prepare_with(make_room); result.error.code) return result;
                 if (result.error = advance(size); result.error.code) return result;
             }
             term_ = append.batch.term;
@@ -229,6 +234,20 @@ private:
         unsynced_.clear();
         buffer_.clear();
         if (buffer_.capacity() > buffer_kept_max) buffer_.shrink_to_fit();
+        return {};
+    }
+
+    /// Creates the next segment, if `make_room` is set. Other writers may take the new room first, so it tries again.
+    storage_error prepare_with(const room_maker& make_room) {
+        constexpr int attempts_max = 8;
+        for (int attempt = 1; make_room && current_ == last_segment() && spares_.empty();) {
+            storage_error error = step();
+            if (!error.code) continue;
+            if (error.code != errc::no_space || attempt == attempts_max) return error;
+            (void)ignore_full_disk(std::move(error));
+            make_room(segment_size_);
+            ++attempt;
+        }
         return {};
     }
 

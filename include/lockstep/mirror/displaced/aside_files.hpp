@@ -9,6 +9,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -50,6 +52,36 @@ public:
     void fill(mirror_status& status) const {
         for (const sync::aside_file& file : list_.named) status.aside.add(file.path, kept_text(file.kept_as));
         status.aside.count = list_.count;
+    }
+
+    /// The volumes that are mounted.
+    std::vector<std::string> volumes() const {
+        std::vector<std::string> tops{""};
+        context_.tracker.local().for_each_mount_or_held([&](const sync::local_record& record, const std::string& top) {
+            if (record.held == sync::hold::none) tops.push_back(top);
+        });
+        return tops;
+    }
+
+    /// Call when a full disk has refused the entry.
+    void refused(entry_id entry) {
+        if (list_.count != 0) refused_.insert(entry);
+    }
+    /// The sizes of the entries that were refused since the last call, by volume.
+    std::map<std::string, std::vector<std::uint64_t>> take_refused() {
+        std::map<std::string, std::vector<std::uint64_t>> sizes;
+        for (const entry_id id : std::exchange(refused_, {})) {
+            const folder::entry* const wanted = context_.committed.find(id);
+            const sync::local_tree& local = context_.tracker.local();
+            const auto path = wanted ? context_.committed.path_of(id) : local.path_of(id);
+            if (path) sizes[sync::volume_of(local, *path)].push_back(wanted ? wanted->size : 0);
+        }
+        return sizes;
+    }
+    /// Call when files that were aside have been deleted. Earlier refusals no longer count.
+    void room_made() {
+        refused_.clear();
+        survey_at_ = context_.now();
     }
 
 private:
@@ -108,14 +140,10 @@ private:
 
     template <class Done>
     void survey(Done done) {
-        std::vector<std::string> volumes{""};
-        context_.tracker.local().for_each_mount_or_held([&](const sync::local_record& record, const std::string& top) {
-            if (record.held == sync::hold::none) volumes.push_back(top);
-        });
         offload(
             context_.rt, lane::files,
-            [&fs = context_.fs, root = context_.root, volumes = std::move(volumes), list = list_] {
-                return sync::survey_aside(fs, root, volumes, list);
+            [&fs = context_.fs, root = context_.root, tops = volumes(), list = list_] {
+                return sync::survey_aside(fs, root, tops, list);
             },
             alive_.guard([this, done](sync::aside_list list) {
                 list_ = std::move(list);
@@ -132,6 +160,7 @@ private:
     Context& context_;
     std::vector<sync::displaced_item> queue_;  ///< the oldest version comes first
     std::set<std::string> told_;               ///< the names in staging whose errors are in the log
+    std::set<entry_id> refused_;
     std::optional<log_index> behind_;
     sync::aside_list list_;
     time_point move_at_ = never;

@@ -40,10 +40,15 @@ struct aside_list {
     }
 };
 
+/// The `.lockstep/aside` of a volume, relative to the root.
+inline std::string aside_path(const std::string& volume) {
+    return folder::join(folder::join(volume, control_directory), aside_name);
+}
+
 /// Calls f(aside_file) for each version on a volume. Leaves out directories that cannot be listed. Blocking.
 template <file_system FileSystem, class F>
 void for_each_aside(FileSystem& fs, typename FileSystem::directory& root, const std::string& volume, F f) {
-    std::vector<aside_file> directories{{"", folder::join(folder::join(volume, control_directory), aside_name)}};
+    std::vector<aside_file> directories{{"", aside_path(volume)}};
     while (!directories.empty()) {
         const aside_file above = std::move(directories.back());
         directories.pop_back();

@@ -123,7 +123,25 @@ public:
         kept_.ask(generation, context_.now());
     }
 
+    /// The former path of the file with the name `staged` in staging. Empty if there is none.
+    std::string path_of(const std::string& staged) const {
+        std::string path;
+        const auto take = [&](const sync::displaced_item& item) {
+            if (item.staged == staged) path = item.path;
+        };
+        for_each(take);
+        return path;
+    }
+
     const sync::kept_files& kept() const noexcept { return kept_; }
+    aside_files<Context>& aside() noexcept { return aside_; }
+
+    /// Calls f(const displaced_item&) for each replaced file that a program may have open, changed or not.
+    template <class F>
+    void for_each(F f) const {
+        kept_.for_each(f);
+        for (const sync::displaced_file& file : files_.all()) f(file.item);
+    }
 
     /// The files that may have the only copy of a content on this node.
     std::vector<sync::retired_file> large_files() const {

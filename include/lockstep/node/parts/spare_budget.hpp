@@ -39,6 +39,7 @@ public:
     template <class Spares>
     void watch_disk(bool is_full, const Spares& service) {
         if (std::exchange(was_full_, is_full) || !is_full) return;
+        if (member_.kind() == member_kind::reader) return;  // files that are aside are the likelier cause
         if (std::string text = advice(service.status()); !text.empty())
             member_.observe(report::level::warning, std::move(text));
     }
@@ -50,7 +51,11 @@ public:
         s.thin_files = kept.thin_files;
         s.thin_bytes = kept.thin_bytes;
         if (!member_.core()) return;
-        if (s.state_kind == node_state::disk_full && !advice(kept).empty()) s.waiting_for += " (" + advice(kept) + ")";
+        if (s.state_kind == node_state::disk_full) {
+            const std::string remedy =
+                s.aside.count == 0 ? advice(kept) : "files in .lockstep/aside give way if that makes enough room";
+            if (!remedy.empty()) s.waiting_for += " (" + remedy + ")";
+        }
         if (const transfer_status* const file = too_large_to_send(s))
             s.warnings.push_back("sending " + file->path + " needs room for a copy of it in " + state_path(options_) +
                                  ": make room, or move the file out of the directory");
@@ -95,6 +100,8 @@ private:
     std::string advice(const spares::status& kept) const {
         const std::string& option = options_.names.spare_max;
         if (member_.kind() == member_kind::witness) return {};
+        if (member_.kind() == member_kind::reader && member_.peers().size() == 1)
+            return "beside a single data member, a reader stores each file twice";
         if (member_.peers().empty())
             return "a single node stores each file twice: a second node ends this" +
                    (bytes_ == all_spares ? ", with " + option : "");
