@@ -166,7 +166,7 @@ TEST_CASE("a POST from a page of another site is refused") {
     CHECK(c.status_for("POST /accept-removals", header + "http://localhost:9001") == 200);
 }
 
-TEST_CASE("a loopback port refuses a Host that another site could own, except for /healthz") {
+TEST_CASE("a loopback port refuses a Host that another site could own, except for the probes") {
     served s;
     s.server->allow_host("proxy.example");
     client c(s);
@@ -176,6 +176,7 @@ TEST_CASE("a loopback port refuses a Host that another site could own, except fo
         CHECK(c.status_for("GET /status", "Host: " + host) == 403);
         CHECK(c.status_for("POST /accept-removals", "Host: " + host + "\r\nOrigin: http://" + host) == 403);
         CHECK(c.status_for("GET /healthz", "Host: " + host) == 200);
+        CHECK(c.status_for("GET /readyz", "Host: " + host) == 200);
     }
     for (const std::string host : {"localhost:9001", "node1", "127.0.0.1", "192.0.2.1:80", "[::1]:9001",
                                    "[::ffff:127.0.0.1]:9001", "Proxy.Example:443"}) {

@@ -25,7 +25,7 @@ set_tests_properties(web_page web_metrics PROPERTIES TIMEOUT 600 LABELS program
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
 add_to_suites(long web_page web_metrics NEEDS lockstep_main)
 
-foreach(name locks spares spares_room)
+foreach(name locks spares spares_room verify last_copy purge reader_room readiness)
     add_test(NAME program_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/web/${name}_test.py)
     set_tests_properties(program_${name} PROPERTIES TIMEOUT 600 LABELS program COST 1900
         ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")

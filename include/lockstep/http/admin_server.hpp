@@ -55,7 +55,7 @@ public:
         return {};
     }
 
-    /// Like listen(), but the port answers only /metrics and /healthz, under any host name.
+    /// Like listen(), but the port answers only /metrics, /healthz and /readyz, under any host name.
     result<> listen_for_metrics(const std::string& host, const std::string& port) {
         LOCKSTEP_TRY(listen(host, port));
         port_->callers = detail::admin_caller::monitor;

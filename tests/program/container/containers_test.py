@@ -134,7 +134,7 @@ class Container:
         """0 while the port is closed."""
         connection = http.client.HTTPConnection(self.address, self.plan.health_port, timeout=5)
         with contextlib.suppress(OSError), contextlib.closing(connection):
-            connection.request("GET", "/healthz")
+            connection.request("GET", "/readyz")
             return connection.getresponse().status
         return 0
 
@@ -208,6 +208,7 @@ class ContainersTest(unittest.TestCase):
         self.assertEqual(rights["fsGroupChangePolicy"], "OnRootMismatch")
         self.assertEqual((rights["runAsUser"], rights["runAsGroup"]), self.user)
         self.assertNotIn("livenessProbe", container)
+        self.assertEqual(container["readinessProbe"]["httpGet"]["path"], "/readyz")
         mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
         fields = {each["valueFrom"]["fieldRef"]["fieldPath"]: each["name"] for each in container.get("env", [])}
         return [

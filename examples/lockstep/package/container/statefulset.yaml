@@ -71,10 +71,11 @@ spec:
               containerPort: 8001
             - name: metrics
               containerPort: 9001
+          # A pod is ready once it votes and has the files, so the next one may go.
           # Do not use it for liveness: it also fails on a sound node that waits for the others.
           readinessProbe:
             httpGet:
-              path: /healthz
+              path: /readyz
               port: 9001
             periodSeconds: 2
           securityContext:

@@ -7,10 +7,16 @@
 #include <lockstep/member/changes/member_progress.hpp>
 #include <lockstep/raft/configuration.hpp>
 
+#include <array>
+#include <cstddef>
 #include <optional>
 #include <string>
 
 namespace lockstep {
+
+/// Learners get votes unasked only to reach one of these counts. An even number of voters survives no more failures
+/// than the odd number below it.
+inline constexpr std::array<std::size_t, 2> automatic_voter_counts{5, 3};
 
 struct member_move {
     std::optional<raft::configuration> next;

@@ -7,7 +7,6 @@
 #include <lockstep/member/node_names.hpp>
 
 #include <algorithm>
-#include <array>
 #include <span>
 #include <utility>
 #include <vector>
@@ -31,9 +30,6 @@ public:
     }
 
 private:
-    /// An even number of voters survives no more failures than the odd number below it.
-    static constexpr std::array<std::size_t, 2> automatic_sizes{5, 3};
-
     const member_progress& of(node_id node) const {
         static const member_progress silent;
         const auto found = progress_.find(node);
@@ -149,7 +145,7 @@ private:
         for (const auto& member : next_.members)
             if (next_.voters.contains(member.first) || awaits_promotion(member.first))
                 thin::erase_if(learners, [&](node_id node) { return !are_linked(node, member.first); });
-        for (const std::size_t size : automatic_sizes)
+        for (const std::size_t size : automatic_voter_counts)
             for (std::size_t first = 0; voters < size && first < learners.size(); ++first) {
                 std::vector<node_id> group = linked_group(std::span(learners).subspan(first), size - voters);
                 if (voters + group.size() == size) return group;
