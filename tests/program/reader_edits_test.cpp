@@ -66,3 +66,50 @@ TEST_CASE("edits on a stopped reader go aside, and stay there when it leaves and
     CHECK((nodes.aside("video.~1~") == local));
     CHECK((tree_of(nodes.origin.dir) == site));
 }
+
+TEST_CASE("a restored reader or learner is not advised to get a vote back") {
+    origin_and_reader nodes;
+    machine learner(nodes.s, "learner");
+    learner.join(nodes.origin.invitation({"--learner"}));
+    learner.barrier();
+    for (machine* restored : {&nodes.web, &learner}) {
+        restored->stop();
+        fs::rename(restored->home / "state", restored->home / "backup");
+        fs::copy(restored->home / "backup", restored->home / "state", fs::copy_options::recursive);
+        restored->start({"--listen", restored->listen});
+        restored->barrier();
+        const std::string log = restored->node->said();
+        INFO(log);
+        CHECK(mentions(log, "was restored"));
+        CHECK_FALSE(mentions(log, "member promote"));
+        CHECK_FALSE(mentions(log, "--state-moved"));
+    }
+}
+
+TEST_CASE("a barrier that waits for an absent reader says how to get rid of its id") {
+    origin_and_reader nodes;
+    nodes.web.stop();
+    const arguments for_all{"barrier", "--all", "--readers", "--timeout", "2s"};
+    CHECK(within(seconds(30), [&] { return mentions(nodes.origin.command(for_all, nodes.origin.dir).err, "old id"); }));
+    nodes.origin.ask({"member", "remove", "2"});
+    nodes.origin.ask({"barrier", "--all", "--readers", "--timeout", barrier_timeout});
+}
+
+TEST_CASE("a reader names a file that it may not remove once") {
+    if (::geteuid() != 0) return report_skip("only root can make another user's directory");
+    origin_and_reader nodes;
+    nodes.web.stop();
+    fs::create_directory(nodes.web.dir / "uploads");
+    nodes.web.write("uploads/file", "foreign");
+    fs::permissions(nodes.web.dir / "uploads", fs::perms(0755));
+    REQUIRE(::chown((nodes.web.dir / "uploads").c_str(), 1234, 1234) == 0);
+    nodes.web.wrapper = {"setpriv", "--bounding-set=-all"};
+    nodes.web.start({"--reader"});
+    for (const char* content : {"one", "two"}) {
+        nodes.web.write("uploads/file", content);
+        CHECK(nodes.web.command({"barrier", "--timeout", barrier_timeout}, nodes.web.dir).code == 3);
+        CHECK(boost::json::parse(nodes.web.ask({"status", "--json"})).at("unwritable").as_array().size() == 1);
+    }
+    const std::string log = nodes.web.node->said();
+    CHECK(log.find("cannot be written") == log.rfind("cannot be written"));
+}

@@ -279,6 +279,10 @@ TEST_CASE("a node without a leader says why, and names the way out only if the m
     CHECK(count(text(status), "lockstep recover") == 0);
     node3(status)["silent_ms"] = 10'000;
     CHECK(count(text(status), "lockstep recover") == 1);
+    status["kind"] = "reader";
+    CHECK(count(text(status), "lockstep recover") == 0);
+    CHECK(count(text(status), "on a data member") == 1);
+    status["kind"] = "data";
     status["members"].as_array()[1].as_object()["follows"] = 3;
     CHECK(sentence(status) == "Not in sync: node 1 does not reach the leader, node 3");
     CHECK(count(text(status), "lockstep recover") == 0);

@@ -24,10 +24,14 @@ std::string recovery_advice(const cluster& all) {
     if (all.has_leader() || all.distant_leader() != 0 || all.needed().empty()) return {};
     for (const auto* peer : all.unreachable())
         if (all.is_voter(*peer) && time_of(*peer, "silent_ms") < recovery_named_after) return {};
-    return "\nThere is no majority without " + lockstep::nodes_text(all.needed()) +
-           ".\nIf the majority is lost for good, stop one survivor and run `lockstep recover DIR` there.\n"
-           "The lost machines must then stay away: they could go on as a second cluster.\n"
-           "If another node was recovered already, stop this one, run `lockstep leave DIR`, and join again.\n";
+    const std::string cause = "\nThere is no majority without " + lockstep::nodes_text(all.needed()) + ".\n";
+    if (!is_a(lockstep::member_kind::data, all.status))
+        return cause + "A " + text_of(all.status, "kind") +
+               " cannot bring it back: see `lockstep status` on a data member.\n"
+               "If the cluster was founded anew, stop this node, run `lockstep leave DIR`, and join again.\n";
+    return cause + "If the majority is lost for good, stop one survivor and run `lockstep recover DIR` there.\n"
+                   "The lost machines must then stay away: they could go on as a second cluster.\n"
+                   "If another node was recovered already, stop this one, run `lockstep leave DIR`, and join again.\n";
 }
 
 // --- paths that need the user's attention ----------------------------------------------------------------------------
@@ -130,7 +134,8 @@ std::string node_lines(const cluster& all, wall_time now) {
 std::string transfer_text(const object& one) {
     const std::string path = text_of(one, "path"), what = text_of(one, "what");
     const std::uint64_t progress = number_of(one, what == "reading" || what == "writing" ? "done" : "arrived");
-    std::string text = (path.empty() ? "(name not known yet)" : path) + ": " + what + ", " +
+    const char* const unnamed = what == "serving" ? "(a snapshot or an older file)" : "(name not known yet)";
+    std::string text = (path.empty() ? unnamed : path) + ": " + what + ", " +
                        (progress == 0 ? "" : size_text(progress) + " of ") + size_text(number_of(one, "bytes"));
     if (const std::uint64_t rate = number_of(one, "rate"); rate != 0)
         text += ", " + size_text(rate) + "/s, " + time_left_text(number_of(one, "left_ms")) + " left";
@@ -173,7 +178,8 @@ std::string details_of(const object& status) {
         add_line(text, "transfer",
                  text_of(*one, "path") + ": " + text_of(*one, "what") + ", " + text_of(*one, "done") + " of " +
                      text_of(*one, "bytes") + " bytes");
-    for (const char* list : {"held", "skipped", "unwritable", "aside"}) add_paths(text, status, list, SIZE_MAX);
+    for (const char* list : {"damaged", "held", "skipped", "unwritable", "aside"})
+        add_paths(text, status, list, SIZE_MAX);
     return text;
 }
 
@@ -195,6 +201,7 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
     if (with_details)
         return text + (problems.empty() ? "" : "\n" + problems) + "\n" + node_lines(all, now) + "\n" +
                details_of(status);
+    add_paths(problems, status, "damaged", paths_shown_max);
     add_paths(problems, status, "held", paths_shown_max);
     add_paths(problems, status, "unwritable", paths_shown_max);
     add_paths(problems, status, "skipped", paths_shown_max, /*with_held=*/false);

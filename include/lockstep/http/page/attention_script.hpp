@@ -34,9 +34,10 @@ function row(kind, subject, why, ...commands) {
 /** @type {(item: Named) => string} */
 const word = (item) => shellWord(rawPath(item));
 
-/** @type {(copy: Conflict) => HTMLElement} */
-function conflictRow(copy) {
+/** @type {(copy: Conflict, takesEdits: boolean) => HTMLElement} */
+function conflictRow(copy, takesEdits) {
   const why = `Two nodes edited ${copy.original ?? "one file"} at once. This copy has the edit of node ${copy.node}.`;
+  if (!takesEdits) return row("Conflict", copy.path, `${why} Settle it on a data member.`);
   const settle = button(
     { class: "action main", "data-key": rawPath(copy) },
     () => askToSettle(copy),
@@ -55,15 +56,15 @@ function conflictRow(copy) {
 /** @type {(text: string) => HTMLElement} */
 const warningRow = (text) => element("li", {}, badge("warn", "Warning"), visible(text));
 
-/** @type {(held: Problem) => HTMLElement} */
-function heldRow(held) {
+/** @type {(held: Problem, takesEdits: boolean) => HTMLElement} */
+function heldRow(held, takesEdits) {
   const operand = held.path === "" ? "" : ` ${word(held)}`;
   return row(
     "Missing",
     held.path,
     held.why,
     command(`lockstep restore-removals${operand}`, "Bring it back"),
-    command(`lockstep accept-removals${operand}`, "Remove everywhere"),
+    ...(takesEdits ? [command(`lockstep accept-removals${operand}`, "Remove everywhere")] : []),
   );
 }
 
@@ -95,7 +96,7 @@ function nodeRows(status) {
         "No vote",
         `Node ${id}`,
         "Its state was lost, or restored from a backup.",
-        command(`lockstep member promote ${id}`, "Give its vote back"),
+        command(`lockstep member promote ${id}`, status.kind === "data" ? "Give its vote back" : "On a data member"),
       ),
     );
   const advice = ADVICE_FOR_STATE[status.state];
@@ -112,11 +113,14 @@ export function showAttention(status, conflicts) {
   const { held, unwritable, counters, left_over: leftOver } = status;
   const skipped = status.skipped.filter((item) => !held.some((one) => one.path === item.path));
   const skippedCount = counters.skipped_files - (status.skipped.length - skipped.length);
+  const takesEdits = status.kind === "data";
+  const copies = conflicts ?? status.conflict_copies;
   const rows = [
     ...nodeRows(status),
-    ...firstRows(held, held.length, heldRow),
+    ...firstRows(status.damaged, counters.damaged_files, problemRow("Damaged")),
+    ...firstRows(held, held.length, (one) => heldRow(one, takesEdits)),
     ...firstRows(unwritable, counters.unwritable_files, problemRow("Unwritable")),
-    ...firstRows(conflicts ?? status.conflict_copies, conflicts?.length ?? counters.conflict_copies, conflictRow),
+    ...firstRows(copies, conflicts?.length ?? counters.conflict_copies, (one) => conflictRow(one, takesEdits)),
     ...firstRows(skipped, skippedCount, problemRow("Skipped")),
     ...firstRows(leftOver, counters.left_over, leftOverRow),
     ...firstRows(status.warnings, status.warnings.length, warningRow),

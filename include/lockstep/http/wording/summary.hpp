@@ -37,6 +37,7 @@ inline void add_own_problems(const cluster& all, wall_time now, std::vector<std:
     const auto add = [&](std::uint64_t count, const char* one, const char* many) {
         if (count != 0) problems.push_back(counted(count, one, many) + " " + here + since(delay_of(all.status), now));
     };
+    add(number_of(counters, "damaged_files"), "file is damaged on", "files are damaged on");
     add(number_of(counters, "unreadable_files"), "file cannot be read on", "files cannot be read on");
     add(number_of(counters, "unwritable_files"), "file cannot be written on", "files cannot be written on");
     add(number_of(counters, "held_files"), "file is missing on", "files are missing on");

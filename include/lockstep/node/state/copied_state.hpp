@@ -7,6 +7,7 @@
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/codec/state.hpp>
 #include <lockstep/concepts/file_system.hpp>
+#include <lockstep/member/start/outdated_state.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
@@ -130,8 +131,8 @@ inline copied_state adopt_copied_state(node_identity& identity, const state_orig
 
 /// The warning about a copied state directory at the path `where`. `option` names the option with which an
 /// administrator declares the copy up to date. Precondition: `what` is not `none`.
-inline report copied_state_report(copied_state what, const std::string& where, node_id node,
-                                  const std::string& option) {
+inline report copied_state_report(copied_state what, const std::string& where, node_id node, const std::string& option,
+                                  const member_files& files = {}) {
     const std::string id = "node " + std::to_string(node.value);
     if (what == copied_state::alone)
         return {report::level::warning,
@@ -142,12 +143,11 @@ inline report copied_state_report(copied_state what, const std::string& where, n
                 where + " was moved or restored: " + id +
                     " treats this state directory as up to date, not as an old backup. Later starts do not need " +
                     option};
-    return {report::level::warning,
-            where + " was restored from a backup or copied: " + id +
-                " catches up with the other nodes and does not vote any more. If no node has newer data, "
-                "start this node once with " +
-                option,
-            report_kind::lost_vote};
+    report told = outdated_state_report(
+        where + " was restored from a backup or copied: " + id + " catches up with the other nodes", node, files);
+    if (told.kind == report_kind::lost_vote)
+        told.text += ". If no node has newer data, start this node once with " + option;
+    return told;
 }
 
 }  // namespace lockstep

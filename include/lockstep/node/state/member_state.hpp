@@ -39,7 +39,7 @@ public:
             if (auto why = state->store_identity(); why.code) return {std::move(why)};
         // A copy that founds a cluster anew will vote.
         if (what == copied_state::none || founds_anew(state->identity(), options.found_anew)) return {{}, state};
-        return {{}, state, copied_state_report(what, path, request.id, option_names{}.state_moved)};
+        return {{}, state, copied_state_report(what, path, request.id, option_names{}.state_moved, state->files())};
     }
 
     member_state(FileSystem& fs, const std::string& path, typename FileSystem::directory place,

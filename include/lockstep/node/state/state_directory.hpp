@@ -83,8 +83,8 @@ public:
             sync::doubt_contents(out.disk);
             if (out.copied.text.empty())
                 out.copied.text = options.directory +
-                                  " was restored from a backup: files that differ from the cluster's "
-                                  "version are kept as conflict copies";
+                                  " was restored from a backup: files that differ from the cluster's version " +
+                                  (s.is_reader() ? "go aside" : "are kept as conflict copies");
         }
         if (s.is_new_ || s.is_copy_ || s.rescued_ || out.disk.damaged) s.keep_strays(*root, out);
         s.open_proposals(out, same_boot && !out.disk.damaged && !s.identity_.unmatched && !put_back);
@@ -254,15 +254,19 @@ private:
         return {};
     }
 
+    bool is_reader() const {
+        return store::files_.members && store::files_.members->value.is_of_kind(identity_.node, member_kind::reader);
+    }
+
     start_result adopt_rescued(report& told) {
         if (!rescued_) return {};
         if (auto adopted = adopt_rescued_state(fs_, home(), *rescued_); !adopted)
             return locks_.about_state(adopted.error(), "/rescued: ");
-        if (!rescued_->has_log) told.kind = report_kind::lost_vote;
-        told.text =
-            "another program removed or replaced files in " + locks_.state_path() +
-            ": this node continues with the records that it rescued" +
-            (rescued_->has_log ? "" : ". It has lost its Raft log, so it catches up and does not vote any more");
+        told.text = "another program removed or replaced files in " + locks_.state_path() +
+                    ": this node continues with the records that it rescued";
+        if (!rescued_->has_log)
+            told = outdated_state_report(told.text + ". It has lost its Raft log, so it catches up", identity_.node,
+                                         store::files_);
         return {};
     }
 
@@ -281,7 +285,7 @@ private:
         if (auto known = remember_marker(identity_.disk.to_string()); !known)
             return locks_.about_root(known.error(), "/.lockstep/former: ");
         if (auto why = store::store_identity(); why.code) return why;
-        told = copied_state_report(what, locks_.state_path(), options.id, options.names.state_moved);
+        told = copied_state_report(what, locks_.state_path(), options.id, options.names.state_moved, store::files_);
         return mark();
     }
 
