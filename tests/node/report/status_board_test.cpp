@@ -56,6 +56,24 @@ TEST_CASE("a sender shows its slowest receiver, also after the commit") {
     CHECK(sender.status(1min).peers.at(1).machine == "host3");
 }
 
+TEST_CASE("the author names a served file that its receiver cannot name, and forgets the oldest names") {
+    noting_node author(1), receiver(2);
+    const auto commit = [&](const std::string& path) {
+        folder::command edit;
+        edit.path = path;
+        edit.chunked = true;
+        edit.content = shared_bytes::copy_of(path);
+        author.board.names().see(edit);
+        return transfer_status::content_of(sha256(edit.content.view()));
+    };
+    receiver.has(transfer_kind::receiving, "", 100);
+    receiver.own.transfers[0].content = commit("film");
+    REQUIRE(receiver.tells(author, 1s));
+    CHECK(author.status(1s).transfers.at(0).path == "film");
+    for (std::size_t number = 0; number < content_names::names_max; ++number) commit(std::to_string(number));
+    CHECK(author.status(1s).transfers.at(0).path.empty());
+}
+
 TEST_CASE("a rate counts neither the chunks that were there before, nor the distant past") {
     noting_node sender(1), receiver(2);
     const auto after = [&](duration at, std::uint64_t arrived) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/codec/node_messages.hpp>
+#include <lockstep/node/report/content_names.hpp>
 #include <lockstep/node/report/status_note.hpp>
 #include <lockstep/node/status.hpp>
 
@@ -26,6 +27,8 @@ public:
     static constexpr duration rate_window = std::chrono::seconds(20);
 
     explicit status_board(std::string machine) : machine_(std::move(machine)) {}
+
+    content_names& names() noexcept { return names_; }
 
     /// Returns false if the report is no note.
     bool heard(node_id peer, const synced_report& report, time_point now) {
@@ -53,6 +56,7 @@ public:
         for (transfer_status& one : s.transfers) {
             if (one.kind == transfer_kind::sending || one.kind == transfer_kind::serving)
                 one.arrived = std::min(one.bytes, least_arrived[one.content]);
+            if (one.path.empty()) one.path = names_.path_of(one.content);
             const auto at = tracks_.find(key_of(one));
             if (at == tracks_.end()) continue;
             if (one.path.empty()) one.path = at->second.path;
@@ -135,6 +139,7 @@ private:
     }
 
     std::string machine_;
+    content_names names_;
     std::map<node_id, heard_note> notes_;
     std::map<key, track> tracks_;
     std::string told_;
