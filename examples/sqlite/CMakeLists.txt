@@ -12,7 +12,7 @@ add_library(lockstep_sqlite_store STATIC backup.cpp database.cpp functions.cpp s
 target_link_libraries(lockstep_sqlite_store
     PUBLIC SQLite3::SQLite3 lockstep_portable PRIVATE lockstep_warnings lockstep_quick_build)
 
-add_executable(lockstep-sqlite json.cpp main.cpp routes.cpp server.cpp)
+add_executable(lockstep-sqlite exact_json.cpp json.cpp main.cpp routes.cpp server.cpp)
 target_link_libraries(lockstep-sqlite
     PRIVATE lockstep_sqlite_store lockstep_standard_cluster CLI11::CLI11 lockstep_warnings lockstep_quickest_build)
 

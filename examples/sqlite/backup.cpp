@@ -8,9 +8,18 @@ namespace {
 /// 16 MiB. One large sync at the end would stall the node's log, which is on the same disk.
 constexpr int pages_between_syncs = 4096;
 
+/// A second connection opens the file by its name. It would copy another database, or create an empty one.
+const std::filesystem::path& unmoved_file(const database& db) {
+    int has_moved = 0;
+    db.check(sqlite3_file_control(db.handle(), "main", SQLITE_FCNTL_HAS_MOVED, &has_moved));
+    if (has_moved != 0) throw fault(db.file().string() + " was removed or replaced");
+    return db.file();
+}
+
 }  // namespace
 
-backup::backup(const database& source, std::filesystem::path file) : source_(source.file()), file_(std::move(file)) {
+backup::backup(const database& source, std::filesystem::path file)
+    : source_(unmoved_file(source)), file_(std::move(file)) {
     source_.run("BEGIN");
     source_.run("SELECT count(*) FROM sqlite_schema");  // the first read fixes the state that a transaction sees
 }

@@ -10,7 +10,7 @@ namespace sql {
 
 class backup {
 public:
-    /// Holds on to the last commit of `source`, which must be in WAL mode. This is quick.
+    /// Holds on to the last commit of `source`, which must be in WAL mode. This is quick. Throws `fault`.
     backup(const database& source, std::filesystem::path file);
 
     /// Writes the file, on any thread. Throws `damage` for the source, or another `fault`. Returns early after `stop`.

@@ -16,7 +16,11 @@ constexpr std::string_view deterministic_functions =
     " cume_dist dense_rank first_value lag last_value lead nth_value ntile percent_rank rank row_number"
     " -> ->> json json_array json_array_length json_extract json_group_array json_group_object json_insert json_object"
     " json_patch json_quote json_remove json_replace json_set json_type json_valid ";
-constexpr std::string_view date_functions = " date datetime julianday strftime time unixepoch ";
+constexpr std::string_view date_functions = " date datetime julianday strftime time timediff unixepoch ";
+constexpr std::string_view newer_functions =
+    " concat concat_ws if octet_length string_agg timediff unhex unistr unistr_quote"
+    " json_array_insert json_error_position json_pretty jsonb jsonb_array jsonb_array_insert jsonb_extract"
+    " jsonb_group_array jsonb_group_object jsonb_insert jsonb_object jsonb_patch jsonb_remove jsonb_replace jsonb_set ";
 
 bool is_listed(std::string_view list, const std::string& name) {
     return list.find(' ' + name + ' ') != std::string_view::npos;
@@ -70,13 +74,15 @@ void call_without_clock(sqlite3_context* call, int count, sqlite3_value** values
 
 }  // namespace
 
+bool is_newer_function(const std::string& name) { return is_listed(newer_functions, name); }
+
 void keep_only_deterministic_functions(const database& db) {
     const auto originals = std::make_shared<database>(":memory:");
     for (const row& function : db.run("SELECT DISTINCT name, max(narg, -1) FROM pragma_function_list")) {
         const auto& name = std::get<std::string>(function[0]);
-        if (is_listed(deterministic_functions, name)) continue;
-        const auto arguments = static_cast<int>(std::get<std::int64_t>(function[1]));
         const bool is_date = is_listed(date_functions, name);
+        if (is_listed(deterministic_functions, name) || (is_newer_function(name) && !is_date)) continue;
+        const auto arguments = static_cast<int>(std::get<std::int64_t>(function[1]));
         const int flags = SQLITE_UTF8 | (is_date ? SQLITE_DETERMINISTIC : 0);
         db.check(sqlite3_create_function_v2(db.handle(), name.c_str(), arguments, flags,
                                             new replaced_function{name, originals},

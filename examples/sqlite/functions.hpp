@@ -9,4 +9,7 @@ namespace sql {
 /// neither the default of a column, nor that an argument is 'now'.
 void keep_only_deterministic_functions(const database& db);
 
+/// Whether this is a permitted function that SQLite has gained after 3.40.
+bool is_newer_function(const std::string& name);
+
 }  // namespace sql

@@ -1,5 +1,7 @@
 #include "json.hpp"
 
+#include "exact_json.hpp"
+
 #include <boost/algorithm/hex.hpp>
 #include <boost/locale/encoding_utf.hpp>
 
@@ -72,7 +74,7 @@ struct value_writer {
 
 json::object parse_object(std::string_view text, std::initializer_list<std::string_view> known) {
     boost::system::error_code error;
-    json::value parsed = json::parse(text, error);
+    json::value parsed = parse_exactly(text, error);
     if (error) throw std::invalid_argument("the body is not JSON: " + error.message());
     if (!parsed.is_object()) throw std::invalid_argument("the body must be a JSON object");
     check_fields(parsed.get_object(), known);

@@ -34,7 +34,8 @@ void declare(CLI::App& app, arguments& a) {
     app.add_option("--port", a.port, "The port for HTTP");
     app.add_option("--log-bytes", a.log_bytes, "The size at which the log is cut, such as 64M")
         ->transform(CLI::AsSizeValue(false));
-    app.add_option("--found-anew", a.found_anew, "After a lost majority: go on alone, as a new cluster of this name");
+    app.add_option("--found-anew", a.found_anew,
+                   "After a lost majority, or from a backup: go on alone, as a new cluster of this name");
 }
 
 lockstep::cluster_options options_of(const arguments& a) {
@@ -61,6 +62,8 @@ void print(const lockstep::report& r) {
 }
 
 void run(const arguments& a) {
+    // Sorts and savepoints may need as much room as the database. The system's directory for such files is often small.
+    sqlite3_temp_directory = sqlite3_mprintf("%s", a.directory.c_str());
     asio::io_context io;
     asio::ip::tcp::acceptor listener = listen_on(io, a.host, a.port);
     sql::node node(io.get_executor(), options_of(a), print);
@@ -69,7 +72,9 @@ void run(const arguments& a) {
     asio::signal_set signals(io, SIGINT, SIGTERM);
     signals.async_wait([&](lockstep::error_code, int) { node.async_stop(asio::detached); });  // hands leadership over
     node.async_start([&](lockstep::error_code error) {
-        if (!error) asio::co_spawn(io, sql::serve(std::move(listener), handle), asio::detached);
+        if (error) return;
+        std::cout << std::string("this node runs SQLite ") + sqlite3_libversion() + '\n' << std::flush;
+        asio::co_spawn(io, sql::serve(std::move(listener), handle), asio::detached);
     });
     node.async_stopped([&](lockstep::error_code) { io.stop(); });  // also after a failed start
     io.run();

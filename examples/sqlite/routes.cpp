@@ -16,16 +16,28 @@ namespace http = boost::beast::http;
 namespace json = boost::json;
 using asio::awaitable, asio::use_awaitable, http::status, lockstep::errc;
 
+awaitable<outcome> submit(node& n, const json::object& body, bool has_newer_functions) {
+    store::command command = statements_in(body, "statements");
+    for (statement& s : command) s.has_newer_functions = has_newer_functions;
+    if (!body.contains("session") && !body.contains("request"))
+        co_return co_await n.async_apply(command, use_awaitable);
+    const lockstep::request_id once{lockstep::client_id(number_in(body, "session")), number_in(body, "request")};
+    co_return co_await n.async_apply_once(once, command, use_awaitable);
+}
+
+/// During an upgrade, the node refuses a command of the new version, and does not send it.
+awaitable<outcome> submit_in_common_version(node& n, const json::object& body) {
+    try {
+        co_return co_await submit(n, body, /*has_newer_functions=*/true);
+    } catch (const boost::system::system_error& failed) {
+        if (failed.code() != errc::newer_format) throw;
+    }
+    co_return co_await submit(n, body, /*has_newer_functions=*/false);
+}
+
 awaitable<response> execute(node& n, std::string_view text) {
     const json::object body = parse_object(text, {"statements", "session", "request"});
-    const store::command command = statements_in(body, "statements");
-    outcome done;
-    if (body.contains("session") || body.contains("request")) {
-        const lockstep::request_id once{lockstep::client_id(number_in(body, "session")), number_in(body, "request")};
-        done = co_await n.async_apply_once(once, command, use_awaitable);
-    } else {
-        done = co_await n.async_apply(command, use_awaitable);
-    }
+    const outcome done = co_await submit_in_common_version(n, body);
     if (done.error) co_return failure(status::unprocessable_entity, *done.error);
     json::array results;
     for (const result& r : done.results) results.push_back(to_json(r));
@@ -71,6 +83,7 @@ json::object describe(const lockstep::cluster_status& s) {
             {"log_base", s.log_base.value},
             {"installs", s.installs},
             {"diverged", s.diverged.value},
+            {"sqlite", sqlite3_libversion()},
             {"members", members}};
 }
 

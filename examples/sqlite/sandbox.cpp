@@ -91,9 +91,10 @@ sandbox::sandbox(const database& db) : db_(db) {
     sqlite3_limit(handle, SQLITE_LIMIT_COLUMN, limits::columns_max);
     sqlite3_limit(handle, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, limits::pattern_bytes_max);
 
-    const auto on_action = [](void* s, int action, const char* object, const char* table, const char* schema,
+    const auto on_action = [](void* s, int action, const char* first, const char* second, const char* schema,
                               const char*) {
-        return self(s).authorize(action, action == SQLITE_ALTER_TABLE ? table : object, schema);
+        return self(s).authorize(action, action == SQLITE_ALTER_TABLE || action == SQLITE_FUNCTION ? second : first,
+                                 schema);
     };
     const auto on_steps = [](void* s) { return self(s).take_steps() ? 0 : 1; };
     const auto on_row = [](void* s, int, const char*, const char*, sqlite3_int64 id) { self(s).note_rowid(id); };
@@ -130,6 +131,7 @@ result sandbox::run_one(const statement& s) {
     if (is_command) refuse_name(s.text, "sqlite_");  // sqlite_schema has page numbers, which differ between the nodes
 
     call_->counts_steps = false;
+    call_->has_newer_functions = !is_command || s.has_newer_functions;
     call_->altered_table.reset();
     cursor rows(db_, s.text, s.parameters);
     if (is_command && sqlite3_stmt_isexplain(rows.handle()) != 0) throw refusal("EXPLAIN is allowed only in a query");
@@ -179,6 +181,10 @@ int sandbox::authorize(int action, const char* object, const char* schema) {
     // ALTER TABLE checks the constraints of a new column with this pragma.
     if (action == SQLITE_PRAGMA && call_->altered_table && sqlite3_stricmp(object, "quick_check") == 0)
         return SQLITE_OK;
+    if (action == SQLITE_FUNCTION && !call_->has_newer_functions && is_newer_function(object)) {
+        forbid("the functions of SQLite after 3.40 need this version of the program on all nodes");
+        return SQLITE_DENY;
+    }
     // Each temporary object begins as a row of that schema's catalogue.
     const bool is_temporary = action == SQLITE_INSERT && sqlite3_stricmp(schema, "temp") == 0;
     const char* const why = is_temporary ? "temporary objects are not allowed" : objection_to(action);

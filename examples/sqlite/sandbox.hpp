@@ -40,7 +40,8 @@ private:
         purpose of;
         std::size_t bytes_left;
         std::int64_t steps_left = limits::steps_max;
-        bool counts_steps = false;  ///< not while compiling: only some nodes have to load the schema then
+        bool counts_steps = false;         ///< not while compiling: only some nodes have to load the schema then
+        bool has_newer_functions = false;  ///< of the current statement
         std::optional<std::string> altered_table{};  ///< set if the current statement is ALTER TABLE
         const char* verdict = nullptr;               ///< why a callback has refused; it replaces SQLite's message
     };

@@ -22,7 +22,15 @@ using row = std::vector<value>;
 struct statement {
     std::string text;
     row parameters{};
-    void serialize(auto& ar) { ar(text, parameters); }
+    /// Whether a command may call the functions that version 1 of the store refuses. Old commands stay refused.
+    bool has_newer_functions = false;
+
+    void serialize(auto& ar) {
+        ar(text, parameters);
+        if constexpr (requires { ar.version(); })  // the archive of redo_file has none
+            if (ar.version() < 2) return;
+        ar(has_newer_functions);
+    }
 };
 
 struct result {

@@ -1,5 +1,6 @@
 #include "store.hpp"
 
+#include <algorithm>
 #include <span>
 
 namespace sql {
@@ -9,6 +10,7 @@ database open(const std::filesystem::path& directory) {
     database db(std::filesystem::absolute(directory) / "data.db");
     db.run("PRAGMA journal_mode = WAL");
     db.run("PRAGMA synchronous = NORMAL");           // a power failure may undo commits, but does no damage
+    db.run("PRAGMA checkpoint_fullfsync = ON");      // on macOS, a plain fsync does not reach the disk
     db.run("PRAGMA cache_size = -16384");            // 16 MiB; a larger transaction spills into the WAL
     db.run("PRAGMA journal_size_limit = 67108864");  // the WAL grows during a backup, and shrinks to 64 MiB
     db.run("PRAGMA cell_size_check = ON");           // finds more kinds of damage
@@ -21,6 +23,15 @@ database open(const std::filesystem::path& directory) {
 
 store::store(const std::filesystem::path& directory) : db_(open(directory)), sandbox_(db_), redo_(directory / "redo") {
     db_.run("BEGIN");
+}
+
+std::uint32_t store::version_of(const command& c) {
+    return std::ranges::any_of(c, &statement::has_newer_functions) ? 2 : 1;
+}
+
+std::uint64_t store::digest() {
+    constexpr int patch_levels = 1000;
+    return static_cast<std::uint64_t>(sqlite3_libversion_number() / patch_levels);
 }
 
 store::answer store::apply(const command& c) {

@@ -9,6 +9,7 @@
 #include <lockstep/base/bytes.hpp>
 
 #include <atomic>
+#include <cstdint>
 #include <exception>
 #include <filesystem>
 
@@ -22,6 +23,12 @@ class store {
 public:
     using command = std::vector<statement>;  ///< all take effect, or none
     using answer = outcome;
+
+    /// Version 2 has digest() and statement::has_newer_functions.
+    static constexpr std::uint32_t version = 2;
+    static std::uint32_t version_of(const command& c);
+    /// The version of SQLite. Another one may store other rows for the same answers, so its node counts as diverged.
+    static std::uint64_t digest();
 
     explicit store(const std::filesystem::path& directory);
 

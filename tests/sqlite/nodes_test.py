@@ -2,18 +2,24 @@
 
     PYTHONPATH=bench/database tests/sqlite/nodes_test.py PROGRAM [CLASS...]
 
-FullDisk mounts a tmpfs, so it needs a mount name space of its own.
+FullDisk mounts a tmpfs, so it needs a mount name space of its own. Damage needs OTHER_SQLITE, the built
+other_version.cpp.
 """
 
 import os
+import random
 import re
 import shutil
 import socket
 import subprocess
 import sys
+import time
 import unittest
+from collections.abc import Callable
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from threading import Thread
+from unittest import mock
 
 from load import create_tables, fill
 from nodes import Cluster, Json, Node, loopback_host, wait_until
@@ -66,6 +72,11 @@ class Interface(WithCluster):
             self.assertEqual(node.query("SELECT * FROM t"), [values])
         self.assertEqual(self.two.query("SELECT 1e999, CAST(x'ff' AS TEXT), ?", True), [["Inf", {"blob": "ff"}, 1]])
 
+    def test_numbers_keep_their_last_digit(self) -> None:
+        draw = random.Random(1)
+        numbers = [draw.uniform(-180, 180) for _ in range(100)] + [5e-324, sys.float_info.max, -1.2345678901234567e-300]
+        self.assertEqual(self.one.query("SELECT " + ",".join("?" * len(numbers)), *numbers), [numbers])
+
     def test_a_repeated_request_is_applied_once_also_after_a_restart(self) -> None:
         self.one.execute("CREATE TABLE t (x)")
         session = self.one.call("/sessions", {})["session"]
@@ -101,6 +112,7 @@ class Interface(WithCluster):
             self.assertIn(part, reply["error"])
         command = b'{"statements": ["CREATE TABLE t (x)"]}'
         self.assertEqual(self.one.send("POST", "/execute", command[:-1], JSON)[0], 400)
+        self.assertEqual(self.one.send("POST", "/execute", command + b"}", JSON)[0], 400)
         # What a web page can send: a form, or anything with its origin.
         self.assertEqual(self.one.send("POST", "/execute", command, {"Content-Type": "text/plain"})[0], 415)
         self.assertEqual(self.one.send("POST", "/execute", command, JSON | {"Origin": "null"})[0], 403)
@@ -136,6 +148,35 @@ class Script(unittest.TestCase):
         self.assertRaises(ConnectionRefusedError, socket.create_connection, (host, 8081))
 
 
+class Backup(WithCluster):
+    @unittest.skipUnless(shutil.which("sqlite3"), "needs SQLite's shell")
+    def test_the_recipe_of_the_readme_undoes_a_delete(self) -> None:
+        recipe = (EXAMPLE / "README.md").read_text().partition("### Backup and restore")[2].partition("\n## ")[0]
+        recipe = recipe.replace("data/sqlite/1", self.one.directory.name).replace("127.0.0.1:7001", self.one.link)
+        recipe = recipe.replace("--port 8081", f"--host {self.one.host} --port {self.one.port}")
+        back_up, *restore, start = re.findall(r"^    (.*)", recipe, re.MULTILINE)
+        create_tables(self.one)
+        fill(self.one, MIB)
+        saved = self.one.query(SUM)
+        self.one.stop()  # commits the last second
+        self.assert_catches_up(self.one)
+        subprocess.run(back_up, shell=True, cwd=self.directory, check=True)
+        self.one.execute("DELETE FROM bulk")
+        for node in self.cluster.founders:
+            node.stop()
+
+        subprocess.run(" && ".join(restore), shell=True, cwd=self.directory, check=True)
+        restored = self.enterContext(subprocess.Popen([self.program.resolve(), *start.split()[1:]], cwd=self.directory))
+        self.addCleanup(restored.kill)
+        wait_until("it starts", lambda: restored.poll() is not None or self.one.post("/query", {"sql": SUM})[0] == 200)
+        self.assertEqual(self.one.query(SUM), saved)
+        newcomer = self.cluster.newcomer
+        newcomer.start()
+        self.one.call("/members", {"id": newcomer.number, "address": newcomer.link})
+        newcomer.wait_until_ready()
+        self.assertEqual(newcomer.query(SUM), saved)
+
+
 class Damage(WithCluster):
     def damage_node_three(self, offset: int) -> None:
         create_tables(self.one)
@@ -168,6 +209,25 @@ class Damage(WithCluster):
         self.assertEqual(self.three.post("/query", {"sql": SUM})[0], 503)
         self.assert_stops_and_recovers("database disk image is malformed")
 
+    def test_a_node_with_another_version_of_sqlite_stops_until_it_is_replaced(self) -> None:
+        self.three.stop()
+        preload = {"LD_PRELOAD": os.environ["OTHER_SQLITE"], "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        with mock.patch.dict(os.environ, preload):
+            self.three.start()
+
+        def write_and_look() -> bool:
+            self.one.post("/execute", {"statements": ["SELECT 1"]})
+            return not self.three.is_running()
+
+        wait_until("node 3 stops", write_and_look)
+        self.assert_ends_with_one_line(self.three, "differs from that of the majority")
+        self.three.start()
+        self.assert_ends_with_one_line(self.three, "Move .*store away")
+        shutil.rmtree(self.three.directory / "store")
+        self.one.wait_until_ready()
+        create_tables(self.one)
+        self.assert_catches_up(self.three)
+
     def test_a_damaged_leader_gives_no_copy(self) -> None:
         create_tables(self.one)
         fill(self.one, 4 * MIB)
@@ -182,6 +242,43 @@ class Damage(WithCluster):
         self.cluster.add_newcomer()
         self.assert_ends_with_one_line(leader, "database disk image is malformed")
         self.assertEqual(self.cluster.newcomer.query(SUM), expected)
+
+    def test_a_leader_whose_file_is_gone_gives_no_copy(self) -> None:
+        self.assert_follower_returns_despite(lambda leader: leader.database().unlink())
+
+    def test_a_leader_with_an_endless_query_hands_over(self) -> None:
+        numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)"
+        query = {"sql": f"{numbers} SELECT sum(length(hex(zeroblob(400000 + i % 2)))) FROM n"}
+        self.assert_follower_returns_despite(lambda leader: Thread(target=leader.post, args=("/query", query)).start())
+
+    def assert_follower_returns_despite(self, hinder: Callable[[Node], None]) -> None:
+        leader = self.cluster.leader()
+        late = self.two if leader is self.three else self.three
+        late.stop()
+        create_tables(leader)
+        fill(leader, 4 * MIB)
+        expected = leader.query(SUM)
+        hinder(leader)
+        late.start()
+        late.wait_until_ready()
+        self.assertEqual(late.query(SUM), expected)
+
+    def test_nodes_that_have_all_lost_the_database_keep_their_leader(self) -> None:
+        create_tables(self.one)
+        fill(self.one, 4 * MIB)
+        wait_until("all logs are cut", lambda: all(node.status()["log_base"] for node in self.cluster.founders))
+        for node in self.cluster.founders:
+            node.stop()
+            shutil.rmtree(node.directory / "store")
+        for node in self.cluster.founders:
+            node.start()
+
+        def keeps_leader() -> bool:
+            before = self.one.send("GET", "/status", b"", {})[1]
+            time.sleep(3)
+            return bool(before.get("leader")) and self.one.status() == before
+
+        wait_until("a leader stays", keeps_leader)
 
 
 class FullDisk(WithCluster):
@@ -205,6 +302,15 @@ class FullDisk(WithCluster):
         self.one.post("/execute", {"statements": [f"{numbers} INSERT INTO bulk SELECT i, zeroblob(1e6) FROM n"]})
         self.assert_stops_and_recovers(r"data\.db: database or disk is full")
         self.assertEqual(self.three.query("SELECT count(*) FROM bulk WHERE length(text) = 1e6"), [[100]])
+
+    def test_a_large_sort_needs_no_room_in_the_temporary_directory(self) -> None:
+        self.three.stop()
+        self.one.stop()
+        with mock.patch.dict(os.environ, TMPDIR=str(self.disk)):
+            self.one.start()
+        self.one.wait_until_ready()
+        numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200)"
+        self.assertEqual(len(self.one.query(f"{numbers} SELECT i FROM n ORDER BY printf('%500000d', i)")), 200)
 
     def test_many_commands_fill_it(self) -> None:
         create_tables(self.one)

@@ -29,6 +29,16 @@ TEST_CASE("date functions work, except with the clock or the time zone") {
     }
 }
 
+#if SQLITE_VERSION_NUMBER >= 3044000
+TEST_CASE("newer functions work, except in the commands of version 1") {
+    scratch_store s;
+    CHECK(s.value_of("SELECT string_agg(concat('a', unhex('62')), ',')") == "ab");
+    CHECK_THAT(s.value_of("timediff('now', '2024-01-01')"), says("the clock and the time zone"));
+    CHECK_THAT(s.error_of("SELECT CONCAT(1, 2)"), says("on all nodes"));
+    CHECK_FALSE(s.store->apply({{.text = "SELECT concat(1, 2)", .has_newer_functions = true}}).error);
+}
+#endif
+
 TEST_CASE("the schema cannot hide a function that differs") {
     scratch_store s;
     s.run("CREATE TABLE stamped (x, at DEFAULT CURRENT_TIMESTAMP)", "CREATE TABLE dated (x, at DEFAULT (date('now')))",

@@ -141,6 +141,13 @@ TEST_CASE("a stopped checkpoint copies nothing more") {
     CHECK(std::filesystem::file_size(to.path / "data.db") == 0);
 }
 
+TEST_CASE("a database whose file was removed gives no checkpoint") {
+    const scratch_store s;
+    const scratch_directory to;
+    std::filesystem::remove(s.directory.path / "data.db");
+    CHECK_THROWS_WITH(s.store->checkpoint(to.path), says("data.db was removed or replaced"));
+}
+
 TEST_CASE("damage is thrown, and is never an answer") {
     scratch_store s;
     damage_a_table(s);
