@@ -129,6 +129,7 @@ private:
         ++looks_;
         const byte_view content = inode.content;
         if (content.empty() || history_.find(content) || decided_.whole(edit_history::key(content))) return;
+        if (history_.is_decayed(edit_history::key(content))) return;  // a node moves a file without reading it
         world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " shows " + path + " with " +
                                                  std::to_string(content.size()) +
                                                  " bytes that match no closed or committed version");

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace lockstep::sim {
 
@@ -27,6 +28,13 @@ public:
         bool committed = false;   ///< the content is in the log, so `maybe_lost` does not excuse its loss
         bool move_lost = false;   ///< a power failure undid a move of the file; excuses the loss even if committed
         time_point moved_at{};    ///< when a user last moved the file
+    };
+
+    /// A bit of a file has flipped.
+    struct decay {
+        node_id node;
+        std::string path;
+        content_hash hash;  ///< of the damaged bytes
     };
 
     static std::uint64_t key(const content_hash& hash) noexcept {
@@ -56,6 +64,11 @@ public:
     /// The bytes of a content that has stood in a file; otherwise empty.
     byte_view bytes_of(const content_hash& hash) const {
         return has_stood(hash) ? byte_view(stood_.at(key(hash))) : byte_view();
+    }
+    void decayed(decay what) { decays_.push_back(std::move(what)); }
+    const std::vector<decay>& decays() const noexcept { return decays_; }
+    bool is_decayed(std::uint64_t content_key) const {
+        return std::ranges::any_of(decays_, [&](const decay& d) { return key(d.hash) == content_key; });
     }
     /// A user gave a directory this mode.
     void gave_mode(std::uint32_t mode) { modes_.insert(mode & 0777); }
@@ -117,6 +130,7 @@ private:
     /// Source paths of the moves since the last power failure, by node and content key.
     std::map<node_id, std::map<std::uint64_t, std::set<std::string>>> moves_;
     std::map<node_id, std::set<std::uint64_t>> ever_moved_;
+    std::vector<decay> decays_;
     std::set<std::uint64_t> given_up_;
     std::map<std::uint64_t, byte_buffer> stood_;
     std::set<std::uint32_t> modes_{0755};  ///< users create directories with mode 0755
