@@ -3,6 +3,7 @@
 
 #include <sim/checkers/absent_files.hpp>
 #include <sim/checkers/barrier_promise.hpp>
+#include <sim/checkers/contained_damage.hpp>
 #include <sim/checkers/final_tree.hpp>
 #include <sim/checkers/folder_checkers.hpp>
 #include <sim/checkers/log_file_checker.hpp>
@@ -113,6 +114,7 @@ public:
         add_onlooker(contents_);
         add_checker(rollbacks_);
         add_checker(copies_);
+        add_checker(damage_);
         add_checker(*trees_);
         add_checker(final_);
         add_checker(contents_);
@@ -306,6 +308,7 @@ private:
             }
             contents_.entry_applied(id, e);
             whole_.applied(e);
+            damage_.applied(e);
             rollbacks_.applied(id, e);
             for (auto& u : users_)
                 if (u->ignored) u->ignored->applied(e);
@@ -419,6 +422,23 @@ private:
                 users_[s.id.value - 1]->user.start({{{}, s.id, --last_edit_, 0, {edit_verb::write, path, {}, 100}}});
     }
 
+    contained_damage::node_view view_of(node_id id) const {
+        const sim_disk* const disk = &machines()[id.value - 1]->disk();
+        const node_type* const node = running(id);
+        if (!node || !node->sync() || node->sync()->tracker().session().node != id) return {disk};
+        return {disk, &node->sync()->tracker(), &node->committed()};
+    }
+
+    /// A damaged file that nothing reads would differ for ever, so a user touches it. Returns false if there is none.
+    bool touch_unnoticed_damage(node_id id) {
+        const std::string name = view_of(id).tracker ? damage_.unnoticed_on(id) : std::string();
+        if (name.empty()) return false;
+        damage_.excuse(id);
+        if (touched_.emplace(id, name).second)
+            users_[id.value - 1]->user.start({{{}, id, --last_edit_, 0, {edit_verb::touch, name, {}}}});
+        return true;
+    }
+
     std::optional<std::uint64_t> count_files(const expectation& e) const override {
         if (!history_of(e.node)) return std::nullopt;
         node_type& node = program_of(e.node)->node;
@@ -520,6 +540,8 @@ private:
         }
         if (some([](const node_status& s) { return !s.locks.empty(); })) return "a lock is held";
         if (some([&](const node_status& s) { return looks_on(s); })) return "a node is still scanning";
+        for (const node_id id : data_nodes())
+            if (touch_unnoticed_damage(id)) return "a file is damaged";
         if (!difference().empty()) return "trees differ";
         if (!are_some_left_out() && !contents_.wrong_spares().empty()) return "the spares are not the newest that fit";
         for (auto& m : machines()) {
@@ -591,6 +613,8 @@ private:
     std::map<node_id, time_point> looked_;  ///< when each node was last seen without pending hints
     edit_history history_;
     stood_somewhere whole_{w_, history_, [this](node_id id) { return faults_->atlas().is_damaged(id); }};
+    contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};
+    std::set<std::pair<node_id, std::string>> touched_;  ///< by touch_unnoticed_damage()
     folder_checkers<node_type> folders_;
     std::unique_ptr<trees_equal> trees_;
     std::unique_ptr<log_file_checker> log_files_;

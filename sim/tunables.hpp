@@ -73,7 +73,11 @@ struct tunables {
     /// With keys: the machines that are invited with these roles. Each decimal digit is the number of one.
     std::uint64_t learners = 0, readers = 0, witnesses = 0;
     std::uint64_t lock_users = 0;  ///< scripts that update a counter under a lock, on the machines in turn
-    bool lies = false;             ///< readers send every kind of message
+    /// Unless it is zero, each of them runs one job of this length instead. They ask a second apart, from `lock_start` on.
+    duration lock_work{};
+    duration lock_start = std::chrono::seconds(3);
+    duration lock_ttl = std::chrono::seconds(15);
+    bool lies = false;  ///< readers send every kind of message
     /// The machines whose budget for spares is 0, and those with `spare_max`, as digits. The others keep all spares.
     std::uint64_t no_spares = 0, few_spares = 0;
     std::uint64_t spare_max = 10'000;
@@ -292,6 +296,9 @@ void for_each_tunable(T& t, F f) {
     number("witnesses", t.witnesses, 0, 98'765'432);
     flag("lies", t.lies);
     number("lock-users", t.lock_users, 0, 18);
+    time("lock-work", t.lock_work, duration::zero(), seconds(60));
+    time("lock-start", t.lock_start, seconds(1), seconds(60));
+    time("lock-ttl", t.lock_ttl, seconds(2), seconds(3600));
     number("thin-min", t.node.spares.thin_bytes_min, 256, 1 << 20);
     number("no-spares", t.no_spares, 0, 987'654'321);
     number("few-spares", t.few_spares, 0, 987'654'321);

@@ -7,6 +7,7 @@
 #include <sim/rendezvous/draw_rendezvous.hpp>
 #include <sim/scenario.hpp>
 #include <sim/user_machine/draw_machine_changes.hpp>
+#include <sim/workload/rotting_files.hpp>
 
 #include <algorithm>
 #include <array>
@@ -88,6 +89,9 @@ inline bool is_drawn_apart(std::string_view name) {
     constexpr std::string_view apart[] = {"mounts",
                                           "savers",
                                           "lock-users",
+                                          "lock-work",
+                                          "lock-start",
+                                          "lock-ttl",
                                           "coarse-disks",
                                           "disks-without-exchange",
                                           "stamp-grain",
@@ -295,7 +299,8 @@ inline void draw_machine_flaw(const world& w, scenario& s) {
 inline void draw_machine_kind(const world& w, const drawing& how, scenario& s) {
     random_generator random = w.fork("machine kind");
     s.tuned.machine_has_time = random.one_in(3);
-    s.tuned.machine_on_disk = random.one_in(2) && s.tuned.machine_flaw == 0;
+    const auto flaw = static_cast<machine_flaw>(s.tuned.machine_flaw);
+    s.tuned.machine_on_disk = random.one_in(2) && (flaw == machine_flaw::none || flaw == machine_flaw::damage);
     s.tuned.feed = random.one_in(2);
     if (!how.faults) return;
     for (const fault& f : draw_lost_stores(w, founders_of(s).size(), s.faulty)) s.faults.push_back(f);
@@ -478,6 +483,8 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     if (how.workload == workload_kind::machine) detail::add_machine_changes(w, how, s);
     if (how.workload == workload_kind::machine && how.faults) detail::draw_machine_flaw(w, s);
     if (how.workload == workload_kind::machine) detail::draw_machine_kind(w, how, s);
+    if (how.swarm && how.faults && how.workload == workload_kind::folder && w.fork("has rotting files").one_in(3))
+        s.edits = draw_rotting_files(w, s.nodes, s.tuned, s.faulty);
     detail::draw_workload(w, s);
     if (changes) detail::add_changes(w, *changes, s);
     detail::draw_end(w, s);

@@ -5,6 +5,7 @@
 #include <sim/checkers/barrier_promise.hpp>
 #include <sim/checkers/chunks_before_apply.hpp>
 #include <sim/checkers/confinement.hpp>
+#include <sim/checkers/contained_damage.hpp>
 #include <sim/checkers/content_checker.hpp>
 #include <sim/checkers/local_versions.hpp>
 #include <sim/checkers/lock_holds.hpp>
@@ -386,6 +387,50 @@ TEST_CASE("a file that one program saves must end with the last save, and withou
     checker.at_end(b.w);
     CHECK(b.verdict() == expected);
     CHECK(b.failed_checker() == "successive_saves");
+}
+
+TEST_CASE("a damaged file may become a conflict copy, but no edit") {
+    disk_bench b;
+    b.write("/data", "save-rot", "bad");
+    folder::command edit;
+    edit.what = folder::operation::write;
+    edit.session = {node_id(1), 1};
+    edit.sequence = 2;
+    edit.path = edit.where.name = "save-rot";
+    edit.content = shared_bytes::copy_of("bad");
+    edit.hash = sha256(edit.content.view());
+    edit.size = edit.content.size();
+
+    folder::entry file;
+    sync::local_record record;
+    file.id = record.id = edit.entry = {edit.session, 1};
+    file.where = record.where = edit.where;
+    record.disk.ctime_ns = b.disk.find("/data/save-rot")->ctime_ns;
+    folder::tree committed;
+    committed.put(file);
+    sync::edit_tracker tracker;
+    tracker.start(edit.session, {});
+    tracker.placed(record);
+
+    edit_history history;
+    history.decayed({node_id(1), edit.path, edit.hash});
+    const contained_damage::node_view view{&b.disk, &tracker, &committed};
+    contained_damage damage(b.w, "/data", history, [&](node_id) { return view; });
+    damage.after_event(b.w);
+    CHECK(damage.unnoticed_on(node_id(1)) == "save-rot");
+    record.hash = edit.hash;
+    tracker.placed(record);
+    CHECK(damage.unnoticed_on(node_id(1)).empty());
+
+    raft::entry logged;
+    logged.kind = raft::entry_kind::command;
+    logged.data = encode_command(edit);
+    damage.applied(logged);
+    CHECK(b.verdict().empty());
+    edit.content_base = log_index(2);
+    logged.data = encode_command(edit);
+    damage.applied(logged);
+    CHECK(b.failed_checker() == "contained_damage");
 }
 
 TEST_CASE("each directory must end with a mode that a user gave") {
