@@ -198,8 +198,10 @@ public:
     /// Calls f(const displaced_item&) for each replaced file that stays because a program may have it open.
     template <class F>
     void for_each_kept(F f) const {
-        displaced_.kept().for_each(f);
+        displaced_.for_each(f);
     }
+    /// The former path of the replaced file with the name `staged` in staging. Empty if there is none.
+    std::string displaced_path(const std::string& staged) const { return displaced_.path_of(staged); }
     /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
     std::string unwritable_at(log_index index) const { return writer_.unwritable_at(index); }
     /// Like unwritable_at(), but empty while other edits up to `index` are still being written.
@@ -258,6 +260,8 @@ public:
         return decided;
     }
 
+    aside_files<context_type>& aside() noexcept { return displaced_.aside(); }
+    const write_obstacles& obstacles() const noexcept { return writer_.obstacles(); }
     const sync::edit_tracker& tracker() const noexcept { return tracker_; }
     std::uint64_t take_sequence() noexcept { return tracker_.take_sequence(); }
     bool root_missing() const noexcept { return paused_for_ && paused_for_ != errc::too_many_open_files; }

@@ -296,11 +296,14 @@ private:
         if (r.synced >= *at->second.index || fails_anyway) last.unconfirmed.erase(from);
     }
 
-    static std::string unconfirmed_text(const std::set<node_id>& nodes) {
+    std::string unconfirmed_text(const std::set<node_id>& nodes) const {
         std::string text;
         for (node_id node : nodes)
             text += (text.empty() ? "node " : "; node ") + std::to_string(node.value) +
                     " is unreachable or not in sync yet";
+        const auto is_reader = [this](node_id node) { return member_.peers_of(member_kind::reader).contains(node); };
+        if (std::ranges::any_of(nodes, is_reader))
+            text += ". A reader with an empty volume joins under a new id: remove the member with its old id";
         return text;
     }
 

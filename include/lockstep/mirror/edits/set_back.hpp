@@ -116,7 +116,11 @@ private:
             equal.what = kind::appeared;
             if (tracker_.recognise(equal, generation, committed_)) return;
         }
-        put(local_record_of(found, where, wanted));
+        local_record record = local_record_of(found, where, wanted);
+        // A file that cannot be removed is found again and again. With a new id, it would be a new problem each time.
+        if (known && is_local_version(*known) && known->type == record.type && !wanted && !committed_.find(known->id))
+            record.id = known->id;
+        put(record);
     }
 
     void take_attributes(finding found, entry_id id, std::uint64_t generation) {

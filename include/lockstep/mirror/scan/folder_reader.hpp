@@ -192,6 +192,9 @@ public:
         request.targets = std::move(batch.targets);
         request.inline_max = inline_max();
         request.names_max = names_max;
+        constexpr std::size_t scan_bytes_min = 128 << 10;
+        request.bytes_max = std::clamp<std::size_t>(options_.proposal_bytes_max - tracker_.proposal_bytes(),
+                                                    scan_bytes_min, request.bytes_max);
         request.first_pass = !context_.scanned_once;
         request.guesses_renames = context_.scanned_once && context_.watcher.counters().polling;
         request.open_max = open_max_;

@@ -585,6 +585,7 @@ private:
     void cannot_write(entry_id entry, const std::string& path, error_code why) {
         if (auto said = unwritable_.add(entry, path, why, sync::volume_of(tracker_.local(), path).empty()))
             context_.node.observe(std::move(*said));
+        if (why == errc::no_space) displaced_.aside().refused(entry);
         backlog_.suspend(entry);
         if (write_again_at_ == never)
             write_again_at_ = context_.now() + unwritable_.next_pause() * options_.retry_after;

@@ -44,6 +44,13 @@ public:
         return false;
     }
 
+    /// Whether this node may lack the content of a file that it cannot write.
+    bool may_lack_content() const {
+        return std::ranges::any_of(unwritable_.items(), [](const auto& item) {
+            return item.second.why == errc::no_content || item.second.why == errc::no_space;
+        });
+    }
+
     /// Whether this is a directory that the cluster removed, but that stays on this disk because it contains something
     /// that is not replicated, such as a socket or an ignored file. The directory of a mounted disk does not count: a
     /// user can unmount the disk.
