@@ -1,4 +1,5 @@
 // POST /lock: the connection leaves HTTP, and belongs to one request for a lock. API: docs/formats/admin.md.
+// Also the two routes that serve it: POST /unlock and POST /replaced.
 #pragma once
 
 #include <lockstep/folder/locks.hpp>
@@ -10,6 +11,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace lockstep::detail {
 
@@ -128,5 +130,26 @@ private:
 
     std::list<std::weak_ptr<lock_connection>> open_;
 };
+
+/// `locks` may be null.
+inline std::vector<admin_route> holder_routes(lock_service* locks) {
+    const auto unlock = [locks](const query& given, const http_request&) {
+        const auto fence = given.number("fence", 0);
+        if (!fence) return admin_answer::failure(http_status::bad_request, "fence must be a number");
+        const std::string refusal = locks->evict(given.text("name"), *fence);
+        if (!refusal.empty()) return admin_answer::failure(http_status::conflict, refusal);
+        return admin_answer{http_status::ok, "{}"};
+    };
+    const auto replaced = [locks](const query& given, const http_request&) {
+        std::string path = locks->replaced_path(given.text("name"));
+        if (path.empty()) return admin_answer::failure(http_status::not_found, "no replaced file has this name");
+        return admin_answer{http_status::ok, std::move(path), "application/octet-stream"};
+    };
+    std::vector<admin_route> routes;
+    if (!locks) return routes;
+    routes.push_back({"/unlock", http_verb::post, admin_route::access::socket, {"name", "fence"}, unlock});
+    routes.push_back({"/replaced", http_verb::post, admin_route::access::socket, {"name"}, replaced});
+    return routes;
+}
 
 }  // namespace lockstep::detail

@@ -12,9 +12,13 @@
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/member/member_change.hpp>
 #include <lockstep/mirror/barrier/left_out.hpp>
+#include <lockstep/node/locks/absent_requesters.hpp>
+#include <lockstep/node/locks/edit_window.hpp>
+#include <lockstep/node/locks/fetch_stall.hpp>
 #include <lockstep/node/locks/lock_expiry.hpp>
 #include <lockstep/node/locks/lock_lease.hpp>
 #include <lockstep/node/locks/lock_service.hpp>
+#include <lockstep/node/locks/renewal_note.hpp>
 
 #include <algorithm>
 #include <map>
@@ -39,6 +43,22 @@ public:
     /// No listener is called afterwards.
     void stop() noexcept { alive_.end(); }
 
+    /// Call some time before stop(). Ends all calls that are not granted, and refuses new ones. Returns whether that
+    /// has proposed a command.
+    bool withdraw_waiters() {
+        is_stopping_ = true;
+        bool has_proposed = false;
+        for (auto& [number, c] : calls_) {
+            if (c.at >= stage::held || member_.stopped()) continue;
+            has_proposed = has_proposed || c.request != entry_id{};
+            fail_as_stopped(c);
+        }
+        return has_proposed;
+    }
+
+    /// The limit on the bytes of this node's undecided edits.
+    std::size_t edit_bytes_max() const noexcept { return window_.bytes_max(); }
+
     std::uint64_t take(lock_options wanted, listener hear) override {
         call& c = calls_[++last_];
         c.number = last_;
@@ -48,6 +68,7 @@ public:
         if (!folder::valid_lock_name(c.wanted.name) || !folder::valid_lock_ttl(c.wanted.ttl))
             fail(c, errc::invalid_argument, "the name or the ttl is invalid");
         else if (calls_.size() > folder::lock_requests_max) fail_as_full(c);
+        else if (is_stopping_) fail_as_stopped(c);
         member_.turn_soon();
         return last_;
     }
@@ -61,8 +82,9 @@ public:
 
     void release(std::uint64_t number) override {
         call* const c = find(number);
-        if (c && c->at == stage::held) flush(*c, stage::releasing);
-        else abandon(number);
+        if (!c || c->at != stage::held) return abandon(number);
+        absent_.releasing(queue_of(*c), rt_.now());
+        flush(*c, stage::releasing);
     }
 
     void abandon(std::uint64_t number) override {
@@ -71,9 +93,43 @@ public:
         else if (c && c->at == stage::held) c->at = stage::ended;
     }
 
+    std::string evict(const std::string& name, std::uint64_t fence) override {
+        if (std::string refusal(refusal_of(member_.kind())); !refusal.empty()) return refusal;
+        if (!disk_.mirror() || member_.leader() == no_node) return why_stalled();
+        const folder::lock_requests queue = folder::queue_of(committed_.locks(), name);
+        if (queue.empty()) return "the lock is not held";
+        const folder::lock_request& holder = queue.front();
+        if (fence != 0 && fence != holder.fence.value) return "its holder has another fence";
+        if (std::string sign = sign_of_life(holder); !sign.empty()) return sign;
+        if (fence == 0)
+            return "the holder on node " + std::to_string(holder.id.session.node.value) +
+                   " is out of reach, and its program may still run. Make sure that it has ended, and then add "
+                   "--gone " +
+                   std::to_string(holder.fence.value);
+        sometimes(probe::lock_eviction_proposed);
+        pass_over_absent(queue);
+        session_.submit(numbered(expiry_of(holder)));
+        return {};
+    }
+
+    std::string replaced_path(const std::string& staged) const override {
+        return disk_.mirror() ? disk_.mirror()->displaced_path(staged) : std::string();
+    }
+
+    /// Returns false if the report is not about locks.
+    bool takes(node_id from, const synced_report& report) {
+        if (report.id != renewal_note_id && report.id != absent_requesters<Member>::query_id) return false;
+        for (auto& [number, c] : calls_)
+            if (from == member_.leader() && report == renewal_note(c.request, report.synced.value))
+                c.noted = std::max(c.noted, report.synced.value);
+        member_.turn_soon();
+        return true;
+    }
+
     /// Call when a command of this session was decided.
     void decided(const folder::command& command, folder::outcome_kind outcome) {
         using enum folder::outcome_kind;
+        window_.decided(command.content.size());
         if (folder::is_about_lock(command.what) || outcome == applied || outcome == merged || outcome == no_op) return;
         const std::string path = command.path.empty() ? committed_.path_of(command.entry).value_or("") : command.path;
         spoil("the edit of " + path + (outcome == invalid ? " was refused" : " met a conflict"));
@@ -92,11 +148,16 @@ public:
     void turn() {
         const time_point now = rt_.now();
         expiry_.look(committed_.locks(), now);
+        window_.turn(shortest_ttl(), now);
+        if (disk_.mirror()) absent_.turn(committed_.locks(), now);
+        if (member_.is_leader()) send_renewal_notes();
         if (disk_.mirror() && has_format())
             folder::for_each_queue(committed_.locks(), [&](folder::lock_requests queue) { expire(queue, now); });
         if (calls_.empty()) return;
-        const std::string stall = why_stalled();
+        const std::string of_node = why_stalled();
         for (auto& [number, c] : calls_) {
+            const bool needs_contents = c.at < stage::held && c.at != stage::queued;
+            const std::string& stall = of_node.empty() && needs_contents ? fetches_.look(disk_, now) : of_node;
             c.stalled_since = stall.empty() ? never : std::min(c.stalled_since, now);
             advance(c, now);
             give_up_if_late(c, stall, now);
@@ -131,6 +192,7 @@ private:
         entry_id request;
         std::uint64_t sequence = 0;  ///< of its last command
         time_point proposed_at{};    ///< of its last command
+        std::uint64_t noted = 0;     ///< the sequence number in the leader's last renewal_note
         bool client_awaits = false;  ///< the last command is a renewal that the client has asked for
         log_index needed;
         time_point rewrite_until = never;
@@ -148,6 +210,7 @@ private:
     folder::lock_requests queue_of(const call& c) const { return folder::queue_of(committed_.locks(), c.wanted.name); }
     bool is_first(const call& c) const { return !queue_of(c).empty() && queue_of(c).front().id == c.request; }
     bool is_decided(std::uint64_t sequence) const { return committed_.session(member_.id())->last >= sequence; }
+    bool is_renewed(const call& c) const { return c.noted >= c.sequence || is_decided(c.sequence); }
     bool has_format() const { return member_.members().log_format(member_.options().log_format) >= shapes_log_format; }
 
     // --- the stages --------------------------------------------------------------------------------------------------
@@ -161,9 +224,9 @@ private:
         if (c.at == stage::queued) wait_for_turn(c);
         if (c.at == stage::catching_up) catch_up(c, now);
         if (is_in_use(c)) hold(c);
-        if (c.at == stage::releasing && c.flushed) unlock(c);
+        if (c.at == stage::releasing && c.flushed && !absent_.awaits_successor(queue_of(c), now)) unlock(c);
         if (c.at == stage::catching_up || c.at == stage::releasing) keep_alive(c, now);
-        if (c.at == stage::unlocking && is_decided(c.sequence))
+        if (c.at == stage::unlocking && (is_decided(c.sequence) || is_unlock_late(c, now)))
             end(c, c.flaw.empty() ? lock_event{event::released}
                                   : lock_event{event::spoiled, 0, errc::needs_person, c.flaw});
     }
@@ -235,7 +298,8 @@ private:
     /// An ended request never returns. So one that is still first was renewed by each decided renewal.
     void hold(call& c) {
         if (!is_first(c)) return end(c, {event::lost, 0, errc::lock_lost, "it has expired"});
-        if (!c.client_awaits || !is_decided(c.sequence)) return;
+        if (!c.client_awaits || !is_renewed(c)) return;
+        sometimes(probe::lock_renewed_by_note, !is_decided(c.sequence));
         c.client_awaits = false;
         tell(c, {event::renewed});
     }
@@ -243,7 +307,7 @@ private:
     /// Renews a lock that waits for this node's disk. A client that renews in time comes first.
     void keep_alive(call& c, time_point now) {
         const duration pause = 2 * c.wanted.ttl / lock_lease::renewals_per_ttl;
-        if (is_decided(c.sequence) && now - c.proposed_at >= pause) propose(c, operation::renew);
+        if (is_renewed(c) && now - c.proposed_at >= pause) propose(c, operation::renew);
     }
 
     void unlock(call& c) {
@@ -252,6 +316,12 @@ private:
         sometimes(probe::lock_released, c.flaw.empty());
         c.at = stage::unlocking;
         propose(c, operation::unlock);
+    }
+
+    /// The holder's edits are committed. Its client must not give up because this node lags behind the edits of others.
+    bool is_unlock_late(const call& c, time_point now) const {
+        const duration patience = std::max(c.wanted.ttl, lock_lease::release_patience);
+        return now - c.proposed_at >= patience / 3 && c.stalled_since == never;
     }
 
     void spoil(const std::string& flaw) {
@@ -287,6 +357,51 @@ private:
         return "the lock is held on node " + std::to_string(queue_of(c).front().id.session.node.value);
     }
 
+    std::optional<duration> shortest_ttl() const {
+        duration ttl = duration::max();
+        for (const folder::lock_request& request : committed_.locks()) ttl = std::min(ttl, request.ttl());
+        for (const auto& [number, c] : calls_)
+            if (c.at != stage::ended) ttl = std::min(ttl, c.wanted.ttl);
+        return ttl == duration::max() ? std::nullopt : std::optional(ttl);
+    }
+
+    // --- the requests of all nodes -----------------------------------------------------------------------------------
+
+    bool is_current(session_id session) const {
+        return committed_.session(session.node).value_or(folder::session_state{}).number == session.number;
+    }
+
+    void send_renewal_notes() {
+        const log_index told = noted_up_to_;
+        folder::for_each_queue(committed_.locks(), [&](folder::lock_requests queue) {
+            const folder::lock_request& holder = queue.front();
+            const node_id node = holder.id.session.node;
+            if (holder.renewed <= told || !is_current(holder.id.session)) return;
+            noted_up_to_ = std::max(noted_up_to_, holder.renewed);
+            if (node != member_.id() && member_.is_connected(node))
+                member_.send(node, renewal_note(holder.id, committed_.session(node)->last), channel::urgent);
+        });
+    }
+
+    /// Empty if there is none. That does not prove that the holder's program has ended.
+    std::string sign_of_life(const folder::lock_request& holder) const {
+        const node_id node = holder.id.session.node;
+        if (!is_current(holder.id.session) || absent_.is_away(node, rt_.now())) return {};
+        if (node != member_.id())
+            return "its holder is on node " + std::to_string(node.value) + ", which answers: give this command there";
+        for (const auto& [number, c] : calls_)
+            if (c.request == holder.id && c.at != stage::ended)
+                return "its holder is running on this node: end that program";
+        return {};
+    }
+
+    void pass_over_absent(folder::lock_requests queue) {
+        for (const folder::lock_request& waiter : absent_.pass_over(queue, rt_.now())) {
+            sometimes(probe::lock_waiter_passed_over);
+            session_.submit(numbered(expiry_of(waiter)));
+        }
+    }
+
     /// The leader also ends holders that nobody waits for. Otherwise they would fill the tree's requests in the end.
     void expire(folder::lock_requests queue, time_point now) {
         const folder::lock_request& holder = queue.front();
@@ -303,6 +418,7 @@ private:
         // A node falls silent after its last renewal, so it has not been silent for the whole ttl.
         const bool is_away =
             node != member_.id() && (!member_.is_connected(node) || member_.silence_of(node) >= holder.ttl() / 2);
+        pass_over_absent(queue);
         for (folder::command& command : expiry_.expire(queue, is_away)) session_.submit(numbered(std::move(command)));
     }
 
@@ -315,6 +431,7 @@ private:
     }
 
     void propose(call& c, operation what) {
+        if (what == operation::unlock && is_first(c)) pass_over_absent(queue_of(c));
         folder::command command = numbered(lock_command(what, c.wanted.name, c.request));
         if (what == operation::lock) {
             c.request = command.entry = {command.session, command.sequence};
@@ -340,6 +457,7 @@ private:
         if (c.request != entry_id{}) propose(c, operation::unlock);
         end(c, {event::failed, 0, why, std::move(text)});
     }
+    void fail_as_stopped(call& c) { fail(c, errc::halted, "the node has stopped"); }
     void fail_as_full(call& c) {
         fail(c, errc::would_block,
              "there are already " + std::to_string(folder::lock_requests_max) + " requests for locks");
@@ -351,6 +469,11 @@ private:
     Session& session_;
     const folder::tree& committed_;
     lock_expiry expiry_;
+    absent_requesters<Member> absent_{member_};
+    edit_window window_;
+    fetch_stall fetches_;
+    log_index noted_up_to_;  ///< the last renewal for which this node has sent a note
+    bool is_stopping_ = false;
     std::map<std::uint64_t, call> calls_;  ///< by number
     std::uint64_t last_ = 0;
     lifetime alive_;

@@ -19,6 +19,13 @@ inline folder::command lock_command(folder::operation what, const std::string& n
     return command;
 }
 
+/// The command is refused if the request has been renewed since, or has become first.
+inline folder::command expiry_of(const folder::lock_request& request) {
+    folder::command command = lock_command(folder::operation::unlock, request.name, request.id);
+    command.content_base = request.renewed;
+    return command;
+}
+
 class lock_expiry {
 public:
     /// Call with the requests of the committed tree, and a time after they were applied.
@@ -46,12 +53,6 @@ public:
     }
 
 private:
-    static folder::command expiry_of(const folder::lock_request& request) {
-        folder::command command = lock_command(folder::operation::unlock, request.name, request.id);
-        command.content_base = request.renewed;
-        return command;
-    }
-
     std::map<log_index, time_point> due_;  ///< by the holder's `renewed`; no entry renews two requests
 };
 

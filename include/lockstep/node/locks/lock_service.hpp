@@ -51,6 +51,14 @@ public:
     /// For a client that is gone. Withdraws a waiter, but lets a granted lock expire. A release goes on.
     virtual void abandon(std::uint64_t call) = 0;
 
+    /// Proposes the end of the holder with this fence. The caller vouches that its program has ended. Returns why that
+    /// is refused, or nothing. A fence of 0 is always refused, with what is known of the holder.
+    virtual std::string evict(const std::string& /*name*/, std::uint64_t /*fence*/) {
+        return "this node cannot end a lock";
+    }
+    /// The path of the replaced file that has the name `staged` in staging. Empty if it is unknown.
+    virtual std::string replaced_path(const std::string& /*staged*/) const { return {}; }
+
 protected:
     ~lock_service() = default;
 };
