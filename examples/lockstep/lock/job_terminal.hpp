@@ -11,6 +11,8 @@ namespace program {
 /// Does nothing without a terminal. It stays valid in a forked process. Precondition: SIGTTOU is blocked.
 class job_terminal {
 public:
+    bool exists() const noexcept { return static_cast<bool>(device_); }
+
     /// In a pipeline or a script's background job, other processes need the terminal too. There, the program gets it only
     /// when the kernel has stopped the program for using it.
     bool is_lent_at_once() const noexcept { return is_interactive_; }

@@ -2,6 +2,7 @@
 
 #include "../client/admin_client.hpp"
 #include "lock_keeper.hpp"
+#include "process_tree.hpp"
 
 #include <lockstep/folder/locks.hpp>
 #include <lockstep/http/wording/json_fields.hpp>
@@ -54,12 +55,17 @@ public:
         int how = 0;
         ::waitpid(keeper_, &how, 0);
         const int status = WIFEXITED(how) ? WEXITSTATUS(how) : keeper_died();
+        job_.keys.finish();
+        while (next_signal()) {
+        }
         ::sigprocmask(SIG_SETMASK, &job_.callers_mask, nullptr);
         if (interrupted_by_ != 0) ::raise(interrupted_by_);
         return status;
     }
 
     bool is_released() const noexcept { return is_released_; }
+    /// A shell ends its script only if the command dies of the terminal's SIGINT.
+    bool is_ended_by_ctrl_c() const noexcept { return has_ctrl_c_ && ended_by_ == SIGINT; }
 
 private:
     /// The kernel does not suspend an orphaned job. This pause keeps its program from asking for the terminal in a loop.
@@ -83,6 +89,8 @@ private:
 
     bool start_keeper() {
         block_signals();
+        if (job_.terminal.exists() && !job_.keys.start()) return false;
+        bystanders_ = own_descendants();
         int ends[2];
         if (!signals_ || ::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) return false;
         channel_.reset(ends[0]);
@@ -96,10 +104,21 @@ private:
 
     void pass_on(int number) const { keeper_note{note::signal, number}.send(channel_.get()); }
 
+    /// Leaves out the signals from the relay, which the program has already got.
+    std::optional<int> next_signal() {
+        for (::signalfd_siginfo got{}; ::read(signals_.get(), &got, sizeof got) > 0;) {
+            const auto sender = static_cast<::pid_t>(got.ssi_pid);
+            const bool is_relayed = job_.keys.is_sender(sender);
+            if (got.ssi_signo == SIGINT && (is_relayed || key_relay::is_typed(got.ssi_code, sender)))
+                has_ctrl_c_ = true;
+            if (!is_relayed) return static_cast<int>(got.ssi_signo);
+        }
+        return std::nullopt;
+    }
+
     void take_signal() {
-        ::signalfd_siginfo got{};
-        if (::read(signals_.get(), &got, sizeof got) < 0) return;
-        const auto number = static_cast<int>(got.ssi_signo);
+        const int number = next_signal().value_or(0);
+        if (number == 0) return;
         if (number == SIGTSTP) suspend(::getpid());
         else if (number == SIGCONT) resume();
         else if (number != SIGCHLD) pass_on(number);
@@ -114,6 +133,7 @@ private:
             case note::started: group_ = got->value; break;
             case note::stopped: program_stopped(got->value); break;
             case note::interrupted: interrupted_by_ = got->value; break;
+            case note::ended_by: ended_by_ = got->value; break;
             case note::released: is_released_ = true; break;
             case note::signal: break;
         }
@@ -160,7 +180,9 @@ private:
         if (group_ == 0) return complain(about + "its keeper process has died", lock_not_taken);
         ::kill(-group_, SIGKILL);
         job_.terminal.take_from(group_);
-        while (::waitpid(-group_, nullptr, 0) > 0) {
+        for (auto left = own_descendants(bystanders_); !left.empty(); left = own_descendants(bystanders_)) {
+            for (const ::pid_t process : left) ::kill(process, SIGKILL);
+            for (const ::pid_t process : left) ::waitpid(process, nullptr, 0);
         }
         return complain(about + "the lock was lost: its keeper process has died", lock_not_kept);
     }
@@ -169,8 +191,11 @@ private:
     lockstep::os::descriptor signals_;
     lockstep::os::descriptor channel_;  ///< closed once the keeper has ended
     ::pid_t keeper_ = 0;
-    ::pid_t group_ = 0;  ///< of the program; 0 until it has started
+    ::pid_t group_ = 0;                ///< of the program; 0 until it has started
+    std::vector<::pid_t> bystanders_;  ///< descendants from before the keeper, as after a shell's `exec`
     int interrupted_by_ = 0;
+    int ended_by_ = 0;
+    bool has_ctrl_c_ = false;
     bool is_released_ = false;
 };
 
@@ -194,6 +219,7 @@ int lock_command(const command_line& line, const node_target& node) {
     lock_front front({*found, std::move(wanted), *line.history.program});
     const int status = front.run();
     if (front.is_released()) spread_edits(*found);
+    if (front.is_ended_by_ctrl_c()) ::raise(SIGINT);
     return status;
 }
 

@@ -11,5 +11,6 @@ constexpr int lock_not_taken = 75;
 constexpr int lock_not_kept = 76;
 
 int lock_command(const command_line& line, const node_target& node);
+int unlock_command(const command_line& line, const node_target& node);
 
 }  // namespace program

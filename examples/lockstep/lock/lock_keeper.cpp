@@ -1,5 +1,7 @@
 #include "lock_keeper.hpp"
 
+#include "enclosing_locks.hpp"
+#include "inherited_files.hpp"
 #include "lock.hpp"
 #include "lock_link.hpp"
 #include "program_group.hpp"
@@ -37,6 +39,9 @@ public:
             if (stage_ == before) wait_until(wake_at);
         }
         if (group_.id() != 0) job_.terminal.take_from(group_.id());
+        if (group_.fatal_signal() != 0) keeper_note{note::ended_by, group_.fatal_signal()}.send(channel_);
+        if (group_.id() == 0 && !message_.empty() && enclosing_.has_same_lock())
+            message_ += "; this command runs inside that lock, and a lock is not recursive";
         // Only now, since a full pipe on standard error would have held up the timer.
         return message_.empty() ? status_ : complain("lock " + job_.wanted.name + ": " + message_, status_);
     }
@@ -47,9 +52,9 @@ private:
         offering,    ///< until `lock` has shown that it is awake
         confirming,  ///< until the lease has enough time left
         running,     ///< until the program ends
-        clearing,    ///< the lock is held until the rest of an interrupted program's group has ended
+        clearing,    ///< the lock is held until the descendants of an interrupted program have ended
         releasing,   ///< until the node has committed the edits
-        stopping,    ///< the lock is lost; until the group has ended
+        stopping,    ///< the lock is lost; until all descendants have ended
         ended,
     };
 
@@ -59,6 +64,10 @@ private:
     static constexpr duration group_check_interval = std::chrono::milliseconds(20);
     /// A process may outlast SIGKILL, as in a system call on a hanging disk.
     static constexpr duration dying_max = std::chrono::seconds(1);
+    /// How long a granted lock waits for a suspended `lock`.
+    static constexpr duration offer_max = std::chrono::seconds(3);
+    /// How long a request without a time limit waits inside its own lock. A holder may start it in the background, and end.
+    static constexpr duration nested_wait_max = std::chrono::seconds(3);
 
     static time_point now() noexcept { return lockstep::os::boot_time(); }
 
@@ -87,7 +96,8 @@ private:
 
     time_point act() {
         switch (stage_) {
-            case stage::waiting: return await_node();
+            case stage::waiting: return await_grant();
+            case stage::offering: return await_caller();
             case stage::confirming: return confirm();
             case stage::running:
             case stage::clearing: return hold();
@@ -95,6 +105,22 @@ private:
             case stage::stopping: return await_death();
             default: return never;
         }
+    }
+
+    time_point await_grant() {
+        if (nested_until_ <= now()) {
+            nested_until_ = never;
+            if (enclosing_.has_same_lock()) return withdraw("the lock is held");
+        }
+        return std::min(await_node(), nested_until_);
+    }
+
+    time_point await_caller() {
+        if (now() < heard_at_ + offer_max) return heard_at_ + offer_max;
+        link_.send("release");
+        link_ = {};
+        has_expired_ = true;
+        return never;
     }
 
     time_point await_node() {
@@ -113,7 +139,14 @@ private:
         if (has_expired_) ask();
         else if (lease_.is_too_short()) return withdraw("commits take too long for this --ttl");
         else if (!link_.problem().empty() || !lease_.may_begin(now())) return std::min(renew(), await_node());
-        else if (group_.start(job_, fence_, channel_)) stage_ = stage::running;
+        else return start();
+        return never;
+    }
+
+    time_point start() {
+        if (std::string why = files_.reopen(); !why.empty()) return withdraw(std::move(why));
+        if (!lease_.may_begin(now())) return now();  // the files took too long
+        if (group_.start(job_, fence_, channel_)) stage_ = stage::running;
         else fail_to_start();
         return never;
     }
@@ -122,10 +155,10 @@ private:
         if (!link_.problem().empty()) return stop(link_.problem());
         if (lease_.stop_at() <= now()) return stop("no renewal was confirmed in time");
         if (stage_ == stage::running && group_.status()) {
-            if (!is_interrupted_ && !group_.died_of_signal()) return release();
+            if (!is_interrupted_ && group_.fatal_signal() == 0) return release();
             stage_ = stage::clearing;
             kill_at_ = now() + std::min(job_.wanted.ttl, lockstep::lock_options{}.ttl) / 4;
-            if (!is_interrupted_) group_.signal(SIGTERM);
+            if (!is_interrupted_) group_.end_all(SIGTERM);
         }
         if (stage_ == stage::running) return std::min(renew(), lease_.stop_at());
         return group_.is_empty() ? release() : std::min(renew(), kill_when_due());
@@ -153,7 +186,7 @@ private:
     time_point kill_when_due() const {
         const time_point time = now();
         if (time < kill_at_) return std::min(kill_at_, time + group_check_interval);
-        group_.signal(SIGKILL);
+        group_.end_all(SIGKILL);
         return time + group_check_interval;
     }
 
@@ -162,6 +195,7 @@ private:
     static std::string loss_text(const std::string& why) { return "the lock was lost: " + why; }
 
     time_point release() {
+        message_ = files_.lost_output();
         link_.send("release");
         stage_ = stage::releasing;
         job_.terminal.take_from(group_.id());
@@ -173,8 +207,7 @@ private:
         message_ = loss_text(why);
         link_ = {};
         kill_at_ = std::max(now(), std::min(kill_at_, lease_.kill_at()));
-        group_.signal(kill_at_ <= now() ? SIGKILL : SIGTERM);
-        group_.signal(SIGCONT);
+        group_.end_all(kill_at_ <= now() ? SIGKILL : SIGTERM);
         return never;
     }
 
@@ -222,7 +255,7 @@ private:
             case event::renewed: lease_.renewed(now()); break;
             case event::released:
                 keeper_note{note::released}.send(channel_);
-                end(group_.status().value_or(lock_not_kept), {});
+                end(message_.empty() ? group_.status().value_or(lock_not_kept) : lock_not_kept, message_);
                 break;
             case event::spoiled: end(lock_not_kept, news.text); break;
             case event::lost: lose(news.text); break;
@@ -263,11 +296,13 @@ private:
             keeper_note{note::interrupted, number}.send(channel_);
             withdraw({});
         } else if (stage_ == stage::releasing) {
-            if (number == SIGINT) end(lock_not_kept, "interrupted before the edits were committed; the node goes on");
+            if (number != SIGINT) return;
+            keeper_note{note::ended_by, number}.send(channel_);
+            end(lock_not_kept, "interrupted before the edits were committed; the node goes on");
         } else if (stage_ != stage::ended) {
             is_interrupted_ = is_interrupted_ || asks_to_end;
-            group_.signal(number);
-            if (asks_to_end) group_.signal(SIGCONT);
+            if (asks_to_end) group_.end_all(number);
+            else group_.signal(number);
         }
     }
 
@@ -283,8 +318,11 @@ private:
     lockstep::os::descriptor timer_;
     lock_link link_;
     program_group group_;
+    inherited_files files_{job_.node};
+    const enclosing_locks enclosing_{job_};
     stage stage_ = stage::waiting;
     const time_point deadline_ = job_.wanted.waits() ? lockstep::deadline_after(now(), job_.wanted.timeout) : never;
+    time_point nested_until_ = deadline_ == never ? now() + nested_wait_max : never;
     lockstep::lock_lease lease_{job_.wanted.ttl, {}};
     time_point heard_at_{};  ///< from the node
     time_point kill_at_ = never;

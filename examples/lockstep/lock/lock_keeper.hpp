@@ -2,11 +2,12 @@
 //
 //   the caller's process group:  lock      takes signals, and lends the terminal
 //   a group of its own:          keeper    so that it survives whatever stops or kills the caller's job
-//   a group of its own:          program   with its children. Each of the two above kills it if the other dies
+//   a group of its own:          program   with its descendants. Each of the two above kills it if the other dies
 #pragma once
 
 #include "../client/local_node.hpp"
 #include "job_terminal.hpp"
+#include "key_relay.hpp"
 
 #include <lockstep/node/locks/lock_service.hpp>
 
@@ -24,6 +25,7 @@ struct lock_job {
     lockstep::lock_options wanted;
     std::vector<std::string> words;  ///< the program and its arguments
     job_terminal terminal{};
+    key_relay keys{};
     ::sigset_t callers_mask{};  ///< the signals that are blocked in the program
 };
 
@@ -35,6 +37,7 @@ struct keeper_note {
         started,      ///< the program's group is `value`
         stopped,      ///< the signal `value` has suspended the program
         interrupted,  ///< the signal `value` has ended the wait for the lock
+        ended_by,     ///< the signal `value` has ended the program, or the wait for its release
         released,     ///< the program's edits are committed
     };
     what kind = what::awake;

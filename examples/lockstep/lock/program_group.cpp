@@ -1,5 +1,8 @@
 #include "program_group.hpp"
 
+#include "enclosing_locks.hpp"
+#include "process_tree.hpp"
+
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
@@ -19,8 +22,10 @@ bool program_group::start(const lock_job& job, std::uint64_t fence, int channel)
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     // The program sends this itself, so that it never runs unknown to `lock`, whenever the keeper dies.
     keeper_note{keeper_note::what::started, ::getpid()}.send(channel);
+    job.keys.attach();
     if (job.terminal.is_lent_at_once()) job.terminal.lend_to(::getpid());
     ::setenv("LOCKSTEP_FENCE", std::to_string(fence).c_str(), 1);
+    enclosing_locks(job).add(::getppid());
     std::vector<std::string> words = job.words;
     std::vector<char*> pointers;
     for (std::string& word : words) pointers.push_back(word.data());
@@ -38,9 +43,9 @@ int program_group::reap() {
         const ::pid_t child = ::waitpid(-1, &how, WNOHANG | WUNTRACED);
         if (child <= 0) return suspended_by;
         if (child != id_) continue;
-        died_of_signal_ = WIFSIGNALED(how);
+        fatal_signal_ = WIFSIGNALED(how) ? WTERMSIG(how) : 0;
         if (WIFSTOPPED(how)) suspended_by = WSTOPSIG(how);
-        else status_ = died_of_signal_ ? 128 + WTERMSIG(how) : WEXITSTATUS(how);
+        else status_ = fatal_signal_ != 0 ? 128 + fatal_signal_ : WEXITSTATUS(how);
     }
 }
 
@@ -50,6 +55,16 @@ void program_group::signal(int number) const noexcept {
     if (!status_ && ::getpgid(id_) != id_) ::kill(id_, number);
 }
 
-bool program_group::is_empty() const noexcept { return status_ && ::kill(-id_, 0) != 0 && errno == ESRCH; }
+void program_group::end_all(int number) const {
+    signal(number);
+    signal(SIGCONT);
+    for (const ::pid_t process : own_descendants()) {
+        if (process == id_ || ::getpgid(process) == id_) continue;
+        ::kill(process, number);
+        ::kill(process, SIGCONT);
+    }
+}
+
+bool program_group::is_empty() const noexcept { return status_ && !has_children(); }
 
 }  // namespace program

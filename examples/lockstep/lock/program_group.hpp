@@ -1,4 +1,4 @@
-// The program that runs under a lock, and its process group.
+// The program that runs under a lock, with its process group and all its other descendants.
 #pragma once
 
 #include "lock_keeper.hpp"
@@ -8,7 +8,7 @@
 
 namespace program {
 
-/// Precondition: this process is a subreaper. Otherwise zombies could stay in the group for ever.
+/// Precondition: this process is a subreaper. Otherwise orphans would not stay its descendants.
 class program_group {
 public:
     /// Returns false, with errno set, if there is no process. A program that cannot be run ends with 126 or 127.
@@ -18,15 +18,18 @@ public:
 
     ::pid_t id() const noexcept { return id_; }
     void signal(int number) const noexcept;
+    /// Also reaches the descendants that have left the group, as under `timeout` or `setsid`. Continues suspended ones.
+    void end_all(int number) const;
     bool is_empty() const noexcept;
     /// As a shell reports it. Set once the program itself has ended.
     std::optional<int> status() const noexcept { return status_; }
-    bool died_of_signal() const noexcept { return died_of_signal_; }
+    /// The signal that the program has died of, or 0.
+    int fatal_signal() const noexcept { return fatal_signal_; }
 
 private:
     ::pid_t id_ = 0;
     std::optional<int> status_;
-    bool died_of_signal_ = false;
+    int fatal_signal_ = 0;
 };
 
 }  // namespace program

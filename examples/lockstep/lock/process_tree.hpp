@@ -1,0 +1,16 @@
+// The ancestors and the descendants of this process, from /proc. Both lists are empty without it.
+#pragma once
+
+#include <sys/types.h>
+
+#include <vector>
+
+namespace program {
+
+std::vector<::pid_t> own_ancestors();
+/// Parents come before their children. Leaves out the processes in `spared`, and their descendants.
+std::vector<::pid_t> own_descendants(const std::vector<::pid_t>& spared = {});
+/// Needs no /proc. A subreaper without children has no descendants.
+bool has_children() noexcept;
+
+}  // namespace program
