@@ -29,7 +29,7 @@ def mount_disk(nodes: Cluster) -> None:
     """For the next node."""
     disk = nodes.root / f"node{len(nodes.nodes) + 1}"
     disk.mkdir()
-    subprocess.run([tool("mkfs.ext4"), "-q", "-b", str(BLOCK), f"{disk}.image", "300M"], check=True, capture_output=True)
+    subprocess.check_output([tool("mkfs.ext4"), "-q", "-b", str(BLOCK), f"{disk}.image", "300M"])
     if subprocess.run(["mount", "-o", "loop", f"{disk}.image", disk]).returncode != 0:
         skip("this machine has no loop devices")
     nodes.cleanup.callback(subprocess.run, ["umount", "--lazy", disk])
