@@ -60,7 +60,7 @@ void add_run(CLI::App& app, command_line& line) {
                     "option once for each name")
         ->allow_extra_args(false);
     add_text(command, "--metrics", given.metrics,
-             "HOST:PORT on which to answer only /metrics and /healthz; it need not be a loopback address");
+             "HOST:PORT on which to answer only /metrics, /healthz and /readyz; it need not be a loopback address");
     add_text(command, "--admin-group", given.admin_group, "a group whose members may give commands, too");
     command.add_flag(
         "--found-on-request", given.found_on_request,
@@ -212,6 +212,14 @@ void add_history_commands(CLI::App& app, command_line& line) {
     add_text(resolve, "--unchanged-since", given.unchanged_since, "do nothing if either has changed since this index");
 }
 
+void add_verify(CLI::App& app, command_line& line) {
+    CLI::App& verify = add_listing(app, "verify", "read this node's files, and repair those that are damaged", line);
+    add_operand(verify, "PATH", some_path_help);
+    verify.footer("Damaged bytes are kept as conflict copies. Files that are being edited are skipped.\n"
+                  "Exit status: 0 no damage is left; 2 wrong usage;\n"
+                  "1 the named files are not repaired or not verified, or another error.");
+}
+
 void add_watch(CLI::App& app, command_line& line) {
     CLI::App& watch = add_listing(app, "watch", "print edits when they have arrived, or run a program for them", line);
     add_operand(watch, "PATH", some_path_help);
@@ -234,6 +242,11 @@ void add_lock(CLI::App& app, command_line& line) {
     lock.footer("LOCKSTEP_FENCE is a number that rises with each holder.\n"
                 "Exit status: that of the program; 2 wrong usage; 75 the program did not run;\n"
                 "76 it ran, but the lock was lost, or an edit was unreadable or met a conflict.");
+
+    CLI::App& unlock = add_request(app, "unlock", "end the lock of a holder that is gone", line);
+    add_operand(unlock, "NAME", "the name of the lock");
+    add_text(unlock, "--gone", line.lock.gone,
+             "the holder's fence, once you have made sure that its program has ended; without it, nothing changes");
 }
 
 void add_changes(CLI::App& member, command_line& line) {
@@ -397,6 +410,7 @@ std::variant<command_line, int> read_command_line(std::vector<std::string> argum
     add_run(app, line);
     add_file_commands(app, line);
     add_history_commands(app, line);
+    add_verify(app, line);
     add_watch(app, line);
     add_lock(app, line);
     add_member_commands(app, line);

@@ -21,7 +21,7 @@ struct history_arguments {
 };
 
 struct lock_arguments {
-    std::optional<std::string> ttl;
+    std::optional<std::string> ttl, gone;
     bool no_wait = false;
 };
 

@@ -110,7 +110,9 @@ int request_command(const command_line& line, const node_target& node) {
                                                  : status_form::summary);
     if (command == "page") return print_page_address(node);
     if (command == "barrier") return barrier_command(line, node);
+    if (command == "verify") return verify_files(node, line.operands, line.json);
     if (command == "lock") return lock_command(line, node);
+    if (command == "unlock") return unlock_command(line, node);
     if (command == "accept-removals") return removals_command(line, node, lockstep::removal_choice::accept);
     if (command == "restore-removals") return removals_command(line, node, lockstep::removal_choice::restore);
     if (command == "invite") return invite_command(line, node);

@@ -70,6 +70,9 @@ namespace lockstep {
     X(gap_in_session)                                                                                                  \
     X(lock_released)                                                                                                   \
     X(lock_expiry_proposed)                                                                                            \
+    X(lock_eviction_proposed)                                                                                          \
+    X(lock_waiter_passed_over)                                                                                         \
+    X(lock_renewed_by_note)                                                                                            \
     X(lock_requests_installed)                                                                                         \
     X(command_fenced)                                                                                                  \
     X(mode_set_elsewhere_kept)                                                                                         \

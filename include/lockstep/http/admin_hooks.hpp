@@ -34,6 +34,8 @@ struct admin_hooks {
     unique_function<invite_result(newcomer_role)> invite_as{};  ///< like `invite`
     unique_function<member_kind()> kind{};                      ///< without it, the node counts as a data member
     lock_service* locks = nullptr;  ///< without it, POST /lock is refused. It must outlive the server
+    /// Without it, POST /verify is refused.
+    unique_function<result<std::shared_ptr<verification>>(const std::string& path)> verify{};
 };
 
 /// All hooks but `invite`, `invite_as` and `change_members`. `directory` is absolute. Stop the server before the node.
@@ -43,6 +45,7 @@ inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory)
     hooks.kind = [&node] { return node.kind(); };
     hooks.history = &node.history();
     hooks.locks = &node.locks();
+    hooks.verify = [&node](const std::string& path) { return node.verify(path); };
     hooks.why = [&node](std::string path, auto done) { node.why(std::move(path), std::move(done)); };
     hooks.status = [&node] {
         node.ask_peers();  // the peers' answers appear in the next status

@@ -13,6 +13,7 @@
 #include <lockstep/http/request_parameters.hpp>
 #include <lockstep/http/status_json.hpp>
 #include <lockstep/http/tree_routes.hpp>
+#include <lockstep/http/verify_route.hpp>
 #include <lockstep/http/why_route.hpp>
 
 #include <algorithm>
@@ -45,7 +46,9 @@ public:
         add(tree_routes(history_));
         add(event_routes(history_));
         routes_.push_back(why_route(hooks_));
+        routes_.push_back(verify_route(hooks_));
         routes_.push_back(locks_.route(hooks_.locks));
+        add(holder_routes(hooks_.locks));
     }
 
     /// Answers that are under way no longer use the node.
@@ -69,8 +72,8 @@ public:
         const std::string target(asked.target());
         const std::string path = target.substr(0, target.find('?'));
         const std::string parameters = target == path ? std::string() : target.substr(path.size() + 1);
-        if (caller == admin_caller::monitor && path != "/metrics" && path != "/healthz")
-            return admin_answer::failure(http_status::not_found, "no such page; use /metrics or /healthz");
+        if (caller == admin_caller::monitor && path != "/metrics" && !is_probe(path))
+            return admin_answer::failure(http_status::not_found, "no such page; use /metrics, /healthz or /readyz");
         const auto route = std::ranges::find(routes_, path, &admin_route::path);
         const access needs = route == routes_.end() ? access::anybody : route->needs;
         if (const std::string why = refusal(asked, path, caller, needs); !why.empty())
@@ -85,10 +88,11 @@ public:
                                "WWW-Authenticate", "Bearer");
         if (!is_for_kind(path)) return admin_answer::failure(http_status::conflict, refusal_of(node_kind()));
         if (route != routes_.end()) return follow(*route, asked, parameters);
-        if (path == "/status" || path == "/healthz" || path == "/metrics") {
+        if (path == "/status" || is_probe(path) || path == "/metrics") {
             if (!is_method(asked, verb::get)) return wrong_method(verb::get);
             if (path == "/metrics")
                 return admin_answer{http_status::ok, metrics_text(hooks_.status()), "text/plain; version=0.0.4"};
+            if (path == "/readyz") return readiness();
             return path == "/status" ? admin_answer{http_status::ok, to_json(hooks_.status())} : health();
         }
         const bool accepts = path == "/accept-removals", restores = path == "/restore-removals";
@@ -107,6 +111,8 @@ public:
 
 private:
     using access = admin_route::access;
+
+    static bool is_probe(const std::string& path) { return path == "/healthz" || path == "/readyz"; }
 
     static admin_answer bad_request(const std::string& why) {
         return admin_answer::failure(http_status::bad_request, why);
@@ -150,7 +156,7 @@ private:
         for (const char* edits : {"/accept-removals", "/history/purge", "/page-restore", "/page-resolve"})
             if (path == edits) return node_kind() == member_kind::data;
         for (const char* reads : {"/restore-removals", "/history", "/history/trim", "/log", "/tree", "/conflicts",
-                                  "/file", "/events", "/why"})
+                                  "/file", "/copy", "/events", "/why", "/verify"})
             if (path == reads) return node_kind() != member_kind::witness;
         return true;
     }
@@ -182,7 +188,7 @@ private:
         const std::string host(asked[http::field::host]), origin(asked[http::field::origin]);
         const bool is_local = caller == admin_caller::loopback || caller == admin_caller::viewer;
         const bool needs_secret = needs == access::token || needs == access::session;
-        const bool checks_host = needs_secret || (is_local && path != "/healthz");
+        const bool checks_host = needs_secret || (is_local && !is_probe(path));
         if (checks_host && is_foreign_host(host, host_names_))
             return "the Host " + host +
                    " is not a name of this node: use its IP address, or allow the name (--admin-host)";
@@ -197,6 +203,13 @@ private:
         if (s.leader != no_node && s.works()) return {http_status::ok, R"({"ok":true})"};
         return admin_answer::failure(http_status::service_unavailable,
                                      s.waiting_for.empty() ? "no leader" : "waiting for " + s.waiting_for);
+    }
+
+    admin_answer readiness() {
+        const node_status s = hooks_.status();
+        if (!s.works() || (s.leader == no_node && s.kind != member_kind::reader)) return health();
+        if (s.stand_in_waits_for.empty()) return {http_status::ok, R"({"ok":true})"};
+        return admin_answer::failure(http_status::service_unavailable, "waiting for " + s.stand_in_waits_for);
     }
 
     admin_answer decide_removals(const std::string& path, removal_choice choice) {

@@ -187,6 +187,12 @@ public:
     void share_digest(const digest_report& mine) { divergence_.share(mine); }
     divergence_checks<member>& divergence() noexcept { return divergence_; }
     log_index diverged() const noexcept { return divergence_.first_difference(); }
+    /// The kept_verdict with which this run has started.
+    const auto& verdict() const noexcept { return recovery_.state().verdict; }
+    /// Durably records that a majority has contradicted this digest.
+    void write_verdict(const digest_report& mine, unique_function<void(error_code)> done) {
+        recovery_.write_verdict(mine, std::move(done));
+    }
 
     // --- the log ----------------------------------------------------------------------------------------------------
 

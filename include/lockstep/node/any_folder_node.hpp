@@ -1,6 +1,7 @@
 // A folder_node of any policies behind virtual calls, so that the code which uses it need not compile it.
 #pragma once
 
+#include <lockstep/base/result.hpp>
 #include <lockstep/history/reader.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/node/folder_changes.hpp>
@@ -9,6 +10,7 @@
 #include <lockstep/node/path_explanation.hpp>
 #include <lockstep/node/status.hpp>
 #include <lockstep/raft/message.hpp>
+#include <lockstep/spares/verification.hpp>
 
 #include <functional>
 #include <memory>
@@ -43,6 +45,7 @@ public:
     virtual std::size_t decide_removals(const std::string& path, removal_choice choice) = 0;
     virtual lockstep::history::reader& history() = 0;
     virtual lock_service& locks() = 0;
+    virtual result<std::shared_ptr<verification>> verify(const std::string& path) = 0;
 
     virtual invite_result invite(node_id replaces, newcomer_role role) = 0;
     virtual std::uint64_t change_members(const member_change& change, duration timeout,

@@ -9,6 +9,7 @@
 #include <lockstep/mirror/barrier/barriers.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
 #include <lockstep/node/locks/lock_calls.hpp>
+#include <lockstep/node/parts/aside_room.hpp>
 #include <lockstep/node/parts/cluster_contact.hpp>
 #include <lockstep/node/parts/folder_options.hpp>
 #include <lockstep/node/parts/folder_readiness.hpp>
@@ -21,7 +22,9 @@
 #include <lockstep/node/report/folder_change_feed.hpp>
 #include <lockstep/node/report/node_condition.hpp>
 #include <lockstep/node/report/path_explainer.hpp>
+#include <lockstep/node/report/purge_reach.hpp>
 #include <lockstep/node/report/single_disk.hpp>
+#include <lockstep/node/report/stand_in.hpp>
 #include <lockstep/node/report/status_board.hpp>
 #include <lockstep/node/report/status_parts.hpp>
 #include <lockstep/node/report/unsent_files.hpp>
@@ -153,6 +156,10 @@ public:
         explainer_.explain(std::move(path), condition_, std::move(done));
     }
 
+    /// Compares the files at or below `path` with their committed hashes, and repairs damage.
+    /// Errors: not_found; would_block until the node replicates.
+    result<std::shared_ptr<verification>> verify(const std::string& path) { return tree_.spares().verify(path); }
+
     /// Gives an invitation for one new node of a cluster with keys. With `replaces`, the newcomer takes the place of that
     /// member once it is in sync. The invitation ends after `invitation_lifetime`, or when this node stops.
     /// The first invitation with a role raises the log format: ask again while the result is early.
@@ -168,8 +175,13 @@ public:
     /// Stops asking for a change of members. One that has begun goes on.
     void give_up_change(std::uint64_t number) { member_.changes().give_up(number); }
     /// Call before stop(), so that the others need not wait for an election timeout if this node leads. First sends the
-    /// last save of each file that is saved all the time.
+    /// last save of each file that is saved all the time, and withdraws the waiters for locks.
     void hand_over(unique_function<void()> done) {
+        if (locks_.withdraw_waiters()) {
+            rt_.schedule(rt_.now() + withdrawal_time,
+                         alive_.guard([this, then = std::move(done)]() mutable { hand_over(std::move(then)); }));
+            return;
+        }
         if (!replicates() || !mirror_->paces_saves()) return member_.changes().hand_over(std::move(done));
         auto go_on = alive_.guard([this, once = std::make_shared<unique_function<void()>>(std::move(done))] {
             if (*once) member_.changes().hand_over(std::exchange(*once, {}));
@@ -182,6 +194,7 @@ public:
     /// Call it about once a second, since the durations in the status are measured from these calls.
     void ask_peers() {
         if (!member_.core()) return;
+        stand_in_.check();
         peer_disks_.ask(member_.members().known().peers(), member_.commit_index(), rt_.now(),
                         [this](node_id to, const synced_query& query) { member_.send(to, query, channel::urgent); });
         peer_disks_.answered(
@@ -199,6 +212,7 @@ public:
             s.set_state(node_state::starting);
             s.waiting_for = "the edits that it has missed to be written";
         }
+        s.stand_in_waits_for = stand_in_.waits_for();
         s.behind = peer_disks_.behind(options_.id, rt_.now());
         s.blocked = peer_disks_.blocked(options_.id, rt_.now());
         s.on_one_disk = single_disk_.holds_edits();
@@ -214,6 +228,8 @@ public:
         rendezvous_.fill(s);
         if (has_mirror()) mirror_->fill(s);
         budget_.fill(s, tree_.spares().status());
+        s.damaged = tree_.spares().damaged();
+        s.damages_found = tree_.spares().damage_found();
         board_.fill(s, rt_.now());
         return s;
     }
@@ -247,6 +263,8 @@ private:
     static constexpr duration first_writes_max = std::chrono::seconds(2);
     /// How long hand_over() waits for paced saves to be committed.
     static constexpr duration last_saves_max = std::chrono::seconds(5);
+    /// How long hand_over() lets the withdrawal of waiters travel.
+    static constexpr duration withdrawal_time = std::chrono::milliseconds(500);
 
     bool has_mirror() const noexcept { return phase_ == folder_phase::recovering || replicates(); }
     bool replicates() const noexcept { return phase_ == folder_phase::replicating; }
@@ -313,12 +331,17 @@ private:
         callbacks.may_have_unread = [this](const auto& path) { return !replicates() || mirror_->may_be_unread(path); };
         callbacks.history.arrived = [this] { return condition_.arrived(); };
         callbacks.history.kept_files = [this] { return condition_.kept_files(); };
+        callbacks.history.is_writing = [this](log_index index) { return is_writing_up_to(condition_, index); };
+        callbacks.history.purge_obstacles = [this](log_index index) { return obstacles_to_purge(condition_, index); };
         return callbacks;
     }
 
     folder_mirror_callbacks callbacks_for_mirror() {
         folder_mirror_callbacks callbacks;
-        callbacks.submit = [this](const folder::command& command) { session_.submit(command); };
+        callbacks.submit = [this](const folder::command& command) {
+            board_.names().see(command);
+            session_.submit(command);
+        };
         callbacks.read_content = [this](log_index index, const content::chunk_ref& content, auto done) {
             tree_.read(index, content, std::move(done));
         };
@@ -464,6 +487,7 @@ private:
         recovery_.after(index, command, outcome);
         const bool is_new = !conflict_copies_.is_replayed(index);
         if (is_new) ++commands_;
+        board_.names().see(command);
         if (feed_ && !outcome.touched.empty()) feed_->applied(index, command.session.node, outcome.touched);
         if (is_new && outcome.kind == folder::outcome_kind::conflict_copy) ++conflicts_;
         for (auto& line : conflict_copies_.applied(index, outcome.touched, committed(), fs_.clock_ns()))
@@ -511,7 +535,7 @@ private:
     // --- messages of other members -----------------------------------------------------------------------------------
 
     void handle(node_id from, const synced_report& r) {
-        if (board_.heard(from, r, rt_.now())) return;
+        if (locks_.takes(from, r) || board_.heard(from, r, rt_.now())) return;
         if (!tree_.takes(from, r) && !peer_disks_.answered(from, r, rt_.now())) barriers_.handle(from, r);
     }
     void handle(node_id from, const synced_query& q) {
@@ -543,6 +567,9 @@ private:
         guard_.turn(now);
         if (recovery_.is_due(now)) recovery_.begin(committed(), root_location());
         locks_.turn();
+        mirror_options_.proposal_bytes_max = std::min(options_.proposal_bytes_max, locks_.edit_bytes_max());
+        stand_in_.turn();
+        if (directory_ && kind() == member_kind::reader) aside_room_.turn(root_location());
         if (!member_.core()) return barriers_.expire();
         renewal_.turn(now);
         budget_.turn();
@@ -598,6 +625,8 @@ private:
     conflict_copies conflict_copies_;
     peer_disks peer_disks_;
     single_disk single_disk_;
+    stand_in<member_type, condition_type> stand_in_{member_, condition_};
+    aside_room<member_type, runtime_type, file_system_type, condition_type> aside_room_{member_, rt_, fs_, condition_};
     status_board board_{options_.machine_name};
     path_explainer<folder_node, runtime_type> explainer_{*this, rt_};
     std::uint64_t commands_ = 0;

@@ -123,6 +123,11 @@ struct node_status : mirror_status {
     std::optional<std::uint64_t> spare_max{};  ///< the budget in force; empty if each file keeps its spare
     std::uint64_t thin_files = 0;              ///< files that this node stores once
     std::uint64_t thin_bytes = 0;
+    named_paths damaged{};            ///< files that this disk has damaged, and that are not repaired yet
+    std::uint64_t damages_found = 0;  ///< damaged files that were found since the start
+    /// What a node that works() still needs before it can stand in for another, such as "its vote"; or empty.
+    /// Updated by ask_peers().
+    std::string stand_in_waits_for{};
 
     void set_state(node_state to) {
         state_kind = to;
