@@ -133,7 +133,6 @@ public:
         return path;
     }
 
-    const sync::kept_files& kept() const noexcept { return kept_; }
     aside_files<Context>& aside() noexcept { return aside_; }
 
     /// Calls f(const displaced_item&) for each replaced file that a program may have open, changed or not.
