@@ -48,9 +48,10 @@ struct tracked {
     void makes(const std::string& path, std::uint64_t inode) {
         tracker.find(about(kind::appeared, path, on_disk(inode, file_type::directory, 0755)), generation);
     }
-    void changes(const std::string& path, std::uint64_t inode, const std::string& text) {
+    void changes(const std::string& path, std::uint64_t inode, const std::string& text, std::int64_t later_ns = 1) {
         auto f = about(kind::changed, path, on_disk(inode), text);
         f.entry = tracker.local().resolve(path).value();
+        f.disk.ctime_ns = tracker.local().find(f.entry)->disk.ctime_ns + later_ns;
         tracker.find(f, generation);
     }
     void vanishes(const std::string& path, bool grace_over = true) {

@@ -251,7 +251,7 @@ TEST_CASE("after a power failure, changed content becomes a conflict copy unless
     state.put(record);
     t.tracker.start(t.mine, state);
     SECTION("the timestamps are the same") {
-        t.changes("f", 10, "y");
+        t.changes("f", 10, "y", /*later_ns=*/0);
         CHECK(t.decide() == kinds_t{outcome_kind::conflict_copy});
         CHECK(t.log.at("f").hash == sha256(as_bytes("x")));
     }
@@ -271,10 +271,11 @@ TEST_CASE("after a power failure, changed content becomes a conflict copy unless
     }
     SECTION("a scan found the file intact before the change") {
         auto f = tracked::about(kind::refreshed, "f", on_disk(10), "x");
+        f.stamps_trusted = GENERATE(false, true);
         f.entry = record.id;
         t.tracker.find(f, t.generation);
-        t.changes("f", 10, "y");
-        CHECK(t.decide() == kinds_t{outcome_kind::applied});
+        t.changes("f", 10, "y", /*later_ns=*/0);
+        CHECK(t.decide() == kinds_t{f.stamps_trusted ? outcome_kind::conflict_copy : outcome_kind::applied});
     }
 }
 

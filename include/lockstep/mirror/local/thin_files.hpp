@@ -97,7 +97,7 @@ public:
     /// Call after disk work that may have retired a large file, or moved a draft.
     virtual void staging_changed() = 0;
     /// Call when a file of any size differs from `good`, although nobody has written to it.
-    virtual void found_damage(const local_record& /*good*/) {}
+    virtual void found_damage(const local_record& good) = 0;
     virtual bool reaches_all_members() const = 0;
 
 protected:
