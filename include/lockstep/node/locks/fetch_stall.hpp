@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/time.hpp>
+#include <lockstep/concepts/transport.hpp>
 #include <lockstep/mirror/local/status.hpp>
 
 #include <cstddef>
@@ -32,6 +33,11 @@ public:
         progress_ = {missing, disk.synced_index().value};
         for (const auto& fetch : fetches) progress_.push_back(fetch.arrived);
         for (const transfer_status& one : status.transfers) progress_.push_back(one.done);
+        // On a slow link, those numbers stand still for the whole of a large message.
+        for (const node_id peer : disk.member.peers()) {
+            const time_point last_bytes = disk.member.arriving_at(peer, channel::bulk);
+            progress_.push_back(static_cast<std::uint64_t>(last_bytes.time_since_epoch().count()));
+        }
         // This node does not see how far its own large edits have got.
         if (progress_ != before || status.large_edits != 0) return text_;
         const std::string file = status.transfers.empty() ? "a file" : status.transfers.front().path;
