@@ -33,6 +33,16 @@ public:
     }
     void ended() noexcept { is_held_ = false; }
 
+    /// These two are for a planned job, whose scenario has no fault that excuses them.
+    void lost(std::uint64_t fence) {
+        world_.fail(exit_class::correctness, "the job with fence " + std::to_string(fence) + " has lost its lock",
+                    "a sound holder loses its lock");
+    }
+    void unanswered(node_id node) {
+        world_.fail(exit_class::correctness, "a request that does not wait hangs on node " + std::to_string(node.value),
+                    "a request for a lock hangs");
+    }
+
     /// Call with the counter that a holder reads, and with the final one.
     void found(std::string_view counter) {
         last_found_ = counter;

@@ -13,6 +13,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 
 namespace lockstep::sim {
 
@@ -20,6 +21,13 @@ struct lock_site {
     std::function<lock_service*(node_id)> locks;  ///< null unless the node runs
     /// Whether a running node could notice every edit on its disk since that time.
     std::function<bool(node_id, time_point)> sees_edits;
+};
+
+struct planned_job {
+    time_point start;
+    duration work;
+    duration ttl;
+    duration timeout;
 };
 
 /// Lifetime: outlives the events of the world.
@@ -34,6 +42,8 @@ public:
 
     node_id node() const noexcept { return machine_.id(); }
     const counter_file& counter() const noexcept { return counter_; }
+    /// Runs only this job before its last turn, and must keep the lock.
+    void plan(const planned_job& job) noexcept { planned_ = job; }
     /// Asks without a time limit until it has had one more turn.
     void take_last_turn() noexcept { is_calm_ = true; }
     bool is_done() const noexcept { return had_last_turn_ && stage_ == stage::resting; }
@@ -42,6 +52,9 @@ private:
     using event = lock_event::what;
     enum class stage : std::uint8_t { resting, waiting, confirming, working, releasing };
     static constexpr duration step_time = std::chrono::milliseconds(20);
+    static constexpr const char* lock_name = "counter";
+    /// For a request that does not wait: lock_options::stall_max(), and the time to notice a stall.
+    static constexpr duration answer_max = std::chrono::seconds(13);
 
     struct connection {
         std::uint64_t start = 0;  ///< of the node's process
@@ -50,7 +63,8 @@ private:
     };
 
     void step_later() {
-        const duration pause = stage_ == stage::resting ? draw(random_, step_time, 100 * step_time) : step_time;
+        const duration pause =
+            stage_ == stage::resting && !planned_ ? draw(random_, step_time, 100 * step_time) : step_time;
         world_.after(pause, trace_kind::user, nullptr, node().value, [this, pause] {
             now_ += pause + pause * machine_.clock().options().drift_ppm / 1'000'000;
             step();
@@ -62,12 +76,14 @@ private:
         if (stage_ == stage::resting) return ask();
         if (!is_connected() && stage_ != stage::working) return hang_up();
         if (!link_->unread.empty() && deaf_until_ <= now_) read();
+        if (stage_ == stage::waiting && answer_by_ <= now_) holds_.unanswered(node());
         if (stage_ == stage::confirming) confirm();
         if (stage_ == stage::working) work();
         if (stage_ == stage::releasing && lease_.give_up_at() <= now_) hang_up();
         if (stage_ >= stage::confirming && !is_lost_ && lease_.renew_at() <= now_) renew();
     }
 
+    bool follows_plan() const noexcept { return planned_ && !is_calm_; }
     bool is_connected() const { return site_.locks(node()) && machine_.starts() == link_->start; }
     /// Runs `f` in the node's process, which may be paused.
     template <class F>
@@ -80,10 +96,17 @@ private:
 
     void ask() {
         if (!site_.locks(node())) return;
-        lock_options wanted{"counter"};
+        lock_options wanted{lock_name};
         if (!is_calm_) wanted.ttl = draw(random_, folder::lock_ttl_min, 2 * folder::lock_ttl_min);
         if (!is_calm_ && random_.one_in(4))
             wanted.timeout = random_.one_in(2) ? duration::zero() : draw(random_, step_time, wanted.ttl);
+        answer_by_ = never;
+        if (follows_plan()) {
+            if (world_.now() < planned_->start) return;
+            planned_->start = never;
+            wanted = {lock_name, planned_->ttl, planned_->timeout};
+            if (!wanted.waits()) answer_by_ = now_ + answer_max;
+        }
         ttl_ = wanted.ttl;
         lease_ = {ttl_, now_};
         is_lost_ = false;
@@ -116,7 +139,7 @@ private:
     void renew() {
         lease_.asking(now_);
         send([](lock_service& locks, const auto& link) { locks.renew(link->call); });
-        if (!is_calm_ && random_.one_in(8)) deaf_until_ = now_ + draw(random_, step_time, 2 * ttl_);
+        if (!is_calm_ && !planned_ && random_.one_in(8)) deaf_until_ = now_ + draw(random_, step_time, 2 * ttl_);
     }
 
     void confirm() {
@@ -126,20 +149,31 @@ private:
         began_at_ = world_.now();
         power_losses_ = machine_.counts().power_losses;
         work_until_ = now_ + draw(random_, duration(1), !is_calm_ && random_.one_in(5) ? ttl_ : 5 * step_time);
+        if (follows_plan()) work_until_ = now_ + planned_->work;
         holds_.began(node(), fence_);
+        if (random_.one_in(4)) evict();  // an operator's mistake, which the node must refuse
         found_ = counter_.read();
         if (found_) holds_.found(*found_);
     }
 
     void work() {
         is_lost_ = is_lost_ || !is_connected() || lease_.stop_at() <= now_;
+        if (is_lost_ && follows_plan()) holds_.lost(fence_);
         const bool is_killed = lease_.kill_at() <= now_ || machine_.counts().power_losses != power_losses_;
         if (!is_killed && now_ < work_until_) return;
         has_written_ = !is_killed && found_ && counter_.write(*found_ + tally_mark(fence_));
         holds_.ended();
-        if (is_lost_) return hang_up();
+        if (is_lost_) {
+            hang_up();
+            if (random_.one_in(2)) evict();
+            return;
+        }
         stage_ = stage::releasing;
         send([](lock_service& locks, const auto& link) { locks.release(link->call); });
+    }
+
+    void evict() {
+        send([fence = fence_](lock_service& locks, const auto&) { locks.evict(lock_name, fence); });
     }
 
     void hang_up() {
@@ -154,6 +188,7 @@ private:
     counter_file counter_;
     random_generator random_;
     time_point now_{};  ///< like CLOCK_BOOTTIME, it drifts with the machine's clock, and never stalls
+    std::optional<planned_job> planned_;
     bool is_calm_ = false;
     bool had_last_turn_ = false;
 
@@ -162,6 +197,7 @@ private:
     std::shared_ptr<connection> link_;
     duration ttl_{};
     lock_lease lease_{{}, {}};
+    time_point answer_by_ = never;
     time_point deaf_until_{};
     time_point work_until_{};
     time_point began_at_{};  ///< in true time
