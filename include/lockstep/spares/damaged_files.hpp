@@ -35,6 +35,9 @@ public:
     }
 
     bool contains(entry_id id) const { return files_.contains(id); }
+    bool contains(const sync::local_record& good) const {
+        return contains(good.id) && files_.at(good.id).hash == good.hash;
+    }
     /// Since the start.
     std::uint64_t found() const noexcept { return found_; }
     named_paths unrepaired() const {

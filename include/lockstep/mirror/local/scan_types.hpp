@@ -114,9 +114,10 @@ struct finding {
     /// the disk was rolled back to an older copy, and the difference is not an edit. Also set for a new file at the
     /// path of one that is hold::stranded.
     bool older = false;
-    bool moved_here = false;  ///< for a directory that appeared: it was renamed to its path, maybe with content
-    bool incomplete = false;  ///< for a moved directory: earlier edits inside it have not been scanned yet
-    unsigned changing = 0;    ///< copied from the scan_target, like the next field
+    bool was_damaged = false;  ///< an earlier read has found damage in the file, which is not repaired yet
+    bool moved_here = false;   ///< for a directory that appeared: it was renamed to its path, maybe with content
+    bool incomplete = false;   ///< for a moved directory: earlier edits inside it have not been scanned yet
+    unsigned changing = 0;     ///< copied from the scan_target, like the next field
     content_hash changing_since{};
     /// For `vanished`: the reason not to propose a removal, if any. For a directory that has a new inode: the reason
     /// not to propose the removal of its former children.
@@ -146,6 +147,8 @@ inline void compare_with(finding& found, const local_record& known, bool content
 /// Whether the file's bytes differ from `known` without a sign of a write.
 inline bool is_damage(const finding& found, const local_record& known) noexcept {
     if (found.what != finding::kind::changed || !found.content_changed || found.size != known.size) return false;
+    // After a chmod or a rename, known damage is the likelier cause than an edit that keeps size and mtime.
+    if (found.was_damaged) return same_inode(known.disk, found.disk) && found.disk.mtime_ns == known.disk.mtime_ns;
     return (known.stamps_trusted || known.doubted) && same_state(known.disk, found.disk);
 }
 

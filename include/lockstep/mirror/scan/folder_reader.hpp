@@ -192,7 +192,7 @@ public:
         request.targets = std::move(batch.targets);
         request.inline_max = inline_max();
         request.names_max = names_max;
-        constexpr std::size_t scan_bytes_min = 128 << 10;
+        constexpr std::size_t scan_bytes_min = 32 << 10;
         request.bytes_max = std::clamp<std::size_t>(options_.proposal_bytes_max - tracker_.proposal_bytes(),
                                                     scan_bytes_min, request.bytes_max);
         request.first_pass = !context_.scanned_once;
@@ -501,8 +501,10 @@ private:
         return waits;
     }
 
-    void tell_tracker(const sync::finding& found, std::uint64_t generation) {
-        if (const auto known = tracker_.local().find(found.entry); known && sync::is_damage(found, *known)) {
+    void tell_tracker(sync::finding found, std::uint64_t generation) {
+        const sync::known_record known = tracker_.local().find(found.entry);
+        found.was_damaged = known && context_.node.thin && context_.node.thin->is_damaged(*known);
+        if (known && sync::is_damage(found, *known)) {
             // An edit wins against a removal. Damage must not.
             if (known->stamps_trusted && known->suspect && !committed_.find(known->id))
                 return tracker_.end_suspicion(known->id);

@@ -110,6 +110,7 @@ public:
         return std::shared_ptr<verification>(run);
     }
     void found_damage(const sync::local_record& good) override { damaged_.add(good, errc::corrupt); }
+    bool is_damaged(const sync::local_record& good) const override { return damaged_.contains(good); }
     named_paths damaged() const override { return damaged_.unrepaired(); }
     std::uint64_t damage_found() const override { return damaged_.found(); }
 
