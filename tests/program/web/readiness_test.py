@@ -80,7 +80,21 @@ def witness_needs_its_vote_and_a_server_its_missed_files(nodes: Cluster) -> None
     assert (second.directory / "film").exists()
 
 
+def node_with_an_emptied_directory_is_not_ready(nodes: Cluster) -> None:
+    nodes.add().save("page")
+    nodes.nodes[0].barrier()
+    node = join(nodes)
+    get_ready(node)
+    node.barrier()
+    node.kill()
+    (node.directory / "page").unlink()
+    shutil.rmtree(node.directory / ".lockstep")
+    node.start()
+    until("the probe says why", lambda: "missing here" in request(node.options[1], "/readyz")[1])
+
+
 for case in (
+    node_with_an_emptied_directory_is_not_ready,
     each_volume_goes_once_the_last_node_is_ready,
     only_a_reader_is_ready_without_a_majority,
     witness_needs_its_vote_and_a_server_its_missed_files,

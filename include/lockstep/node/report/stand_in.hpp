@@ -40,6 +40,8 @@ public:
     std::string waits_for() const {
         if (!node_.works()) return "its start to end";
         if (!is_reader() && member_.leader() == no_node) return "a leader";
+        if (node_.mirror() && !node_.mirror()->tracker().held().empty()) return "the files that are missing here";
+        if (!is_reader() && node_.tree.spares().damaged().count != 0) return "the repair of its damaged files";
         if (stage_ != stage::current) return "the edits that it has missed";
         return awaited_role(member_.core()->committed_configuration().value, member_.id(), member_.identity().disk,
                             node_.options.cluster.size());
