@@ -68,7 +68,7 @@ constexpr int needs_person = 3;
 /// `path` is written as in the output of `status`. An empty path means all held removals.
 int decide_removals(const node_target& node, const std::string& path, lockstep::removal_choice choice);
 /// `operands` has the PATH, if one is given.
-int verify_files(const node_target& target, const std::vector<std::string>& operands, bool json);
+int verify_files(node_target target, const std::vector<std::string>& operands, bool json);
 int print_page_address(const node_target& node);
 int print_members(const node_target& node, bool json);
 int invite(const node_target& node, lockstep::node_id replaces, lockstep::newcomer_role role);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <filesystem>
 #include <map>
 
 namespace program {
@@ -111,10 +112,15 @@ answer begin_verification(node_connection& node, const std::string& path) {
 
 }  // namespace
 
-int verify_files(const node_target& target, const std::vector<std::string>& operands, bool json) {
+int verify_files(node_target target, const std::vector<std::string>& operands, bool json) {
+    std::error_code ignored;
+    const bool names_directory = !operands.empty() && std::filesystem::is_directory(operands.front(), ignored);
+    const bool is_from_outside =
+        names_directory && !target.directory && !search_local_node(target, /*takes_admin=*/false).node;
+    if (is_from_outside) target.directory = operands.front();
     const auto place = find_local_node(target);
     if (!place) return 1;
-    const auto path = operands.empty() ? std::string() : tree_path(*place, operands.front());
+    const auto path = operands.empty() ? std::string() : tree_path(*place, is_from_outside ? "." : operands.front());
     if (!path) return wrong_usage;
     node_connection node(*place);
     const answer got = begin_verification(node, *path);

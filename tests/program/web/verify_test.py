@@ -105,8 +105,31 @@ def damage_is_named_until_a_peer_repairs_it(nodes: Cluster) -> None:
     one.start()
     until("the status names it", lambda: "Not in sync: 1 file is damaged" in one.ask("status"))
     assert "lockstep_damaged_files 1\n" in request(metrics, "/metrics")[1]
+    assert request(metrics, "/readyz")[0] == 503
     two.start()
     until("it is repaired", lambda: has(one, files) and not status(one)["damaged"])
+
+
+def known_damage_stays_damage_after_a_chmod_or_a_rename(nodes: Cluster) -> None:
+    metrics = nodes.free_address()
+    one, two = thin_pair(nodes, "--metrics", metrics)
+    three = nodes.add(*THIN)
+    until("all vote", lambda: '"voter":false' not in one.ask("status", "--json"))
+    files = add_files(two, closed=MIB, old=MIB)
+    drop_spares(one)
+    decay(one, *files)
+    two.kill()
+    three.kill()
+    assert run(one, "verify").returncode == 1
+    (one.directory / "closed").chmod(0o600)
+    (one.directory / "old").rename(one.directory / "new")
+    one.kill()
+    two.start()
+    one.start()
+    one.barrier()
+    until("it is ready", lambda: request(metrics, "/readyz")[0] == 200)
+    assert has(two, {"closed": files["closed"]})
+    assert files["old"] in [file.read_bytes() for file in two.directory.iterdir() if file.is_file()]
 
 
 def edits_are_no_damage(nodes: Cluster) -> None:
@@ -123,6 +146,7 @@ def edits_are_no_damage(nodes: Cluster) -> None:
     one.barrier()
     assert has(one, {"tagged": bytes(BLOCK)}) and (one.directory / "mapped").read_bytes().startswith(b"again")
     assert status(one)["counters"]["damages_found"] == 0
+    assert b"2 files" in subprocess.check_output([os.environ["LOCKSTEP"], "verify", one.directory], cwd="/")
     for path, code in (("taged", 1), ("..", 2), (".lockstep", 2), ("", 2)):
         done = run(one, "verify", path)
         assert done.returncode == code and done.stderr.count("\n") == 1 and not done.stdout, done
@@ -183,6 +207,7 @@ if sys.argv[1:2] != ["unshared"]:
 for case in (
     files_of_all_sizes_are_repaired,
     damage_is_named_until_a_peer_repairs_it,
+    known_damage_stays_damage_after_a_chmod_or_a_rename,
     edits_are_no_damage,
     reader_keeps_damaged_bytes_aside,
     new_spare_is_no_repair,
