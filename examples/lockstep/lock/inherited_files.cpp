@@ -7,6 +7,7 @@
 #include <lockstep/os/descriptor.hpp>
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <filesystem>
@@ -25,6 +26,15 @@ bool is_in_staging(const std::string& path) { return path.find("/.lockstep/stagi
 
 bool is_one_inode(const struct ::stat& a, const struct ::stat& b) {
     return a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
+/// A file that was only renamed is still replicated.
+bool is_replaced(int descriptor, const std::string& path) {
+    struct ::stat held {};
+    struct ::stat named {};
+    ::fstat(descriptor, &held);
+    if (::lstat(path.c_str(), &named) == 0) return !is_one_inode(held, named);
+    return held.st_nlink == 0 || path_of_descriptor(descriptor).find("/.lockstep/") != path.npos;
 }
 
 /// Follows no link, since a user of another node may have placed it. Sets errno if it fails.
@@ -47,6 +57,12 @@ inherited_files::inherited_files(local_node node) : node_(std::move(node)) {
         file found{number, ::fcntl(number, F_GETFL), path_of_descriptor(number)};
         if (::fcntl(number, F_GETFD) != 0 || !found.path.starts_with(node_.directory + "/")) continue;
         if (::fstat(number, &found.status) != 0 || !S_ISREG(found.status.st_mode)) continue;
+        const int mode = found.flags & (O_ACCMODE | O_APPEND);
+        // In `while read …; done < list`, the caller reads one version to its end.
+        if (mode == O_RDONLY && ::lseek(number, 0, SEEK_CUR) != 0) continue;
+        // The descriptor of a whole loop stays empty once its file is replaced.
+        found.is_emptied =
+            mode == O_WRONLY && number <= STDERR_FILENO && found.status.st_size == 0 && !is_in_staging(found.path);
         // A file that a user has removed is a private one.
         if (found.status.st_nlink != 0 || is_in_staging(found.path)) files_.push_back(std::move(found));
     }
@@ -58,12 +74,7 @@ std::string inherited_files::reopen() {
         if (is_in_staging(one.path))
             return "the file of descriptor " + std::to_string(one.descriptor) +
                    " was replaced: open it inside the program";
-        struct ::stat held {
-        }, named{};
-        ::fstat(one.descriptor, &held);
-        if (::lstat(one.path.c_str(), &named) == 0 ? is_one_inode(held, named)
-                                                   : path_of_descriptor(one.descriptor) == one.path)
-            continue;
+        if (!is_replaced(one.descriptor, one.path)) continue;
         if (const std::string why = replace(one); !why.empty())
             return one.path + " was replaced, and cannot be opened again: " + why;
     }
@@ -93,15 +104,16 @@ std::string inherited_files::former_path(const std::string& path) const {
 std::string inherited_files::replace(const file& old) const {
     const bool appends = (old.flags & O_APPEND) != 0;
     const int access = old.flags & O_ACCMODE;
-    if (!appends && ::lseek(old.descriptor, 0, SEEK_CUR) != 0) return "a part of it is already read or written";
+    if (access == O_RDWR && !appends && ::lseek(old.descriptor, 0, SEEK_CUR) != 0)
+        return "a part of it is already read or written";
     int flags = old.flags | O_NONBLOCK;  // a FIFO must not block the keeper
     if (access != O_RDONLY) flags |= O_CREAT;
-    if (access == O_WRONLY && !appends && old.status.st_size == 0) flags |= O_TRUNC;  // as `>` has done
+    if (access == O_WRONLY) flags |= old.is_emptied ? O_TRUNC : O_APPEND;
     const lockstep::os::descriptor fresh = open_without_links(old.path, flags, old.status.st_mode & 0777);
     struct ::stat status {};
     if (!fresh || ::fstat(fresh.get(), &status) != 0) return std::generic_category().message(errno);
     if (!S_ISREG(status.st_mode)) return "it is not a regular file";
-    ::fcntl(fresh.get(), F_SETFL, old.flags);
+    ::fcntl(fresh.get(), F_SETFL, flags & ~O_NONBLOCK);
     ::dup2(fresh.get(), old.descriptor);
     // After `2>&1`, two descriptors share one position.
     for (const file& other : files_)

@@ -27,6 +27,7 @@ private:
         int flags = 0;
         std::string path;  ///< absolute
         struct ::stat status {};
+        bool is_emptied = false;  ///< as by a `>` of this very command
     };
 
     /// The path that a file in staging had. Any other path stays, as does one that the node does not know.

@@ -31,6 +31,9 @@ public:
     lock_keeper(const lock_job& job, int channel) : job_(job), channel_(channel) {}
 
     int run() {
+        // That is no error: a holder may queue its successor in the background.
+        if (job_.wanted.waits() && deadline_ == never && enclosing_.has_same_lock())
+            complain("lock " + job_.wanted.name + ": waiting for the holder to end" + nested_text, 0);
         if (prepare()) ask();
         else fail_to_start();
         while (stage_ != stage::ended) {
@@ -40,8 +43,7 @@ public:
         }
         if (group_.id() != 0) job_.terminal.take_from(group_.id());
         if (group_.fatal_signal() != 0) keeper_note{note::ended_by, group_.fatal_signal()}.send(channel_);
-        if (group_.id() == 0 && !message_.empty() && enclosing_.has_same_lock())
-            message_ += "; this command runs inside that lock, and a lock is not recursive";
+        if (group_.id() == 0 && !message_.empty() && enclosing_.has_same_lock()) message_ += nested_text;
         // Only now, since a full pipe on standard error would have held up the timer.
         return message_.empty() ? status_ : complain("lock " + job_.wanted.name + ": " + message_, status_);
     }
@@ -66,8 +68,7 @@ private:
     static constexpr duration dying_max = std::chrono::seconds(1);
     /// How long a granted lock waits for a suspended `lock`.
     static constexpr duration offer_max = std::chrono::seconds(3);
-    /// How long a request without a time limit waits inside its own lock. A holder may start it in the background, and end.
-    static constexpr duration nested_wait_max = std::chrono::seconds(3);
+    static constexpr const char* nested_text = "; this command runs inside that lock, and a lock is not recursive";
 
     static time_point now() noexcept { return lockstep::os::boot_time(); }
 
@@ -79,6 +80,7 @@ private:
         ::sigaddset(&signals, SIGCHLD);
         children_.reset(::signalfd(-1, &signals, SFD_CLOEXEC));
         timer_.reset(::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC));
+        ::prctl(PR_SET_NAME, keeper_name);
         return children_ && timer_ && ::setpgid(0, 0) == 0 && ::prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
     }
 
@@ -96,7 +98,7 @@ private:
 
     time_point act() {
         switch (stage_) {
-            case stage::waiting: return await_grant();
+            case stage::waiting: return await_node();
             case stage::offering: return await_caller();
             case stage::confirming: return confirm();
             case stage::running:
@@ -105,14 +107,6 @@ private:
             case stage::stopping: return await_death();
             default: return never;
         }
-    }
-
-    time_point await_grant() {
-        if (nested_until_ <= now()) {
-            nested_until_ = never;
-            if (enclosing_.has_same_lock()) return withdraw("the lock is held");
-        }
-        return std::min(await_node(), nested_until_);
     }
 
     time_point await_caller() {
@@ -155,13 +149,18 @@ private:
         if (!link_.problem().empty()) return stop(link_.problem());
         if (lease_.stop_at() <= now()) return stop("no renewal was confirmed in time");
         if (stage_ == stage::running && group_.status()) {
-            if (!is_interrupted_ && group_.fatal_signal() == 0) return release();
+            if (has_ended_normally()) return release();
             stage_ = stage::clearing;
             kill_at_ = now() + std::min(job_.wanted.ttl, lockstep::lock_options{}.ttl) / 4;
             if (!is_interrupted_) group_.end_all(SIGTERM);
         }
         if (stage_ == stage::running) return std::min(renew(), lease_.stop_at());
         return group_.is_empty() ? release() : std::min(renew(), kill_when_due());
+    }
+
+    /// A program may take SIGHUP for a request to reload, and go on.
+    bool has_ended_normally() const {
+        return !is_interrupted_ && group_.fatal_signal() == 0 && (!has_hangup_ || group_.status() == 0);
     }
 
     time_point await_release() {
@@ -290,7 +289,7 @@ private:
     }
 
     void pass_on(int number) {
-        const bool asks_to_end = number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGTERM;
+        const bool asks_to_end = number == SIGINT || number == SIGQUIT || number == SIGTERM;
         if (stage_ < stage::running) {
             if (number == SIGTSTP || number == SIGCONT || number == SIGWINCH) return;
             keeper_note{note::interrupted, number}.send(channel_);
@@ -301,6 +300,7 @@ private:
             end(lock_not_kept, "interrupted before the edits were committed; the node goes on");
         } else if (stage_ != stage::ended) {
             is_interrupted_ = is_interrupted_ || asks_to_end;
+            has_hangup_ = has_hangup_ || number == SIGHUP;
             if (asks_to_end) group_.end_all(number);
             else group_.signal(number);
         }
@@ -322,13 +322,13 @@ private:
     const enclosing_locks enclosing_{job_};
     stage stage_ = stage::waiting;
     const time_point deadline_ = job_.wanted.waits() ? lockstep::deadline_after(now(), job_.wanted.timeout) : never;
-    time_point nested_until_ = deadline_ == never ? now() + nested_wait_max : never;
     lockstep::lock_lease lease_{job_.wanted.ttl, {}};
     time_point heard_at_{};  ///< from the node
     time_point kill_at_ = never;
     std::uint64_t fence_ = 0;
     bool has_expired_ = false;     ///< before the program began
     bool is_interrupted_ = false;  ///< a signal has asked the program to end
+    bool has_hangup_ = false;
     int status_ = 0;
     std::string message_;
 };

@@ -20,6 +20,9 @@
 
 namespace program {
 
+/// The name of the process, by which the keeper of an enclosing lock recognises it.
+inline constexpr const char* keeper_name = "lockstep-keeper";
+
 struct lock_job {
     local_node node;
     lockstep::lock_options wanted;

@@ -56,6 +56,12 @@ std::vector<::pid_t> own_descendants(const std::vector<::pid_t>& spared) {
     return found;
 }
 
+std::string process_name(::pid_t process) {
+    std::string name;
+    std::getline(std::ifstream("/proc/" + std::to_string(process) + "/comm"), name);
+    return name;
+}
+
 bool has_children() noexcept {
     ::siginfo_t which{};
     return ::waitid(P_ALL, 0, &which, WEXITED | WNOHANG | WNOWAIT) == 0;

@@ -6,8 +6,10 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
+#include <iterator>
 #include <system_error>
 
 namespace program {
@@ -58,9 +60,13 @@ void program_group::signal(int number) const noexcept {
 void program_group::end_all(int number) const {
     signal(number);
     signal(SIGCONT);
-    for (const ::pid_t process : own_descendants()) {
+    // An inner `lock` passes the signal on to its own program. Its keeper must live to release that lock.
+    const auto is_keeper = [](::pid_t process) { return process_name(process) == keeper_name; };
+    std::vector<::pid_t> spared;
+    if (number != SIGKILL) std::ranges::copy_if(own_descendants(), std::back_inserter(spared), is_keeper);
+    for (const ::pid_t process : own_descendants(spared)) {
         if (process == id_ || ::getpgid(process) == id_) continue;
-        ::kill(process, number);
+        if (!is_keeper(process)) ::kill(process, number);
         ::kill(process, SIGCONT);
     }
 }

@@ -155,17 +155,28 @@ def ctrl_c(node: Node) -> None:
 
 
 def daemon(node: Node) -> None:
-    """It outlives a normal end, and may take the lock later."""
+    """It outlives a reload and a normal end, and may take the lock later."""
     later = 'read line; "$LOCKSTEP" lock job -- echo 7'
-    holder = lock(node, f"exec 3<&0; setsid sh -c '{later}' <&3 &")
+    loop = "until [ $reloaded ]; do sleep 0.1; done; true"
+    holder = lock(node, f"trap reloaded=1 HUP; exec 3<&0; setsid sh -c 'echo 1; {later}' <&3 & {loop}")
+    number_from(holder)
+    holder.send_signal(signal.SIGHUP)
     assert holder.wait(PATIENCE_S) == 0
     go_on(holder)
     assert number_from(holder) == 7
 
 
 def nested(node: Node) -> None:
-    for options in ("", "--timeout 1s", "--no-wait"):
+    for options in ("--timeout 1s", "--no-wait"):
         ends(lock(node, f'"$LOCKSTEP" lock other -- "$LOCKSTEP" lock {options} job -- true'), 75, "not recursive")
+    holder = lock(node, '"$LOCKSTEP" lock job -- echo 7 & read line')
+    assert "not recursive" in holder.stderr.readline()
+    go_on(holder)
+    assert number_from(holder) == 7
+    outer = lock(node, '"$LOCKSTEP" lock --ttl 1h inner -- sh -c "echo 1; read line"')
+    number_from(outer)
+    outer.kill()
+    ends(lock(node, "true", name="inner"), 0)
 
 
 def redirections(one: Node, two: Node) -> None:
@@ -185,12 +196,23 @@ def redirections(one: Node, two: Node) -> None:
     go_on(holder)
     ends(holder, 0)
     ends(waiter, 0)
-    ends(half_read, 75, "list was replaced")
+    assert half_read.stdout.read() == "rest\n"
+    ends(half_read, 0)
     ends(misled, 75, "linked was replaced")
     go_on(early)
     ends(early, 0)
     assert (one.directory / "report").read_text().split() == ["old", "rest", "holder", "new", "error", "early"]
     assert not outside.read_text()
+
+    steps = "for step in a b; do lockstep lock job -- echo $step >&3; done"
+    loop = script_on(two, "exec 3> out; echo 1; read line; " + steps)
+    number_from(loop)
+    two.barrier()
+    one.save("out")
+    one.barrier()
+    go_on(loop)
+    ends(loop, 0)
+    assert (one.directory / "out").read_text().split() == ["text", "a", "b"]
 
     overtaken = script_on(two, "lockstep lock job -- sh -c 'echo 1; read line; echo late >&3' 3>> report")
     number_from(overtaken)
