@@ -49,8 +49,11 @@ private:
     const std::string& found_anew() const { return member_.options().found_anew; }
 
     void finish() {
-        if (!with_.identity.founding && !found_anew().empty())
-            return member_.refuse_start(no_cluster_failure(member_.options().directory));
+        if (!with_.identity.founding && !found_anew().empty()) {
+            start_result why = no_cluster_failure(member_.options().directory);
+            if (machine_.is_stored()) why.text += ". The machine finds no backup in store/1 either";
+            return member_.refuse_start(std::move(why));
+        }
         with_.snapshot = snapshot_.at;
         with_.configuration = snapshot_.configuration;
         ready_(std::exchange(with_, {}));
