@@ -215,7 +215,8 @@ void add_history_commands(CLI::App& app, command_line& line) {
 void add_verify(CLI::App& app, command_line& line) {
     CLI::App& verify = add_listing(app, "verify", "read this node's files, and repair those that are damaged", line);
     add_operand(verify, "PATH", some_path_help);
-    verify.footer("Damaged bytes are kept as conflict copies. Files that are being edited are skipped.\n"
+    verify.footer("Damaged bytes are kept as conflict copies.\n"
+                  "Files that are being edited are skipped.\n"
                   "Exit status: 0 no damage is left; 2 wrong usage;\n"
                   "1 the named files are not repaired or not verified, or another error.");
 }
