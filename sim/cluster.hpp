@@ -422,6 +422,7 @@ private:
     run_result result(duration settled) {
         run_result r;
         if (w_.failed()) r.outcome = *w_.failed();
+        r.judged = w_.judgements();
         r.trace_hash = w_.trace_hash();
         r.events = w_.events_executed();
         r.virtual_time = w_.now().time_since_epoch();

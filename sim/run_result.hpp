@@ -47,7 +47,8 @@ struct run_result {
     std::uint64_t wiped = 0;           ///< state directories wiped by a fault, or because the node refused to start
     std::uint64_t refused_damage = 0;  ///< faults skipped because too few undamaged disks would remain
     duration settled{};                ///< time taken to settle after the faults stopped
-    std::array<std::uint64_t, probe_count> probes{};  ///< hit count of each probe
+    std::array<std::uint64_t, probe_count> probes{};    ///< hit count of each probe
+    std::array<std::uint64_t, checker_count> judged{};  ///< see world::judgements()
 
     // Folder workload.
     std::uint64_t edits = 0;

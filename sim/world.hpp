@@ -3,6 +3,7 @@
 #pragma once
 
 #include <sim/checker.hpp>
+#include <sim/checker_id.hpp>
 #include <sim/event_queue.hpp>
 
 #include <lockstep/base/checksum.hpp>
@@ -174,6 +175,10 @@ public:
         failure_ = failure{what, std::move(text), std::string(file.substr(0, file.find('.'))), std::move(kind)};
     }
     const std::optional<failure>& failed() const noexcept { return failure_; }
+    /// A checker calls this when it has a case before it that nothing excuses.
+    void judged(checker_id by) noexcept { judged_[static_cast<std::size_t>(by)] = 1; }
+    /// 1 for each checker that has judged something, and 0 for the others.
+    const std::array<std::uint64_t, checker_count>& judgements() const noexcept { return judged_; }
 
     /// The event budget, a token bucket: its rate per virtual second, and its burst size. A run that exceeds the budget
     /// fails as a livelock.
@@ -245,6 +250,7 @@ private:
     event_queue<event> events_;
     std::vector<checker*> checkers_;
     std::optional<failure> failure_;
+    std::array<std::uint64_t, checker_count> judged_{};
 };
 
 /// Overrides the current trace cause for the lifetime of this object.

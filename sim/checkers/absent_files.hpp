@@ -28,6 +28,7 @@ public:
             // A moved file may be missing from the tree until its node finds the new path. nothing_lost checks such
             // files at the end of the run.
             if (c->moved_at != time_point{}) return;
+            world_.judged(checker_id::absent_files);
             ++looks_;
             if (kept.contains(edit_history::key(file.content))) return;
             world_.fail(exit_class::correctness,

@@ -61,6 +61,7 @@ private:
     void promised(const raft::message& m, log_index index) {
         const durable_log& disk = record_.log(m.from);
         const std::string says = "acknowledges index " + std::to_string(index.value) + in_term(m.term);
+        world_.judged(checker_id::ack_durability);
         if (disk.term() != m.term)
             return wrong(m.from, says + ", but its durable term is " + std::to_string(disk.term().value));
         promise& p = promises_[m.from];

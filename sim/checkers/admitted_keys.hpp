@@ -33,6 +33,7 @@ public:
 
     void wrote(const link_write& what) {
         if (is_for_strangers(what.opening)) return;
+        world_.judged(checker_id::admitted_keys);
         if (what.to.empty()) return wrong(what.from, "sends on a connection without encryption");
         const auto owner = owners_.find(what.to);
         if (owner == owners_.end()) return wrong(what.from, "sends to a key that no configuration lists");

@@ -17,6 +17,7 @@ public:
         if (!append) return;
         const node_id node = m.what.from;
         log_position before{append->prev_index, append->prev_term};
+        world_.judged(checker_id::append_shape);
         if (before.term > m.what.term)
             return wrong(node, "sends an append that follows an entry of a future term", before.index);
         for (const raft::entry& e : append->entries) {

@@ -37,6 +37,7 @@ public:
         std::size_t bytes = 0;
         for (const raft::entry& e : append->entries) bytes += raft::weight(e);
         const node_id node = m.what.from;
+        world_.judged(checker_id::append_window);
         if (append->entries.size() > options_.append_entries_max)
             return wrong(node,
                          "sends " + std::to_string(append->entries.size()) +

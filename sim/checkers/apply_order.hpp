@@ -27,6 +27,7 @@ public:
     void resumed(node_id node, log_index bookmark) override { applied_[node] = bookmark; }
     void applied(const seen_apply& a) override {
         log_index& last = applied_[a.node];
+        world_.judged(checker_id::apply_order);
         if (a.entry.index != last + 1)
             wrong(a.node, "applied out of order: index " + std::to_string(last.value) + " was followed by the entry",
                   a.entry.index);

@@ -53,6 +53,7 @@ private:
     static constexpr std::uint64_t every = 512;
 
     void check_voters(world& w, const chunked_content& c, const content_hash& chunk) {
+        w.judged(checker_id::authors_copy);
         for (const auto& [id, since] : voter_since_) {
             disk_chunks* const voter = disk_(id);
             if (!voter || id == c.author || since > c.first || voter->has_or_is_excused(chunk)) continue;

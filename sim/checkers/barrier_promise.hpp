@@ -65,6 +65,7 @@ public:
             if (c.node != node || c.at >= q.at || c.moved_at >= q.at || c.given_up || c.maybe_lost || c.move_lost)
                 continue;
             if (is_private(c.path)) continue;  // an ignore rule may keep it on its node
+            world_.judged(checker_id::barrier_promise);
             const auto linked = names.find(key);
             const std::size_t wanted = linked == names.end() ? 1 : linked->second;
             const auto has = [&, k = key](const auto& disk) { return disk.contains(k) && disk.at(k) >= wanted; };

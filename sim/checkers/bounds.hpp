@@ -43,6 +43,7 @@ private:
     void check(world& w) {
         sizes_.clear();
         look_(sizes_);
+        if (!sizes_.empty()) w.judged(checker_id::bounds);
         looks_ += sizes_.size();
         for (const bounded_size& s : sizes_)
             if (s.size > s.bound)

@@ -45,6 +45,7 @@ public:
         const auto command = decode_command(e.data);
         const auto names = command ? needed_.of(*command) : std::vector<content_hash>();
         if (names.empty() || (!was_undecided && is_excused_ && is_excused_(node, command->size))) return;
+        world_.judged(checker_id::chunks_before_apply);
         ++looks_;
         if (std::ranges::all_of(names, [&](const content_hash& name) { return holds_(node, name); })) return;
         world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " applies index " +

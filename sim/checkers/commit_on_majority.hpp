@@ -21,6 +21,7 @@ public:
     }
     void applied(const seen_apply& a) override {
         const log_index at = a.entry.index;
+        world_.judged(checker_id::commit_on_majority);
         if (at > record_.committed().index)
             return wrong(a.node, "applied an entry that is not durable on a majority", at);
         const entry_mark* committed = record_.committed_at(at);

@@ -39,6 +39,7 @@ public:
     void said(const seen_message& m) override {
         if (const auto* append = m.get<raft::append_request>()) {
             const log_index known = committed_[m.what.from];
+            world_.judged(checker_id::commit_order);
             if (append->commit < known) return fell(m.what.from, append->commit, known, "");
             committed_[m.what.from] = append->commit;
         } else if (const auto* beat = m.get<raft::heartbeat>(); beat && !wiped_.contains(m.what.to)) {

@@ -16,6 +16,7 @@ public:
     void persisted(const seen_write& w) override {
         log_index at = w.gone.from;
         for (const entry_mark& gone : w.gone.marks) {
+            world_.judged(checker_id::committed_stays);
             const entry_mark* committed = record_.committed_at(at);
             const entry_mark* now = w.log.at(at);
             const bool stays = at <= w.log.base().index || (now && *now == gone);

@@ -36,6 +36,7 @@ private:
         const log_position end{disk.last(), disk.last_term()};
         if (core.last_index() != end.index || core.term_at(end.index) != end.term) return;
         const log_index used = core.configuration().index, wanted = record_.configurations().at(end).index;
+        w.judged(checker_id::configuration_in_force);
         if (used == wanted) return;
         w.fail(exit_class::correctness, "node " + std::to_string(id.value) + " uses the configuration of index " +
                                             std::to_string(used.value) + ", but the last one in its log has index " +

@@ -21,6 +21,7 @@ public:
 private:
     void node_changed(const disk_inode& directory, event_kind kind, bool, std::string_view name) override {
         if (kind == event_kind::closed_write || directory.serial == last_inside_) return;
+        world_.judged(checker_id::confinement);
         // Compare inodes, not paths. If the root or a disk mounted below it is moved away, its files
         // still belong to the node.
         const disk_inode* highest = &directory;

@@ -50,6 +50,7 @@ public:
             return !file.is_excused && file.session.node == command->session.node && file.bad == command->hash &&
                    is_in_place;
         };
+        world_.judged(checker_id::contained_damage);
         if (std::ranges::any_of(watched_, is_spread))
             world_.fail(exit_class::correctness, "node " + std::to_string(command->session.node.value) +
                                                      " took the damage of " + command->path + " for an edit");

@@ -81,6 +81,7 @@ private:
         const auto views = look_();
         committed_.for_each([&](const folder::entry& e) {
             if (e.type == folder::entry_type::directory || e.size == 0 || w.failed()) return;
+            w.judged(checker_id::content_checker);
             ++looks_;
             std::size_t holders = 0, voters = 0;
             for (const std::set<node_id>& set : voter_sets_) {

@@ -27,6 +27,7 @@ public:
 
 private:
     void check(const raft::core& core) {
+        world_.judged(checker_id::counted_peers);
         const auto& [index, listed] = core.configuration();
         const auto id_of = [](const auto& member) { return member.first; };
         if (!std::ranges::equal(core.voters(), listed.voters, {}, {}, id_of))

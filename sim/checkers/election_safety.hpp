@@ -22,6 +22,7 @@ public:
             return;
         lockstep::term& known = leads_[node];
         if (known == m.what.term) return;
+        world_.judged(checker_id::election_safety);
         const node_id elected = record_.winner(m.what.term);
         if (elected == node) known = m.what.term;
         else if (elected == no_node)

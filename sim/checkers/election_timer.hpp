@@ -72,6 +72,7 @@ public:
         }
         const auto* request = m.get<raft::vote_request>();
         if (!request || !request->pre || !node.answered) return;
+        world_.judged(checker_id::election_timer);
         const duration since = clock_(m.what.from) - *node.answered;
         if (since < raft::timeout_min(options_, least_round_trip(m.what.from, node)))
             wrong(m.what.from, "campaigns for term " + std::to_string(m.what.term.value) + " only " +

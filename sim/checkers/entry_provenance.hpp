@@ -32,6 +32,7 @@ private:
         if (t != term_) end_ = &ends_[t], term_ = t;
         if (at <= *end_) return;
         *end_ = at;
+        world_.judged(checker_id::entry_provenance);
         if (record_.won(node, t)) return;
         wrong(node,
               std::string(does) + " a previously unseen entry of term " + std::to_string(t.value) +

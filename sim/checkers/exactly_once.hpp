@@ -38,6 +38,7 @@ public:
         const verdict v = judge(e);
         const std::string what =
             "session " + std::to_string(e.session.number) + " of node " + std::to_string(e.session.node.value);
+        world_.judged(checker_id::exactly_once);
         if (kept != v.after)
             wrong(node,
                   "has " + std::to_string(kept.last) + " as the last command of session " +

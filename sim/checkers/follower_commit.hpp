@@ -59,6 +59,7 @@ public:
         applied_[a.node] = std::max(applied_[a.node], a.entry.index);
         const seen& node = nodes_[a.node];
         const durable_log& disk = record_.log(a.node);
+        world_.judged(checker_id::follower_commit);
         if (a.entry.index > disk.last())
             return wrong(a.node, "applied an entry that is not on its own disk", a.entry.index);
         const bool leads = node.led || record_.won(a.node, disk.term());

@@ -26,6 +26,7 @@ public:
     }
     void said(node_id to, const envelope_body& what) {
         if (const auto* a = std::get_if<prepare_answer>(&what)) {
+            world_.judged(checker_id::honest_answers);
             // A peer that has restarted may use an id again.
             if (std::ranges::none_of(prepares_[{to, a->id}], [this](const auto& manifest) { return has(manifest); }))
                 wrong("answers a prepare before the content is durable");

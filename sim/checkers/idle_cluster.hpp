@@ -43,6 +43,7 @@ public:
             beats * (nodes - 1) + seconds * 1e9 / static_cast<double>(pings_.count()) * 2 * nodes * (nodes - 1);
         const double allowed =
             messages * std::max(events_a_message, whole_message + pieces_) + seconds * events_a_second * nodes;
+        world_.judged(checker_id::idle_cluster);
         if (static_cast<double>(events) > allowed)
             world_.fail(exit_class::liveness,
                         "the idle cluster ran " + std::to_string(events) + " events in " + std::to_string(seconds) +

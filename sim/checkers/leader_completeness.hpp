@@ -26,6 +26,7 @@ public:
         // Wait for the leader's first own entry. Only then must its disk hold the whole log with which it won.
         if (w.node != leader_ || t != term_ || leads_ || w.log.last_term() != t) return;
         leads_ = true;
+        if (had_to_have_.index != log_index{}) world_.judged(checker_id::leader_completeness);
         if (!w.log.holds(had_to_have_))
             wrong(w.node, "leads term " + std::to_string(t.value) + " without a committed entry", had_to_have_.index);
     }

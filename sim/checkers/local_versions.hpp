@@ -92,6 +92,7 @@ private:
             for_each_file(*top, [&](const disk_inode& file) { there.insert(edit_history::key(file.content)); });
         for (const auto& [key, c] : history_.contents()) {
             if (std::max(c.at, c.moved_at) >= closed_before || c.given_up || c.maybe_lost) continue;
+            world_.judged(checker_id::local_versions);
             if (there.contains(key) || is_committed_(key)) continue;
             return world_.fail(exit_class::correctness,
                                violation + " the local version that reader " + std::to_string(node_.value) +

@@ -24,6 +24,7 @@ public:
 
     void began(node_id node, std::uint64_t fence) {
         const std::string who = "node " + std::to_string(node.value) + " begins with fence " + std::to_string(fence);
+        if (fence_ != 0) world_.judged(checker_id::lock_holds);
         if (is_held_)
             world_.fail(exit_class::correctness, who + " while " + std::to_string(fence_) + " holds", "two holders");
         if (fence <= fence_)

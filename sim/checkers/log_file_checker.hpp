@@ -45,6 +45,7 @@ private:
                 if (!inode) continue;
                 const seen now{inode->serial, inode->content.size()};
                 if (std::exchange(last_[{node, i}], now) == now) continue;
+                w.judged(checker_id::log_file_checker);
                 ++states_;
                 if (!writer.stood(inode->content))
                     w.fail(exit_class::correctness, "node " + std::to_string(node.value) + " shows " +

@@ -50,6 +50,7 @@ private:
         known& k = first.mark.term == mark.term
                        ? first
                        : others_.try_emplace({at, mark.term}, known{mark, before}).first->second;
+        world_.judged(checker_id::log_matching);
         if (k.mark.digest != mark.digest)
             wrong(node, std::string(does) + " a conflicting entry of term " + std::to_string(mark.term.value), at);
         if (!k.before) k.before = before;

@@ -35,6 +35,7 @@ public:
         const auto* append = m.get<raft::append_request>();
         if (!append || wiped_.contains(m.what.to) || rejections_.contains({m.what.to, m.what.term})) return;
         const acknowledged& known = acks_[{m.what.from, m.what.to}];
+        if (known.term == m.what.term) world_.judged(checker_id::match_progress);
         if (known.term == m.what.term && append->prev_index < known.index)
             wrong(m.what.from, "sends an append after index " + std::to_string(append->prev_index.value) + " to node " +
                                    std::to_string(m.what.to.value) + ", which already acknowledged " +

@@ -39,6 +39,7 @@ public:
         if (m.get<raft::vote_request>() && !members_.has_data(from)) wrong(from, "stands for election without data");
         const auto* const append = m.get<raft::append_request>();
         if (!append || append->entries.empty() || members_.has_data(to)) return;
+        world_.judged(checker_id::member_roles);
         const raft::entry& last = append->entries.back();
         const bool to_witness = members_.kind_of(to) == member_kind::witness;
         if (last.index > members_.record().committed().index && !(to_witness && may_rely_(from)))

@@ -35,6 +35,7 @@ public:
         const bool is_pack = file.in == disk_chunks::reach::packs;
         if (is_pack && how != alteration::unlink) return;     // only a tail that never counted is cut off
         if (!is_pack && chunks_.has_part(file.hash)) return;  // a rename replaces it by its equal
+        world_.judged(checker_id::never_destroys);
         for (const content_hash& chunk : file.chunks)
             if (chunks_.count(chunk) == 1 && !chunks_.is_excused(chunk)) check(chunk, is_pack ? "a pack" : "a file");
     }

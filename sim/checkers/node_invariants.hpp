@@ -23,7 +23,10 @@ public:
     void after_event(world&) override {
         if (--events_left_ == 0) events_left_ = events_between_min + check_();
     }
-    void at_end(world&) override { check_(); }
+    void at_end(world& w) override {
+        check_();
+        w.judged(checker_id::node_invariants);
+    }
 
 private:
     std::function<std::size_t()> check_;

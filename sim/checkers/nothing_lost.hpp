@@ -22,6 +22,7 @@ public:
         : disk_(disk), root_(std::move(root)), history_(history) {}
 
     void at_end(world& w) override {
+        if (!history_.contents().empty()) w.judged(checker_id::nothing_lost);
         const std::set<std::uint64_t> there = contents();
         for (const auto& [key, content] : history_.contents()) {
             if (content.given_up || content.move_lost || (content.maybe_lost && !content.committed) ||

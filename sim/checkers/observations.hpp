@@ -81,6 +81,7 @@ public:
         const durable_write what = blanks_.filled(node, written);
         const auto gone = record_.persisted(node, what);
         if (wiped_.contains(node)) return;
+        world_.judged(checker_id::observations);
         const seen_write seen{node, record_.log(node), what, gone};
         for (onlooker* w : onlookers_) w->persisted(seen);
     }

@@ -24,6 +24,7 @@ public:
             const auto term_before = w.log.term_at(index - 1);
             if (!seen_.insert({t, index}).second || !term_before) continue;
             const raft::configuration_at& before = record_.configurations().at({index - 1, *term_before});
+            world_.judged(checker_id::one_change);
             std::string why;
             if (*term_before != t || record_.committed().term < t) why = "before its leader has committed an entry";
             else if (record_.committed().index < before.index) why = "before the previous one is committed";

@@ -44,6 +44,7 @@ inline void check_one_cluster(world& w, const std::vector<volume_view>& volumes,
         if (one.members && std::ranges::any_of(one.members->members, is_stranger))
             w.fail(exit_class::correctness, name + " lists a member that lacks the secret");
         if (one.cluster.empty() || (one.members && !hold_majority(volumes, *one.members))) continue;
+        if (working) w.judged(checker_id::one_cluster);
         if (working && working->cluster != one.cluster)
             w.fail(exit_class::correctness, "two clusters can commit: those of machine " +
                                                 std::to_string(working->machine.value) + " and of " + name);

@@ -111,6 +111,7 @@ private:
     }
 
     void check(node_id node, history::reader& reader, log_index index, const folder::tree& tree) {
+        world_.judged(checker_id::past_states);
         ++trees_checked_;
         diff(trees_.at(index), tree, [&](entry_id, const folder::entry* committed, const folder::entry* told) {
             wrong(node, "differs from the committed tree in " + (committed ? committed : told)->where.name, index);

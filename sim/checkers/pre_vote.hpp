@@ -42,6 +42,7 @@ public:
         const raft::configuration* const earlier =
             std::exchange(known.configuration, &record_.configuration_of(w.node).value);
         if (t <= before) return;
+        world_.judged(checker_id::pre_vote);
         // Find the justification for the new term. Once the term is durable, the records up to it can be dropped.
         const bool told = known.heard.contains(t) || record_.snapshot(w.node).term == t;
         // The write may also hold entries from before and after the campaign.

@@ -22,6 +22,7 @@ public:
         if (!reply || !reply->rejected || !record_.won(m.what.to, m.what.term)) return;
         search& s = searches_[m.what.from];
         if (s.term != m.what.term) s = {m.what.term, reply->index, 0};
+        world_.judged(checker_id::probe_economy);
         if (reply->index >= s.lowest) return;
         s.lowest = reply->index;
         if (++s.steps <= free_steps) return;

@@ -46,6 +46,7 @@ public:
         // Packs and drafts have a window each.
         const auto is_alike = [&](const auto& open) { return ((open.first ^ q.id) & chunk_query::unstored) == 0; };
         const auto count = static_cast<std::size_t>(std::ranges::count_if(w.open, is_alike));
+        world_.judged(checker_id::pull_window);
         if (count > per_peer()) wrong(by, count, "queries", of, per_peer());
     }
     void answered(node_id by, node_id to, const chunk_answer& a) {

@@ -16,6 +16,7 @@ inline void check_purged(world& w, node_id node, disk_chunks& disk, const chunke
     const chunked_content* const c = contents.find(hash);
     const auto is_shared = [&](const content_hash& chunk) { return contents.with(chunk).size() > 1; };
     if (!c || c->first != c->last || std::ranges::all_of(c->data, is_shared)) return;
+    w.judged(checker_id::purged_files);
     for (const auto& [serial, file] : disk.files())
         if (file.in == disk_chunks::reach::content_files && file.hash == hash)
             w.fail(exit_class::correctness, "a purge leaves " + c->path + " of index " +

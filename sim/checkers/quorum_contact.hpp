@@ -55,6 +55,7 @@ public:
         const auto& c = history.knows(l.term) ? history.newest_in(l.term) : record_.configuration_of(m.what.from);
         const duration patience = raft::timeout_max(options_, longest_round_trip(m.what.from, c.value, now)) + grace_;
         if (now - l.since <= patience) return l.alone_since.reset();
+        world_.judged(checker_id::quorum_contact);
         std::set<node_id> near{m.what.from};
         for (const auto& [node, at] : l.heard)
             if (now - at <= patience) near.insert(node);

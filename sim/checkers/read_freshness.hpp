@@ -34,6 +34,7 @@ private:
     using read_name = std::pair<node_id, std::uint64_t>;
 
     void check(node_id node, log_index at, log_index floor) {
+        world_.judged(checker_id::read_freshness);
         if (at < floor)
             wrong(node,
                   "serves a stale read: index " + std::to_string(floor.value) +

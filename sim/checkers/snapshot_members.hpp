@@ -18,6 +18,7 @@ public:
         if (!offer) return;
         const raft::configuration_at& wanted = record_.configurations().at(offer->at);
         const log_index offered = offer->configuration ? offer->configuration->index : log_index{};
+        world_.judged(checker_id::snapshot_members);
         if (offered == wanted.index && (offered == log_index{} || *offer->configuration == wanted)) return;
         wrong(m.what.from,
               "offers the configuration of index " + std::to_string(offered.value) + " instead of that of index " +

@@ -27,6 +27,7 @@ public:
             if (!next.is_joint() || !term_before) continue;
             const log_index goal = record_.configurations().at({index - 1, *term_before}).index;
             const auto is_sound = [&](node_id id) { return !lost_before_[goal].contains(id); };
+            world_.judged(checker_id::sound_majority);
             if (is_majority_of(next.outgoing, is_sound) && !is_majority_of(next.voters, is_sound))
                 wrong(w.node, "holds a joint configuration that needs a disk which was lost before the request,",
                       index);

@@ -39,6 +39,7 @@ private:
     }
     void came_to(node_id node, decided& d, log_index index, std::uint64_t state) {
         if (stateless_.contains(node)) return;
+        if (d.known) world_.judged(checker_id::state_machine_safety);
         if (!d.known) d.known = true, d.state = state;
         if (d.state != state) wrong(node, "reached a different state from other nodes", index);
     }

@@ -32,6 +32,7 @@ public:
         followers_.insert(m.what.from);
     }
     void persisted(const seen_write& w) override {
+        if (followers_.size() + 1 == members_) world_.judged(checker_id::steady_leader);
         if (followers_.empty() || w.what.term <= term_) return;
         if (followers_.size() + 1 < members_) return followers_.clear();
         wrong(w.node, "enters term " + std::to_string(w.what.term.value) +

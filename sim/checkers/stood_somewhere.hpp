@@ -39,6 +39,7 @@ public:
         if (e.kind != raft::entry_kind::command) return;
         const auto command = decode_command(e.data);
         if (!command || command->content.empty() || damaged_(command->session.node)) return;
+        world_.judged(checker_id::stood_somewhere);
         ++looks_;
         if (history_.has_stood(command->hash)) return;
         world_.fail(exit_class::correctness, "node " + std::to_string(command->session.node.value) + " proposed " +

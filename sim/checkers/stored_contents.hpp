@@ -112,6 +112,7 @@ public:
             if (!sound_member(id) || !node_(id)) continue;
             const spare_budget budget{may_be_thin ? budget_of(tuned_, id) : all_spares, thin_bytes_min(),
                                       first_disk(tuned_, id).clones};
+            world_.judged(checker_id::spare_budget);
             const std::string why = budget.difference(contents_, *w.chunks, node_(id)->spares().status().spare_bytes);
             if (!why.empty()) return "node " + std::to_string(id.value) + " has " + why + "; ";
         }

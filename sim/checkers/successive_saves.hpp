@@ -27,6 +27,7 @@ public:
         if (!top) return;
         for (const saver* s : savers_) {
             if (!s->is_sure() || s->saves() == 0 || excused_(s->node())) continue;
+            w.judged(checker_id::successive_saves);
             const std::string name = s->name();
             // Another node may legitimately make a conflict copy of data that a power failure left in its replica.
             const std::string own = ".conflict-n" + std::to_string(s->node().value) + "-";

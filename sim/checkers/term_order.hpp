@@ -16,6 +16,7 @@ public:
 
     void persisted(const seen_write& w) override {
         lockstep::term& before = durable_[w.node];
+        world_.judged(checker_id::term_order);
         if (w.what.term < before)
             wrong(w.node, "went back from the durable term " + std::to_string(before.value) + " to " +
                               std::to_string(w.what.term.value));

@@ -83,6 +83,7 @@ public:
     }
 
     void at_end(world& w) override {
+        if (disks_.size() > 1) w.judged(checker_id::trees_equal);
         if (const std::string what = difference(); !what.empty()) w.fail(exit_class::liveness, what, "trees differ");
         if (const std::string path = temporary_name(); !path.empty())
             w.fail(exit_class::liveness, "an entry still has a temporary name: " + path, "temporary name stays");

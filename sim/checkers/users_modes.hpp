@@ -29,6 +29,7 @@ private:
         for (const auto& [name, inode] : directory.entries) {
             if (!inode->is_directory() || name == ".lockstep") continue;
             const std::string at = path + "/" + name;
+            w.judged(checker_id::users_modes);
             if (!history_.is_users_mode(inode->mode))
                 w.fail(exit_class::correctness, "no user gave " + at + " its mode " + std::to_string(inode->mode),
                        "a mode that no user gave");

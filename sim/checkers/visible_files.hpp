@@ -126,6 +126,7 @@ private:
     }
 
     void shown(const std::string& path, const disk_inode& inode) {
+        world_.judged(checker_id::visible_files);
         ++looks_;
         const byte_view content = inode.content;
         if (content.empty() || history_.find(content) || decided_.whole(edit_history::key(content))) return;

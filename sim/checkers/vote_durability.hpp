@@ -43,6 +43,7 @@ public:
 private:
     void voted(node_id voter, node_id whom, lockstep::term t) {
         const durable_log& disk = record_.log(voter);
+        world_.judged(checker_id::vote_durability);
         if (disk.term() == t && disk.voted_for() == whom) return;
         wrong(voter, "votes for node " + std::to_string(whom.value) + in_term(t) + ", but its disk holds term " +
                          std::to_string(disk.term().value) + " with a vote for node " +

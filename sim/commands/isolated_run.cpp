@@ -110,6 +110,7 @@ void for_each_number(Result& r, F f) {
     for (auto& count : r.faults) f(count);
     for_each_chance(r.chances, [&](const char*, auto& count) { f(count); });
     for (auto& p : r.probes) f(p);
+    for (auto& judged : r.judged) f(judged);
 }
 
 std::string to_line(const run_result& r) {

@@ -7,6 +7,7 @@
 #include <sim/trace/trace_file.hpp>
 
 #include <range/v3/range/conversion.hpp>
+#include <range/v3/view/chunk.hpp>
 #include <range/v3/view/zip.hpp>
 
 #include <algorithm>
@@ -118,6 +119,9 @@ std::string counts_json(const run_result& r) {
     out += ",\"probes\":{";
     for (std::size_t i = 0; i < probe_count; ++i)
         out += text("%s\"%s\":%" PRIu64, i ? "," : "", std::string(probe_names[i]).c_str(), r.probes[i]);
+    out += "},\"judged\":{";
+    for (const auto& [name, runs] : ranges::views::zip(checker_names, r.judged))
+        out += (out.back() == '{' ? "" : ",") + json_text(name) + ":" + std::to_string(runs);
     return out + "}";
 }
 
@@ -151,6 +155,7 @@ void totals::add(std::uint64_t seed, const run_result& r) {
     std::size_t i = 0;
     for_each_count(sum, [&](const char*, std::uint64_t& n) { n += more[i++]; });
     for (std::size_t p = 0; p < probe_count; ++p) sum.probes[p] += r.probes[p];
+    std::ranges::transform(sum.judged, r.judged, sum.judged.begin(), std::plus());
     sum.virtual_time += r.virtual_time;
     sum.cost.time += r.cost.time;
     sum.cost.allocations += r.cost.allocations;
@@ -264,6 +269,16 @@ std::string details_of(const totals& all, double seconds) {
     for (const probe p : all.runs == 1 ? std::vector<probe>{} : missing)
         out += (p == missing.front() ? "; never: " : ", ") + std::string(to_string(p));
     return out + "\n";
+}
+
+std::string judgements_of(const totals& all) {
+    constexpr std::ptrdiff_t columns = 3;
+    std::string out = "Runs in which each checker judged something:\n";
+    for (auto&& row : ranges::views::zip(all.sum.judged, checker_names) | ranges::views::chunk(columns)) {
+        for (const auto& [runs, name] : row) out += text("%7" PRIu64 " %-24s", runs, std::string(name).c_str());
+        out.erase(out.find_last_not_of(' ') + 1) += "\n";
+    }
+    return out;
 }
 
 std::string probes_of(const totals& all) {

@@ -43,6 +43,8 @@ std::string lines_of(std::uint64_t seed, const run_result& r);
 std::string lines_of(const totals& all, double seconds);
 /// All counts.
 std::string details_of(const totals& all, double seconds);
+/// For each checker, the number of runs in which it judged something.
+std::string judgements_of(const totals& all);
 /// How often each probe was reached, the rarest first. If one was not, it names a scenario that reaches it.
 std::string probes_of(const totals& all);
 

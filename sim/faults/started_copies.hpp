@@ -39,6 +39,7 @@ public:
         s.runtime.set_policy_options(original.options().policies);
         program_ = std::make_unique<folder_program>(std::move(options), s, [](const report&) {});
         program_->node.start([](const start_result&) {});
+        world_.judged(checker_id::running_node_wins);
         return true;
     }
     bool is_running() const noexcept { return copy_ != nullptr; }

@@ -175,6 +175,7 @@ private:
     }
 
     void admitted(node_id id, node_id own_id) {
+        world_.judged(checker_id::administrator);
         if (strangers_.is_trying(id)) return fail(id, "was admitted without a valid invitation");
         if (own_id != id) return fail(id, "has got the id " + std::to_string(own_id.value));
         if (!joins_.is_joining(id)) return;

@@ -40,6 +40,7 @@ private:
             return;
         }
         next_request_.erase(id);
+        site_.in_world().judged(checker_id::removals);
         if (!site_.members().is_removed(id))
             site_.in_world().fail(exit_class::correctness, "the removal of node " + std::to_string(id.value) +
                                                                " is reported as done, but is not committed");

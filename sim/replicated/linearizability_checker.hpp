@@ -25,6 +25,7 @@ public:
     void at_end(world& w) override {
         const testing::check_result found = testing::check_linearizability<S>(history_, limits);
         undecided_ = found.what == testing::verdict::unknown;
+        if (!undecided_ && !history_.empty()) w.judged(checker_id::linearizability_checker);
         if (found.what != testing::verdict::violation) return;
         std::string text = "not linearizable: history of " + std::to_string(history_.size()) + " operations";
         if (found.misfit) text += "; no valid order includes: " + line(history_[*found.misfit]);

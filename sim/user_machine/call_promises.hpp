@@ -190,6 +190,7 @@ private:
 
     call& end(std::uint64_t number, error_code error) {
         call& c = calls_[number];
+        world_.judged(checker_id::call_promises);
         if (processes_[c.at->id()].pending.erase(number) == 0) wrong(c.at->id(), "ends a call twice");
         processes_[c.at->id()].queues[queue_of(c.kind)].erase(number);
         if (error && !has_reason(c, error))

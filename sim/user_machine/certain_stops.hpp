@@ -27,6 +27,7 @@ public:
     /// `abandoned` is the number of commands that the end of the stop has left with outcome_unknown.
     void ends(const machine& m, std::uint64_t abandoned) {
         const auto deadline = deadlines_.extract(m.id());
+        if (deadline) world_.judged(checker_id::certain_stops);
         if (abandoned == 0 || !deadline || m.clock().now() >= deadline.mapped()) return;
         world_.fail(exit_class::correctness,
                     "node " + std::to_string(m.id().value) + " stops beside its leader, and leaves an outcome unknown");

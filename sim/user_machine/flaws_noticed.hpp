@@ -49,6 +49,7 @@ public:
             propose(unaware());
             world_.run_until(world_.now() + round_time);
         }
+        if (flaw_.kind() != machine_flaw::none) world_.judged(checker_id::flaws_noticed);
         if (const node_id id = unaware(); id != no_node)
             wrong(id, flaw_.kind() == machine_flaw::clock ? "does not tell that its state differs"
                                                           : "goes on with a damaged state");

@@ -63,6 +63,7 @@ private:
     void check(const history_step& step) {
         const cluster_time now = step.at.now;
         const bool is_due = due_ && *due_ <= now;
+        if (step.is_timer) world_.judged(checker_id::honest_time);
         if (now < now_) wrong(step, "the cluster's time goes back");
         if (now.time_since_epoch() - fastest_ > lead_max_) wrong(step, "the cluster's time runs faster than any clock");
         if (step.is_timer && !is_due) wrong(step, "on_time() is called before next_due()");

@@ -29,6 +29,7 @@ public:
     /// `had_caught_up` is the node's status at the beginning of the read.
     void shows(machine& m, std::size_t commands, bool had_caught_up) {
         const node_record& node = nodes_[m.id()];
+        world_.judged(checker_id::lasting_reads);
         if (had_caught_up && commands < node.history_at_start)
             return wrong(m.id(), "claims to have caught up, but lacks a command from before its start");
         if (commands < owed_by(m)) return wrong(m.id(), "shows an older state than before its restart");

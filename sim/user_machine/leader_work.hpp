@@ -82,6 +82,7 @@ private:
             if (term_led_by(id) == t) wrong(id, "counts as deposed while it leads" + in_term(t));
             return;
         }
+        world_.judged(checker_id::leader_work);
         if (!record_.won(id, t) || term_led_by(id) != t) wrong(id, "counts as the leader, but is none" + in_term(t));
         if (p.applied != t) wrong(id, "counts as the leader before it has applied all earlier terms" + in_term(t));
         p.leads = last_led_[id] = t;

@@ -138,6 +138,7 @@ private:
         if (number != ended_) return;
         const member_change& change = waiting_.front();
         const bool is_done = r.outcome == change_result::what::done;
+        if (is_done) world_.judged(checker_id::machine_operator);
         if (is_done && !is_committed(change))
             wrong(change.node, "has a change that is reported as done, but not committed");
         if (!is_done) last_refusal_ = r.text;

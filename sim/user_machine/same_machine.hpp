@@ -58,6 +58,7 @@ public:
             return differs(copy, "throws", "throws an exception at " + command_text(copy.commands) + ": " + *thrown);
         const auto given = shared_bytes::copy_of(byte_view(answer.held()));
         const std::uint32_t version = version_of(copy);
+        world_.judged(checker_id::same_machine);
         if (!history_.is_right(step, given, version))
             return differs(copy, "answer differs",
                            "answers " + command_text(copy.commands) + " with " + answer_text(given, version) +

@@ -129,6 +129,7 @@ private:
         if (news.missed) p.status = folded_status(news.status);
         for (const cluster_event& e : news.events)
             if (!p.status.take(e)) return wrong(id, "tells an event that changes nothing");
+        world_.judged(checker_id::true_reports);
         if (p.status != folded_status(news.status)) wrong(id, "tells events that do not lead to its status");
     }
 

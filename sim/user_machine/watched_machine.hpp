@@ -90,6 +90,7 @@ private:
         const history_step& step = same_.history()[copy_.commands];
         const shared_bytes wanted = step.is_timer ? shared_bytes() : numbered(step.command.encoded, step.number).bytes;
         const std::string index = std::to_string(at.index.value);
+        world_.judged(checker_id::watched_machine);
         if (step.at.index != at.index || wanted != command)
             world_.fail(exit_class::correctness, copy_.name +
                                                      " applies another command than other nodes: that of index " +

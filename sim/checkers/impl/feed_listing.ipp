@@ -30,6 +30,7 @@ LOCKSTEP_DECL void feed_listing::apply(const history::record& record, const sim_
         if (is_promised && lacks(*source, fetched.hash) && !has_moved_on(change.path, fetched.hash))
             wrong("hears of " + change.path + " before the node's disk has it", "an event before its file");
     }
+    world_.judged(checker_id::feed_listing);
     compare(committed);
 }
 

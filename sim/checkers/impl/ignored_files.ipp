@@ -18,6 +18,7 @@ LOCKSTEP_DECL void ignored_files::applied(const raft::entry& e) {
     if (kept_.empty() || e.kind != raft::entry_kind::command) return;
     const auto command = decode_command(e.data);
     if (!command) return;
+    world_.judged(checker_id::ignored_files);
     for (const auto& [name, hash] : kept_)
         if (command->hash == hash || command->path.find(name) != std::string::npos)
             world_.fail(exit_class::correctness,

@@ -126,6 +126,7 @@ private:
 
     const store_image& image_in(machine& m, const stand_in_files& stand_in) {
         const auto number = stand_in.read(m.disk());
+        world_.judged(checker_id::node_stores);
         if (!number) wrong(m.id(), "opens its machine in a directory whose files are not whole");
         return images_.at(number.value_or(0));
     }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fails for each checker of the simulator that no test makes fail.
+# Fails for each checker of the simulator that no test makes fail, or whose judgements are not counted.
 #
 # A checker is a source file that calls world::fail() or onlooker::wrong(); a failure carries that file's name. A test
 # shows the failure with a line such as: CHECK(w.failed()->checker == "NAME");
@@ -10,6 +10,7 @@ checkers=$(grep -rlE '(\.|->)fail\(|(^|[^._[:alnum:]])wrong\(' --exclude=onlooke
 status=0
 for file in $checkers; do
     name=$(basename "${file%.*}")
+    grep -rq "judged(checker_id::$name)" sim || { echo "FAIL $file: never calls world::judged()"; status=1; }
     grep -rqE --include='*_test.cpp' "^ *(CHECK|REQUIRE)\(.*checker(\(\))? == (\(.*)?\"$name\"" tests/sim && continue
     echo "FAIL $file: no test in tests/sim checks that a failure has checker == \"$name\""
     status=1
