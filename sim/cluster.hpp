@@ -12,6 +12,7 @@
 #include <sim/checkers/steady_leader.hpp>
 #include <sim/expectation.hpp>
 #include <sim/faults/attendant.hpp>
+#include <sim/faults/cued_faults.hpp>
 #include <sim/faults/next_leader.hpp>
 #include <sim/faults/slow_links.hpp>
 #include <sim/machine/machine.hpp>
@@ -75,6 +76,8 @@ public:
         consensus_.seen().add(counted_);
         consensus_.seen().add(sound_);
         consensus_.seen().add(faults_->at_changes());
+        consensus_.seen().add(cued_.emplace(w_, what_.faults, *faults_, probes_));
+        w_.add_checker(*cued_);
         if (what_.keys) network_.watch_writes([this](const link_write& write) { admitted_.wrote(write); });
         else if (std::ranges::count(what_.faults, fault_kind::secure, &fault::kind) != 0)
             network_.watch_writes([this](const link_write& write) { admitted_.wrote_if_keyed(write); });
@@ -176,11 +179,6 @@ protected:
     /// `w` must outlive the run.
     void add_onlooker(onlooker& w) { consensus_.seen().add(w); }
     void overlook(const shared_bytes& forged) { consensus_.seen().overlook(forged); }
-    /// Sets the observers of sent and received messages other than Raft messages.
-    void watch_messages(observations::other_function said, observations::other_function heard) {
-        consensus_.seen().on_other_said = std::move(said);
-        consensus_.seen().on_other_heard = std::move(heard);
-    }
 
     /// Whether the majority currently has to settle without this node.
     bool is_left_out(node_id id) const { return left_out_.contains(id); }
@@ -466,6 +464,7 @@ private:
     steady_leader steady_{w_, consensus_.record(), founders_of(what_).size()};
     std::set<node_id> left_out_;
     probe_counter probes_;
+    std::optional<cued_faults> cued_;
     std::unique_ptr<attendant> attendant_;
     std::vector<Program*> programs_;
     std::vector<std::unique_ptr<machine>> machines_;

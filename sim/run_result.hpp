@@ -11,9 +11,11 @@
 #include <lockstep/base/time.hpp>
 
 #include <array>
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 
 namespace lockstep::sim {
 
@@ -88,16 +90,23 @@ class probe_counter {
 public:
     probe_counter() {
         reached_ = {};
-        before_ = set_probe_handler([](probe p) noexcept { ++reached_[static_cast<std::size_t>(p)]; });
+        recent_.reset();
+        before_ = set_probe_handler([](probe p) noexcept {
+            ++reached_[static_cast<std::size_t>(p)];
+            recent_[static_cast<std::size_t>(p)] = true;
+        });
     }
     ~probe_counter() { set_probe_handler(before_); }
     probe_counter(const probe_counter&) = delete;
     probe_counter& operator=(const probe_counter&) = delete;
 
     const std::array<std::uint64_t, probe_count>& counts() const noexcept { return reached_; }
+    /// The probes that were reached since the last call.
+    std::bitset<probe_count> take_recent() noexcept { return std::exchange(recent_, {}); }
 
 private:
     static inline std::array<std::uint64_t, probe_count> reached_{};
+    static inline std::bitset<probe_count> recent_;
     probe_handler before_;
 };
 

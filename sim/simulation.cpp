@@ -62,16 +62,6 @@ public:
         }
         faults_->disks().set_wiping([this](machine& m) { return wiping(m); });
         watch_logs(state_path());
-        watch_messages(
-            [this](node_id from, node_id to, const envelope_body& m) {
-                folders_.said(from, to, m);
-                contents_.said_other(from, to, m);
-                roles_.said_other(from, to, m);
-            },
-            [this](node_id from, node_id to, const envelope_body& m) {
-                folders_.heard(from, to, m);
-                contents_.heard_other(from, to, m);
-            });
         log_files_ = std::make_unique<log_file_checker>(disks, root_path);
         trees_ = std::make_unique<trees_equal>(std::move(disks), root_path,
                                                what.tuned.coarse_disks == 0 ? 1 : what.tuned.stamp_grain.count());
@@ -110,6 +100,7 @@ public:
             return contents_.must_serve(id, file, reaches_all());
         };
         past_.on_purged = [this](node_id id, const content_hash& hash) { contents_.purged(id, hash); };
+        add_onlooker(folders_.pulls());
         add_onlooker(roles_);
         add_onlooker(contents_);
         add_checker(rollbacks_);

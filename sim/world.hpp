@@ -109,12 +109,13 @@ public:
         now_ = first->at;
         const event e = events_.take_first();
         cause_ = e.cause;
+        acting_ = e.who ? e.who->node : no_node;
         if (e.who) e.who->runs_from = std::max(e.who->runs_from, now_ + e.who->event_time);
-        count_event(e.kind, e.who ? e.who->node : no_node);
-        trace(e.kind, e.who ? e.who->node : no_node, e.digest);
+        count_event(e.kind, acting_);
+        trace(e.kind, acting_, e.digest);
         e.run();
         for (checker* c : checkers_) c->after_event(*this);
-        if (after_event_) after_event_({executed_, now_, e.kind, e.who ? e.who->node : no_node, e.digest, trace_});
+        if (after_event_) after_event_({executed_, now_, e.kind, acting_, e.digest, trace_});
         return true;
     }
 
@@ -146,6 +147,8 @@ public:
     }
     std::uint64_t trace_hash() const noexcept { return trace_; }
     std::uint64_t events_executed() const noexcept { return executed_; }
+    /// The node whose process runs the present event, or no_node.
+    node_id acting_node() const noexcept { return acting_; }
 
     /// Sets a callback that is called after each event and its checks.
     void set_after_event(std::function<void(const ran_event&)> f) { after_event_ = std::move(f); }
@@ -238,6 +241,7 @@ private:
     std::uint64_t seed_;
     time_point now_{};
     std::uint64_t executed_ = 0;
+    node_id acting_;
     time_point second_end_{};
     std::uint64_t in_excess_ = 0;                        ///< events not yet covered by the per-second budget
     static constexpr std::size_t nodes_told_apart = 16;  // node ids are counted modulo this number

@@ -109,19 +109,13 @@ public:
     /// Call when a node's process starts from its log and snapshot. `damaged` means that its file records may be wrong
     /// or may have been reset.
     void started(node_id id, bool damaged) {
-        pulls_.started(id);
         machines_.at(id).state = 0;
         if (damaged) machines_.at(id).visible->forgotten();
         else machines_.at(id).visible->restarted();
     }
 
-    /// said() and heard() observe the messages that are not part of Raft.
-    void said(node_id from, node_id to, const envelope_body& what) {
-        if (const auto* q = std::get_if<chunk_query>(&what)) pulls_.asked(from, to, *q);
-    }
-    void heard(node_id from, node_id to, const envelope_body& what) {
-        if (const auto* a = std::get_if<chunk_answer>(&what)) pulls_.answered(from, to, *a);
-    }
+    /// Must see the cluster's messages.
+    onlooker& pulls() noexcept { return pulls_; }
 
     /// Whether a committed log entry or an installed snapshot has this content.
     bool is_committed(std::uint64_t content_key) const { return committed_.contains(content_key); }

@@ -52,8 +52,7 @@ public:
                 wrong(from, "sends a command to the witness", e.index);
     }
 
-    /// For the messages that are not part of Raft.
-    void said_other(node_id from, node_id to, const envelope_body& body) {
+    void said_other(node_id from, node_id to, const envelope_body& body) override {
         if (members_.kind_of(to) != member_kind::witness) return;
         const auto* const progress = std::get_if<synced_report>(&body);
         const bool is_of_members = std::holds_alternative<member_message>(body) ||

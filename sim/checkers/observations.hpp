@@ -51,11 +51,13 @@ public:
     void heard(const raft::message& m) { tell(m, &onlooker::heard); }
     void said(node_id from, node_id to, const shared_bytes& frame) {
         ++frames_;
-        tell(from, to, frame, &onlooker::said, on_other_said);
+        tell(from, to, frame, &onlooker::said, &onlooker::said_other);
     }
-    void refused(node_id from, node_id to, const shared_bytes& frame) { tell(from, to, frame, &onlooker::refused, {}); }
+    void refused(node_id from, node_id to, const shared_bytes& frame) {
+        tell(from, to, frame, &onlooker::refused, nullptr);
+    }
     void heard(node_id from, node_id to, const shared_bytes& frame) {
-        tell(from, to, frame, &onlooker::heard, on_other_heard);
+        tell(from, to, frame, &onlooker::heard, &onlooker::heard_other);
     }
     void connected(node_id node, node_id peer, disk_id disk) {
         for (onlooker* w : onlookers_) w->connected(node, peer, disk);
@@ -67,10 +69,6 @@ public:
         if (at == time_point{}) return;
         for (onlooker* w : onlookers_) w->told_arrival(node, peer, at);
     }
-
-    /// Called for frames that hold something other than a Raft message.
-    using other_function = std::function<void(node_id from, node_id to, const envelope_body&)>;
-    other_function on_other_said, on_other_heard;
 
     /// The number of frames of any kind that nodes have sent.
     std::uint64_t frames() const noexcept { return frames_; }
@@ -101,13 +99,15 @@ public:
 
 private:
     using tell_message = void (onlooker::*)(const seen_message&);
+    using tell_other = void (onlooker::*)(node_id, node_id, const envelope_body&);
 
-    void tell(node_id from, node_id to, const shared_bytes& frame, tell_message how, const other_function& other) {
+    void tell(node_id from, node_id to, const shared_bytes& frame, tell_message how, tell_other other) {
         if (!forged_.empty() && forged_.contains(checksum(frame.view()))) return;
         const auto envelope = decode_envelope(frame);
         if (!envelope) return;
         if (const auto* m = std::get_if<raft::message>(&envelope->body)) tell(*m, how);
-        else if (other) other(from, to, envelope->body);
+        else if (other)
+            for (onlooker* w : onlookers_) (w->*other)(from, to, envelope->body);
     }
     void tell(const raft::message& m, tell_message how) {
         marks_.clear();

@@ -5,6 +5,7 @@
 #include <sim/checkers/durable_log.hpp>
 #include <sim/world.hpp>
 
+#include <lockstep/codec/envelope.hpp>
 #include <lockstep/raft/message.hpp>
 
 #include <cstdint>
@@ -58,6 +59,9 @@ public:
     virtual void refused(const seen_message&) {}
     /// The transport delivered a message to the node.
     virtual void heard(const seen_message&) {}
+    /// said() and heard() for the messages that are not part of Raft.
+    virtual void said_other(node_id /*from*/, node_id /*to*/, const envelope_body&) {}
+    virtual void heard_other(node_id /*from*/, node_id /*to*/, const envelope_body&) {}
     /// The transport told the node that a peer has connected with this disk.
     virtual void connected(node_id, node_id /*peer*/, disk_id) {}
     /// The transport told the node the round trip to a peer.

@@ -4,7 +4,7 @@
 // Source: docs/architecture.md, "Everything is bounded"; docs/traps.md 41 (scylla #31402).
 #pragma once
 
-#include <sim/world.hpp>
+#include <sim/checkers/onlooker.hpp>
 
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/content/pull_options.hpp>
@@ -18,16 +18,21 @@
 
 namespace lockstep::sim {
 
-class pull_window {
+class pull_window final : public onlooker {
 public:
     /// How many connections a node has made.
     using count_connects = std::function<std::uint64_t(node_id)>;
 
     pull_window(world& w, count_connects connects, content::pull_options options = {})
-        : world_(w), connects_(std::move(connects)), options_(options) {}
+        : onlooker(w), connects_(std::move(connects)), options_(options) {}
 
-    /// Call when the node's process starts.
-    void started(node_id node) {
+    void said_other(node_id from, node_id to, const envelope_body& what) override {
+        if (const auto* q = std::get_if<chunk_query>(&what)) asked(from, to, *q);
+    }
+    void heard_other(node_id from, node_id to, const envelope_body& what) override {
+        if (const auto* a = std::get_if<chunk_answer>(&what)) answered(from, to, *a);
+    }
+    void started(node_id node, log_position) override {
         std::erase_if(ways_, [node](const auto& known) { return known.first.first == node; });
     }
     void asked(node_id by, node_id of, const chunk_query& q) {
@@ -70,7 +75,6 @@ private:
                                                  ", above the limit of " + std::to_string(bound));
     }
 
-    world& world_;
     count_connects connects_;
     content::pull_options options_;
     std::map<std::pair<node_id, node_id>, way> ways_;  ///< by (requester, peer)

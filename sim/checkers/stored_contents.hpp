@@ -67,10 +67,10 @@ public:
         }
         committed_ = members_.record().committed().index;
     }
-    void said_other(node_id from, node_id to, const envelope_body& what) {
+    void said_other(node_id from, node_id to, const envelope_body& what) override {
         if (is_thin_run_ && sound_member(from)) machines_.at(from).answers->said(to, what);
     }
-    void heard_other(node_id from, node_id to, const envelope_body& what) {
+    void heard_other(node_id from, node_id to, const envelope_body& what) override {
         if (is_thin_run_ && machines_.contains(to)) machines_.at(to).answers->heard(from, what);
         if (const auto* query = std::get_if<chunk_query>(&what); query && has_budgets(tuned_))
             for (const content::chunk_ref& chunk : query->chunks) asked_at_[chunk.hash] = world_.now();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
+#include <sim/faults/cue.hpp>
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
@@ -12,6 +13,7 @@
 #include <iterator>
 #include <limits>
 #include <map>
+#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -171,12 +173,13 @@ inline constexpr fault_grammar fault_grammars[] = {
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 
-/// A selection of nodes. `leader`, `next` and `others` are resolved when the fault is injected.
+/// A selection of nodes. All but `ids` are resolved when the fault is injected.
 struct some_nodes {
     std::set<node_id> ids;
     bool leader = false;
     bool next = false;    ///< the likely next leader (next_leader.hpp)
     bool others = false;  ///< all nodes that are not on the opposite side of the cut
+    bool it = false;      ///< the node of the cue
     friend bool operator==(const some_nodes&, const some_nodes&) = default;
 };
 
@@ -191,6 +194,7 @@ struct fault {
     bool at_sync = false;    ///< `call` counts only syncs
     std::int64_t by = 0;     ///< numeric argument; see fault_kind
     duration lasts{};
+    std::optional<cue> when{};  ///< the fault waits for this from `at` on
     friend bool operator==(const fault&, const fault&) = default;
 };
 

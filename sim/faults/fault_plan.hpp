@@ -77,16 +77,24 @@ public:
         }
     }
 
-    /// Schedules the faults relative to the current time. Skips those due at or after `end`.
+    /// Schedules the faults relative to the current time. Skips those due at or after `end`, and those with a cue.
     void start(time_point end) {
         end_ = end;
         for (const fault& f : faults_) {
             const time_point at = world_.now() + f.at;
-            if (at < end)
+            if (at < end && !f.when)
                 world_.schedule(at, trace_kind::fault, nullptr, static_cast<std::uint64_t>(f.kind),
                                 [this, &f] { begin(f); });
         }
         world_.schedule(end, trace_kind::fault, nullptr, 0, [this] { stop(); });
+    }
+
+    /// Injects `f` in an event of its own. `node` has given its cue, by a message to or from `peer`, or with no_node.
+    void strike_on_cue(fault f, node_id node, node_id peer) {
+        if (f.kind == fault_kind::reset && f.who.it && peer != no_node) f.from_whom.ids = {peer};
+        for (some_nodes* side : {&f.who, &f.from_whom})
+            if (std::exchange(side->it, false)) side->ids.insert(node);
+        if (world_.now() < end_) world_.schedule({}, trace_kind::fault, nullptr, node.value, [this, f] { begin(f); });
     }
 
     fault_counts counts() const {
@@ -113,7 +121,7 @@ private:
             case fault_kind::cut: return cut(f);
             case fault_kind::crash_changing:
             case fault_kind::cut_changing: return changes_.arm(f);
-            case fault_kind::reset: count += network_.reset_one(anybody(f)); return;
+            case fault_kind::reset: count += reset(f); return;
             case fault_kind::cut_frame: count += network_.cut_one_in_frame(anybody(f)); return;
             case fault_kind::stall: count += network_.stall_one(anybody(f), f.lasts); return;
             default: break;
@@ -187,6 +195,11 @@ private:
 
     node_id anybody(const fault& f) const {
         return f.who == some_nodes{} ? no_node : *resolve(f.who, f.from_whom).begin();
+    }
+
+    bool reset(const fault& f) {
+        if (f.from_whom.ids.empty()) return network_.reset_one(anybody(f));
+        return network_.reset_between(anybody(f), *f.from_whom.ids.begin());
     }
 
     bool crash(const fault& f, machine& m) {

@@ -37,6 +37,7 @@ inline std::string_view name_of(operation_kind kind) { return operation_names[st
 inline std::string to_text(const some_nodes& who) {
     if (who.others) return " others";
     std::string text;
+    if (who.it) text += " it";
     if (who.leader) text += " leader";
     if (who.next) text += " next";
     for (const node_id id : who.ids) text += " " + std::to_string(id.value);
@@ -44,8 +45,9 @@ inline std::string to_text(const some_nodes& who) {
 }
 
 inline std::string to_text(const fault& f) {
-    std::string text =
-        "at " + sim::to_text(f.at) + " " + std::string(fault_grammars[static_cast<std::size_t>(f.kind)].name);
+    std::string text = "at " + sim::to_text(f.at) + " ";
+    if (f.when) text += "when " + sim::to_text(*f.when) + " ";
+    text += fault_grammars[static_cast<std::size_t>(f.kind)].name;
     text += to_text(f.who);
     if (f.kind == fault_kind::cut) {
         text += f.one_way ? " >" : " |";

@@ -229,10 +229,19 @@ private:
         if (is_expectation(what)) return expect(std::string(what), when);
         if (const auto kind = place_of(what, operation_names))
             return operation(when, static_cast<operation_kind>(*kind));
+        fault f;
+        f.at = when;
+        if (what != "when") return named_fault(what, f);
+        const auto verb = place_of(next(), cue_verb_names);
+        if (verb) f.when = cue_named(static_cast<cue_verb>(*verb), next());
+        if (!f.when) return "when: want sends MESSAGE, gets MESSAGE or reaches PROBE";
+        check_later([this] { return is_rendezvous() ? unavailable("when:") : ""; });
+        return named_fault(next(), f);
+    }
+
+    std::string named_fault(std::string_view what, fault f) {
         for (std::size_t k = 0; k < fault_kind_count; ++k) {
             if (what != fault_grammars[k].name) continue;
-            fault f;
-            f.at = when;
             f.kind = static_cast<fault_kind>(k);
             return read(f);
         }
@@ -362,11 +371,12 @@ private:
         for (std::uint64_t id = 0; at_ < words_.size(); ++at_) {
             if (peek() == "leader") who.leader = true;
             else if (peek() == "next") who.next = true;
+            else if (peek() == "it") who.it = true;
             else if (peek() == "others") who.others = true;
             else if (parse_whole(peek(), id)) who.ids.insert(node_id(id));
             else break;
         }
-        if (who.ids.contains(no_node) || (who.others && (who.leader || who.next || !who.ids.empty())))
+        if (who.ids.contains(no_node) || (who.others && (who.leader || who.next || who.it || !who.ids.empty())))
             return std::nullopt;
         return who;
     }
@@ -391,7 +401,7 @@ private:
             if (f.who == some_nodes{} || f.from_whom == some_nodes{})
                 return "cut: want two sides, with | or > between them";
             if (f.who.others && f.from_whom.others) return "cut: only one side can be \"others\"";
-            if (f.who == f.from_whom && f.who.ids.size() + f.who.leader + f.who.next == 1)
+            if (f.who == f.from_whom && f.who.ids.size() + f.who.leader + f.who.next + f.who.it == 1)
                 return "cut: both sides are the same node";
         } else if (f.kind == fault_kind::crash) {
             const std::string_view how = next();
@@ -413,6 +423,7 @@ private:
             if (g.lasts && (next() != "for" || !parse_duration(next(), f.lasts) || !may_last(f)))
                 return std::string(g.name) + ": want \"for\" and a time";
         }
+        if ((f.who.it || f.from_whom.it) && !f.when) return "\"it\" needs \"when\" before the fault";
         if (f.kind == fault_kind::come_back && f.who != some_nodes{}) return "come-back takes no target";
         if (f.kind == fault_kind::readdress && f.who != some_nodes{}) return "readdress takes no target";
         if (!fault_grammars[static_cast<std::size_t>(f.kind)].anybody && f.who == some_nodes{})

@@ -101,6 +101,8 @@ public:
     LOCKSTEP_DECL std::vector<std::shared_ptr<void>> node_died(const life& who, crash_kind how);
     /// Resets both directions of one established connection of `node`, or of any node for no_node.
     LOCKSTEP_DECL bool reset_one(node_id node);
+    /// Resets all connections between two nodes, or a random part of them.
+    LOCKSTEP_DECL bool reset_between(node_id a, node_id b);
     /// Resets both directions of all connections of a process.
     LOCKSTEP_DECL void reset_all(const life& who);
     /// Like reset_one(), but during the next delivery in one direction. Some of its bytes still arrive and can be read.

@@ -348,6 +348,19 @@ LOCKSTEP_DECL bool sim_network::reset_one(node_id node) {
     return true;
 }
 
+LOCKSTEP_DECL bool sim_network::reset_between(node_id a, node_id b) {
+    const bool takes_all = faults_.one_in(2);
+    const std::uint64_t before = counts_.resets;
+    for (const auto& [number, c] : connections_) {
+        const auto& [one, other] = c->ends;
+        if (one.broken || other.broken || std::minmax(one.who->node, other.who->node) != std::minmax(a, b)) continue;
+        if (!takes_all && faults_.one_in(2)) continue;
+        ++counts_.resets;
+        reset(c);
+    }
+    return counts_.resets != before;
+}
+
 LOCKSTEP_DECL void sim_network::reset_all(const life& who) {
     for (const auto& [number, c] : connections_)
         if (c->ends[0].who == who || c->ends[1].who == who) reset(c);

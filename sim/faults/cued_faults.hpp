@@ -1,0 +1,55 @@
+// Holds faults back until their cues. Each cue releases one fault, which strikes just after the event of that cue.
+#pragma once
+
+#include <sim/checkers/onlooker.hpp>
+#include <sim/faults/fault_plan.hpp>
+#include <sim/run_result.hpp>
+
+#include <algorithm>
+#include <iterator>
+#include <variant>
+#include <vector>
+
+namespace lockstep::sim {
+
+/// Derives from `checker` only to act after each event. All arguments must outlive the run.
+class cued_faults final : public onlooker, public checker {
+public:
+    /// Takes those of `faults` that have a cue. They are sorted by time.
+    cued_faults(world& w, const std::vector<fault>& faults, fault_plan& plan, probe_counter& probes)
+        : onlooker(w), plan_(plan), probes_(probes) {
+        std::ranges::copy_if(faults, std::back_inserter(waiting_), [](const fault& f) { return f.when.has_value(); });
+    }
+
+    void said(const seen_message& m) override { give({cue_verb::sends, m.what.body.index()}, m.what.from, m.what.to); }
+    void heard(const seen_message& m) override { give({cue_verb::gets, m.what.body.index()}, m.what.to, m.what.from); }
+    void said_other(node_id from, node_id to, const envelope_body& body) override {
+        give({cue_verb::sends, first_other + body.index()}, from, to);
+    }
+    void heard_other(node_id from, node_id to, const envelope_body& body) override {
+        give({cue_verb::gets, first_other + body.index()}, to, from);
+    }
+    void after_event(world& w) override {
+        const auto reached = probes_.take_recent();
+        if (reached.none() || waiting_.empty() || w.acting_node() == no_node) return;
+        for (std::size_t place = 0; place < probe_count; ++place)
+            if (reached[place]) give({cue_verb::reaches, place}, w.acting_node(), no_node);
+    }
+
+private:
+    static constexpr std::size_t first_other = std::variant_size_v<raft::message_body> - 1;
+    static_assert(std::size(cue_messages) == first_other + std::variant_size_v<envelope_body>);
+
+    void give(cue moment, node_id node, node_id peer) {
+        const auto found = std::ranges::find(waiting_, moment, [](const fault& f) { return *f.when; });
+        if (found == waiting_.end() || time_point(found->at) > world_.now()) return;
+        plan_.strike_on_cue(std::move(*found), node, peer);
+        waiting_.erase(found);
+    }
+
+    fault_plan& plan_;
+    probe_counter& probes_;
+    std::vector<fault> waiting_;
+};
+
+}  // namespace lockstep::sim
