@@ -53,6 +53,7 @@ namespace lockstep::sim {
     X(machine_operator)                                                                                                \
     X(match_progress)                                                                                                  \
     X(member_roles)                                                                                                    \
+    X(needless_witness)                                                                                                \
     X(never_destroys)                                                                                                  \
     X(node_invariants)                                                                                                 \
     X(node_stores)                                                                                                     \
@@ -78,6 +79,7 @@ namespace lockstep::sim {
     X(stood_somewhere)                                                                                                 \
     X(successive_saves)                                                                                                \
     X(term_order)                                                                                                      \
+    X(timely_edits)                                                                                                    \
     X(trees_equal)                                                                                                     \
     X(true_reports)                                                                                                    \
     X(users_modes)                                                                                                     \

@@ -76,6 +76,7 @@ public:
         consensus_.seen().add(counted_);
         consensus_.seen().add(sound_);
         consensus_.seen().add(faults_->at_changes());
+        consensus_.seen().add(faults_->log());
         consensus_.seen().add(cued_.emplace(w_, what_.faults, *faults_, probes_));
         w_.add_checker(*cued_);
         if (what_.keys) network_.watch_writes([this](const link_write& write) { admitted_.wrote(write); });

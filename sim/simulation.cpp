@@ -7,10 +7,12 @@
 #include <sim/checkers/final_tree.hpp>
 #include <sim/checkers/folder_checkers.hpp>
 #include <sim/checkers/log_file_checker.hpp>
+#include <sim/checkers/needless_witness.hpp>
 #include <sim/checkers/past_states.hpp>
 #include <sim/checkers/stood_somewhere.hpp>
 #include <sim/checkers/stored_contents.hpp>
 #include <sim/checkers/taken_names.hpp>
+#include <sim/checkers/timely_edits.hpp>
 #include <sim/checkers/trees_equal.hpp>
 #include <sim/cluster.hpp>
 #include <sim/faults/mount_keeper.hpp>
@@ -102,6 +104,8 @@ public:
         past_.on_purged = [this](node_id id, const content_hash& hash) { contents_.purged(id, hash); };
         add_onlooker(folders_.pulls());
         add_onlooker(roles_);
+        if (what.tuned.witnesses != 0) add_onlooker(needless_);
+        if (what.tuned.commit_within != duration::zero()) add_checker(timely_);
         add_onlooker(contents_);
         add_checker(rollbacks_);
         add_checker(copies_);
@@ -633,6 +637,9 @@ private:
                             return core.relies_on_witness() ||
                                    core.state_role() != raft::role::leader;  // it may just have stepped down
                         }};
+    needless_witness needless_{w_, members(), faults_->log()};
+    timely_edits timely_{what_.tuned.commit_within, history_, members(), faults_->log(),
+                         [this](std::uint64_t key) { return folders_.is_committed(key); }};
     administrator admin_{site_, *faults_, what_};
     rollback_guard rollbacks_{site_, faults_->atlas(), restores_};
     started_copies copies_{site_, network_};

@@ -83,6 +83,7 @@ struct tunables {
     std::uint64_t spare_max = 10'000;
     std::uint64_t disks_without_clones = 0;  ///< the first N machines have no reflinks
     bool state_disk = false;                 ///< with `state_apart`: the state has a file system of its own
+    duration commit_within{};                ///< the limit of checkers/timely_edits.hpp; 0: none
 };
 
 inline bool lists(std::uint64_t digits, node_id machine) {
@@ -308,6 +309,7 @@ void for_each_tunable(T& t, F f) {
     time("check-every", t.node.spares.check_every, seconds(1), std::chrono::days(10));
     number("disks-without-clones", t.disks_without_clones, 0, 9);
     flag("state-disk", t.state_disk);
+    time("commit-within", t.commit_within, duration::zero(), seconds(60));
 }
 
 /// Disables random faults.

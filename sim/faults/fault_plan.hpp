@@ -5,6 +5,7 @@
 #include <sim/faults/directory_faults.hpp>
 #include <sim/faults/disk_faults.hpp>
 #include <sim/faults/fault.hpp>
+#include <sim/faults/fault_log.hpp>
 #include <sim/faults/mount_faults.hpp>
 #include <sim/faults/restore_faults.hpp>
 #include <sim/machine/machine.hpp>
@@ -73,6 +74,7 @@ public:
     void bring_back() {
         for (const node_id id : std::exchange(left_out_, {})) {
             links_.set_apart(id, false);
+            log_.mended(id, fault_kind::cut);
             revive(at(id));
         }
     }
@@ -109,11 +111,14 @@ public:
     bool was_rolled_back(node_id id) const { return restores_ && restores_->was_rolled_back(id); }
     /// Must see the cluster's messages and writes.
     onlooker& at_changes() noexcept { return changes_; }
+    /// Must see the starts and ends of the nodes.
+    fault_log& log() noexcept { return log_; }
     time_point end() const noexcept { return end_; }
 
 private:
     void begin(const fault& f) {
         tell_begin(f);
+        note(f);
         if (f.who.leader || f.from_whom.leader) ++partitions_.at_leader;
         if (f.who.next || f.from_whom.next) ++partitions_.at_next;
         std::uint64_t& count = counts_[static_cast<std::size_t>(f.kind)];
@@ -133,6 +138,16 @@ private:
             else if (is_of_members(f.kind)) count += members_ && members_(f, id);
             else count += befall(f, at(id));
         }
+    }
+
+    /// A cut troubles its smaller side. A fault without a target troubles all.
+    void note(const fault& f) {
+        std::set<node_id> hit = resolve(f.who, f.from_whom);
+        std::set<node_id> opposite = resolve(f.from_whom, f.who);
+        if (!opposite.empty() && opposite.size() < hit.size()) hit = opposite;
+        else if (opposite.size() == hit.size()) hit.merge(opposite);
+        if (hit.empty()) hit = resolve({.ids = {}, .others = true}, {});
+        for (const node_id id : hit) log_.add(id, f.kind, std::min(world_.now() + f.lasts, end_));
     }
 
     /// Injects a fault that has waited for a change. It also counts as a crash or a cut.
@@ -352,6 +367,7 @@ private:
             else if (left_out_down_) m->crash(crash_kind::power);
             else {
                 links_.set_apart(m->id(), true);
+                log_.add(m->id(), fault_kind::cut, never);
                 revive(*m);
             }
         }
@@ -391,6 +407,7 @@ private:
     std::map<node_id, time_point> full_until_;
     std::map<node_id, time_point> slow_until_;
     disk_faults disks_;
+    fault_log log_{world_};
     change_faults changes_{world_, [this](const fault& f) { strike(f); }};
     fault_counts counts_{};
     partition_counts partitions_;

@@ -124,6 +124,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "check-every",
                                           "disks-without-clones",
                                           "state-disk",
+                                          "commit-within",
                                           "round-trip"};
     return std::ranges::find(apart, name) != std::end(apart);
 }
