@@ -48,6 +48,7 @@ namespace lockstep::sim {
     X(linearizability_checker)                                                                                         \
     X(local_versions)                                                                                                  \
     X(lock_holds)                                                                                                      \
+    X(lock_holds_updates)                                                                                              \
     X(log_file_checker)                                                                                                \
     X(log_matching)                                                                                                    \
     X(machine_operator)                                                                                                \
@@ -55,6 +56,7 @@ namespace lockstep::sim {
     X(member_roles)                                                                                                    \
     X(needless_witness)                                                                                                \
     X(never_destroys)                                                                                                  \
+    X(never_destroys_undo)                                                                                             \
     X(node_invariants)                                                                                                 \
     X(node_stores)                                                                                                     \
     X(nothing_lost)                                                                                                    \
@@ -62,6 +64,7 @@ namespace lockstep::sim {
     X(one_change)                                                                                                      \
     X(one_cluster)                                                                                                     \
     X(past_states)                                                                                                     \
+    X(past_states_kept)                                                                                                \
     X(pre_vote)                                                                                                        \
     X(probe_economy)                                                                                                   \
     X(pull_window)                                                                                                     \

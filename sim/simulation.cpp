@@ -101,6 +101,7 @@ public:
         past_.must_serve = [this](node_id id, const auto& file) {
             return contents_.must_serve(id, file, reaches_all());
         };
+        past_.may_forget = std::bind_front(&folder_cluster::may_forget, this);
         past_.on_purged = [this](node_id id, const content_hash& hash) { contents_.purged(id, hash); };
         add_onlooker(folders_.pulls());
         add_onlooker(roles_);
@@ -206,6 +207,13 @@ private:
                program_of(id)->node.status().skipped.first.empty();
     }
 
+    bool may_forget(node_id id, time_point committed) const {
+        const fault_log& log = faults_->log();
+        return faults_->atlas().is_damaged(id) || machines()[id.value - 1]->counts().last_failed_call >= committed ||
+               log.troubles(id, committed - room_noticed_within, {fault_kind::full}) ||
+               log.troubles(id, committed, {fault_kind::step_clock});
+    }
+
     void look_after_held() {
         for (auto& m : machines()) {
             node_type* const node = node_of(*m);
@@ -307,7 +315,8 @@ private:
             rollbacks_.applied(id, e);
             for (auto& u : users_)
                 if (u->ignored) u->ignored->applied(e);
-            if (e.kind == raft::entry_kind::command) accepted(e, tree);
+            if (e.kind != raft::entry_kind::command) return;
+            if (const auto command = decode_command(e.data)) command_applied(e.index, *command, tree);
         };
         p->node.on_installed = [this, id](log_position at, const folder::tree& tree) {
             ++installed_;
@@ -379,15 +388,23 @@ private:
         }
     }
 
-    /// Marks a user's content as committed if the tree accepted it. The cluster must then keep it.
-    void accepted(const raft::entry& e, const folder::tree& tree) {
-        const auto command = decode_command(e.data);
-        if (!command || command->content.empty() || command->type != folder::entry_type::file)
-            return;  // a symlink's target may equal a file's content
-        for (entry_id id : {command->entry, entry_id{command->session, command->sequence}}) {
-            const folder::entry* now = tree.find(id);
-            if (now && now->hash == command->hash) return history_.committed(command->hash);
+    void command_applied(log_index index, const folder::command& command, const folder::tree& tree) {
+        if (command.what == folder::operation::purge) past_.purge_applied(index);
+        if (may_have_old_files(command.session.node)) {
+            locks_.edited_without_lock(index, command, history_);
+            if (command.type == folder::entry_type::directory) history_.gave_mode(command.mode);
         }
+        if (command.content.empty() || command.type != folder::entry_type::file)
+            return;  // a symlink's target may equal a file's content
+        // The cluster must keep a content that the tree has accepted.
+        for (entry_id id : {command.entry, entry_id{command.session, command.sequence}}) {
+            const folder::entry* now = tree.find(id);
+            if (now && now->hash == command.hash) return history_.committed(command.hash);
+        }
+    }
+    /// Such a node may take old versions, or rights that it has lent itself, for edits.
+    bool may_have_old_files(node_id id) const {
+        return faults_->atlas().is_damaged(id) || faults_->log().troubles(id, {}, {fault_kind::restore});
     }
 
     node_type* running(node_id id) const { return program_of(id) ? &program_of(id)->node : nullptr; }
@@ -512,7 +529,8 @@ private:
         if (!state.empty()) return "a node is " + state;
         const auto some = [&](auto is) { return std::ranges::any_of(all, is); };
         if (std::string why = why_not_in_step(all); !why.empty()) return why;
-        if (!are_some_left_out() && faults_->atlas().damaged() == 0 && some(std::mem_fn(&node_status::on_one_disk)))
+        const bool has_idle_voter = some([this](const node_status& s) { return state_wanted(s.id) != "ready"; });
+        if (!are_some_left_out() && !has_idle_voter && some(std::mem_fn(&node_status::on_one_disk)))
             return "edits stay on one disk";
         // A node notices a recent write to a kept file only at its next check of that file.
         if (some([](const node_status& s) { return s.kept_files != 0; }) && w_.now() - workload_ended_ < kept_look_max)
@@ -626,9 +644,9 @@ private:
     std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine
     lock_users locks_{w_,
                       what_,
-                      faults_->atlas(),
                       {[this](node_id id) { return history_of(id) ? &program_of(id)->node.locks() : nullptr; },
-                       [this](node_id id, time_point since) { return told_of_edits(id, since); }}};
+                       [this](node_id id, time_point since) { return told_of_edits(id, since); },
+                       [this](node_id id) { return may_have_old_files(id); }}};
     final_tree final_{machines(), users_, members(), faults_->atlas(), root_path, history_};
     site site_{w_, members(), machines(), [this](node_id id) { return running(id); }};
     lying_readers liars_{site_, [this](const shared_bytes& frame) { overlook(frame); }};

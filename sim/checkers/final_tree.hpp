@@ -33,7 +33,7 @@ public:
         std::erase_if(holders, [this](node_id id) { return !members_.has_data(id); });
         const sim_disk& whole = disk_of(*holders.rbegin());
         nothing_lost(whole, root_, history_).at_end(w);
-        users_modes(whole, root_, history_, [this] { return atlas_.damaged() != 0; }).at_end(w);
+        users_modes(whole, root_, history_).at_end(w);
         successive_saves saves(whole, root_, [this](node_id id) {
             return !members_.is_present(id) || atlas_.is_damaged(id) || disk_of(id).refused_for_room() != 0;
         });

@@ -5,8 +5,9 @@
 
 #include <sim/world.hpp>
 
+#include <algorithm>
 #include <cstdint>
-#include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,8 +20,7 @@ inline std::string tally_mark(std::uint64_t fence) { return "<" + std::to_string
 
 class lock_holds {
 public:
-    /// `excused` tells whether a fault may have changed the counter without the lock, as a restored backup does.
-    lock_holds(world& w, std::function<bool()> excused) : world_(w), excused_(std::move(excused)) {}
+    explicit lock_holds(world& w) : world_(w) {}
 
     void began(node_id node, std::uint64_t fence) {
         const std::string who = "node " + std::to_string(node.value) + " begins with fence " + std::to_string(fence);
@@ -55,10 +55,18 @@ public:
         updates_.push_back(fence);
         if (found_by_ > fence) require(fence);
     }
+    /// A fault has brought this counter into the log. It excuses the updates that it lacks, up to that index.
+    void overwritten(log_index index, std::string_view counter) { stale_.emplace(index.value, counter); }
 
 private:
     void require(std::uint64_t fence) {
-        if (last_found_.find(tally_mark(fence)) != last_found_.npos || excused_()) return;
+        const auto lacks = [mark = tally_mark(fence)](const std::string& counter) {
+            return counter.find(mark) == counter.npos;
+        };
+        if (std::any_of(stale_.lower_bound(fence), stale_.end(), [&](const auto& old) { return lacks(old.second); }))
+            return;
+        world_.judged(checker_id::lock_holds_updates);
+        if (!lacks(last_found_)) return;
         world_.fail(exit_class::correctness,
                     "at fence " + std::to_string(found_by_) + ", the counter lacks the update of " +
                         std::to_string(fence),
@@ -66,7 +74,7 @@ private:
     }
 
     world& world_;
-    std::function<bool()> excused_;
+    std::map<std::uint64_t, std::string> stale_;  ///< counters that faults have brought back, by log index
     bool is_held_ = false;
     std::uint64_t fence_ = 0;             ///< of the last holder
     std::vector<std::uint64_t> updates_;  ///< the fences of the holders that ended well

@@ -1,7 +1,9 @@
 // Reads the history of random nodes at random times. A node's tree at an index must equal the committed tree of that
-// index, or be refused. An old content must have its hash, or be refused. Without a limit or a fault of the disk, only what
-// the node has never seen may be refused, or a thin version that no reachable node has.
-// In some runs it also purges and trims.
+// index, or be refused. An old content must have its hash, or be refused. Unless an option limits the history, a node
+// may refuse only:
+// - what it has never seen, and what was committed before the end of a fault of its own disk or clock;
+// - a thin version that no reachable node has;
+// - a version from before a purge. In some runs, this checker purges and trims.
 // Source: docs/operating/history.md.
 #pragma once
 
@@ -29,18 +31,12 @@ public:
     struct settings {
         std::uint64_t nodes = 0;
         bool erases = false;     ///< whether to purge and to trim
-        bool keeps_all = false;  ///< nothing in this run drops a record or a content
+        bool keeps_all = false;  ///< no option limits the history
     };
     static settings settings_of(const scenario& s) {
         const tunables& t = s.tuned;
-        const auto is_harmless = [](const fault& f) {
-            const bool harms_state =
-                f.kind >= fault_kind::rot && f.kind != fault_kind::slow_disk && f.kind != fault_kind::stall_disk;
-            return !harms_state && f.kind != fault_kind::full && f.kind != fault_kind::root_gone &&
-                   f.kind != fault_kind::step_clock && f.kind != fault_kind::stall_clock;
-        };
         const bool is_limited = t.history_bytes_max != 0 || t.node.history.age < std::chrono::hours(1);
-        return {s.nodes, t.erases, !t.erases && !is_limited && !s.keys && std::ranges::all_of(s.faults, is_harmless)};
+        return {s.nodes, t.erases, !is_limited};
     }
 
     /// Returns null if no node runs on that machine.
@@ -51,17 +47,25 @@ public:
 
     /// Optional. Tells whether a node can get a version that it has seen.
     std::function<bool(node_id, const folder::entry&)> must_serve;
+    /// Optional. Tells whether a fault may have cost a node what was committed at that time.
+    std::function<bool(node_id, time_point)> may_forget;
     /// Optional. Called when a node reports the end of a purge, with a former content of that path.
     std::function<void(node_id, const content_hash&)> on_purged;
 
     /// Whether the node's history has to keep the tree of this index.
     bool must_remember(node_id node, log_index index) const {
-        return how_.keeps_all && seen_.contains(node) && seen_.at(node).contains(index);
+        return how_.keeps_all && seen_.contains(node) && seen_.at(node).contains(index) && !is_excused(node, index);
     }
+    /// The same for the content that a file of that tree got at `version`.
+    bool must_keep(node_id node, log_index index, log_index version) const {
+        return must_remember(node, index) && version >= purged_before_ && !is_excused(node, version);
+    }
+    void purge_applied(log_index index) { purged_before_ = std::max(purged_before_, index); }
 
     /// Call with the committed tree after each entry that a node applies.
     void applied(node_id node, log_index index, const folder::tree& tree) {
         trees_.try_emplace(index, tree);
+        times_.try_emplace(index, world_.now());
         seen_[node].insert(index);
     }
     /// Call with the index at which a node's log begins. The records up to there survive a crash.
@@ -89,6 +93,8 @@ public:
 private:
     static constexpr duration pause_max = std::chrono::milliseconds(600);
     static constexpr duration purge_timeout = std::chrono::seconds(5);
+
+    bool is_excused(node_id node, log_index index) const { return may_forget && may_forget(node, times_.at(index)); }
 
     void come_again() {
         world_.after(draw(random_, duration(1000), pause_max), trace_kind::user, nullptr, 0, [this] {
@@ -125,10 +131,12 @@ private:
         if (how_.erases && goes_on_ && random_.one_in(12)) erase(node, reader, file, *tree.path_of(file.id));
         const bool was_within_reach = is_within_reach(node, file);
         reader.open(file, [this, node, index, file, was_within_reach](history::past_content content) {
+            const bool is_owed =
+                must_keep(node, index, file.content_version) && was_within_reach && is_within_reach(node, file);
+            if (is_owed && is_former(file)) world_.judged(checker_id::past_states_kept);
             if (content.refused == history::refusal::none)
                 read_on(std::make_shared<reading>(reading{node, index, file, std::move(content.next)}));
-            else if (must_remember(node, index) && was_within_reach && is_within_reach(node, file))
-                wrong(node, "lacks the content of " + file.where.name, index);
+            else if (is_owed) wrong(node, "lacks the content of " + file.where.name, index);
         });
     }
 
@@ -136,13 +144,16 @@ private:
         return how_.keeps_all && (!must_serve || must_serve(node, file));
     }
 
+    bool is_former(const folder::entry& file) const {
+        const folder::entry* const now = trees_.rbegin()->second.find(file.id);
+        return !now || now->hash != file.hash;
+    }
+
     void erase(node_id node, history::reader& reader, const folder::entry& file, std::string path) {
         if (random_.one_in(2)) return reader.trim([] {});
-        const folder::entry* const now = trees_.rbegin()->second.find(file.id);
-        const bool is_former = !now || now->hash != file.hash;
         reader.purge(std::move(path), purge_timeout,
-                     [this, node, is_former, hash = file.hash](const history::purge_result& r) {
-                         if (on_purged && is_former && r.refusal.empty() && r.waiting_for.empty())
+                     [this, node, was_former = is_former(file), hash = file.hash](const history::purge_result& r) {
+                         if (on_purged && was_former && r.refusal.empty() && r.waiting_for.empty())
                              on_purged(node, hash);
                      });
     }
@@ -176,6 +187,8 @@ private:
     find_reader find_;
     random_generator random_;
     std::map<log_index, folder::tree> trees_;
+    std::map<log_index, time_point> times_;  ///< when each entry was first applied
+    log_index purged_before_;
     std::map<node_id, std::set<log_index>> seen_;
     std::map<node_id, log_index> durable_;
     bool goes_on_ = false;

@@ -198,7 +198,7 @@ private:
     bool must_keep(node_id id, const content_hash& hash) {
         if (!sound_member(id)) return false;
         bool is_needed = std::ranges::any_of(contents_.find(hash)->versions,
-                                             [&](log_index version) { return past_.must_remember(id, version); });
+                                             [&](log_index version) { return past_.must_keep(id, version, version); });
         contents_.tree().for_each([&, applied = machines_.at(id).applied](const folder::entry& e) {
             if (e.hash != hash || e.manifest.empty() || e.content_version > applied) return;
             // A full disk may have taken the entry without its manifest. It cannot know which chunks that lists.

@@ -6,7 +6,6 @@
 #include <sim/disk/sim_disk.hpp>
 #include <sim/workload/edit_history.hpp>
 
-#include <functional>
 #include <string>
 #include <utility>
 
@@ -14,14 +13,13 @@ namespace lockstep::sim {
 
 class users_modes final : public checker {
 public:
-    /// `disk` is any of the disks that must be equal at the end. `excused` tells whether records of temporary
-    /// permissions may have been lost.
-    users_modes(const sim_disk& disk, std::string root, const edit_history& history, std::function<bool()> excused)
-        : disk_(disk), root_(std::move(root)), history_(history), excused_(std::move(excused)) {}
+    /// `disk` is any of the disks that must be equal at the end.
+    users_modes(const sim_disk& disk, std::string root, const edit_history& history)
+        : disk_(disk), root_(std::move(root)), history_(history) {}
 
     void at_end(world& w) override {
         const inode_ptr top = disk_.find(root_);
-        if (top && !excused_()) look(w, *top, {});
+        if (top) look(w, *top, {});
     }
 
 private:
@@ -40,7 +38,6 @@ private:
     const sim_disk& disk_;
     std::string root_;
     const edit_history& history_;
-    std::function<bool()> excused_;
 };
 
 }  // namespace lockstep::sim

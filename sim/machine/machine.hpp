@@ -37,6 +37,7 @@ struct machine_counts {
     std::uint64_t wiped = 0;
     std::uint64_t failed_calls = 0;
     std::uint64_t failed_syncs = 0;  ///< the syncs among `failed_calls`
+    time_point last_failed_call{};
 };
 
 /// The system models of one incarnation, and the program that runs on them.
@@ -285,6 +286,7 @@ private:
         if (disk_is_dead_ && (is_write(c) || is_sync(c))) return make_error_code(errc::io_error);
         if (fail_in_ != 0 && fail_which_(c) && --fail_in_ == 0) {
             ++counts_.failed_calls;
+            counts_.last_failed_call = world_.now();
             counts_.failed_syncs += is_sync(c);
             return make_error_code(fail_with_);
         }

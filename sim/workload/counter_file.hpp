@@ -14,6 +14,8 @@ public:
     counter_file(sim_disk& disk, edit_history& history, std::string root)
         : disk_(disk), history_(history), root_(std::move(root)), top_(disk_.find(root_)) {}
 
+    static std::string name() { return std::string(saved_prefix) + "counter"; }
+
     /// Empty if there is no such file yet. Returns nothing while the root is moved away.
     std::optional<std::string> read() const {
         if (!top_ || disk_.find(root_) != top_) return std::nullopt;
@@ -46,7 +48,7 @@ private:
         return is_filled;
     }
 
-    const std::string name_ = std::string(saved_prefix) + "counter";
+    const std::string name_ = name();
     sim_disk& disk_;
     edit_history& history_;
     std::string root_;

@@ -21,6 +21,7 @@ struct lock_site {
     std::function<lock_service*(node_id)> locks;  ///< null unless the node runs
     /// Whether a running node could notice every edit on its disk since that time.
     std::function<bool(node_id, time_point)> sees_edits;
+    std::function<bool(node_id)> may_have_old_files;
 };
 
 struct planned_job {
@@ -153,7 +154,7 @@ private:
         holds_.began(node(), fence_);
         if (random_.one_in(4)) evict();  // an operator's mistake, which the node must refuse
         found_ = counter_.read();
-        if (found_) holds_.found(*found_);
+        if (found_ && !site_.may_have_old_files(node())) holds_.found(*found_);
     }
 
     void work() {

@@ -1,9 +1,10 @@
 // All users of the lock in one run, with their checker.
 #pragma once
 
-#include <sim/faults/fault_atlas.hpp>
 #include <sim/scenario.hpp>
 #include <sim/workload/lock_user.hpp>
+
+#include <lockstep/folder/command.hpp>
 
 #include <algorithm>
 #include <list>
@@ -13,10 +14,8 @@ namespace lockstep::sim {
 /// Lifetime: all arguments outlive it, and it outlives the events of the world.
 class lock_users {
 public:
-    lock_users(world& w, const scenario& what, const fault_atlas& atlas, lock_site site)
-        : world_(w), what_(what), site_(std::move(site)), holds_(w, [&what, &atlas] {
-              return atlas.damaged() != 0 || std::ranges::count(what.faults, fault_kind::restore, &fault::kind) != 0;
-          }) {}
+    lock_users(world& w, const scenario& what, lock_site site)
+        : world_(w), what_(what), site_(std::move(site)), holds_(w) {}
 
     void start(const std::vector<std::unique_ptr<machine>>& machines, edit_history& history, const std::string& root) {
         for (std::uint64_t number = 0; number < what_.tuned.lock_users; ++number) {
@@ -27,6 +26,10 @@ public:
             const time_point start(t.lock_start + std::chrono::seconds(number));
             users_.back().plan({start, t.lock_work, t.lock_ttl, number == 0 ? duration::zero() : duration::max()});
         }
+    }
+    /// Call with each command of a node that a fault may have given an old counter.
+    void edited_without_lock(log_index index, const folder::command& command, const edit_history& history) {
+        if (command.path == counter_file::name()) holds_.overwritten(index, as_text(history.bytes_of(command.hash)));
     }
     void calm() {
         for (lock_user& user : users_) user.take_last_turn();
