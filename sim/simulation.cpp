@@ -144,9 +144,9 @@ private:
     void add_feed_client(node_id home, machine_users& u) {
         const feed_listing listing(w_, home, history_, std::bind_front(&past_states::committed_at, &past_));
         u.feed = std::make_unique<feed_client>(w_, home, what_.nodes, listing, [this](node_id id) {
-            // The listing does not know what the users of a reader have replaced.
-            const bool may_differ = faults_->atlas().is_damaged(id) || folders_.reader(id);
-            return feed_client::source{history_of(id), may_differ ? nullptr : &machines()[id.value - 1]->disk()};
+            const sim_disk* const disk = faults_->atlas().is_damaged(id) ? nullptr : &machines()[id.value - 1]->disk();
+            return feed_client::source{history_of(id), disk,
+                                       folders_.reader(id) ? &folders_.reader(id)->history() : nullptr};
         });
     }
 

@@ -28,8 +28,9 @@ public:
     /// The client has read the whole tree.
     LOCKSTEP_DECL void reset(log_index index, const folder::tree& tree);
     /// The client has got an event that is no gap. `source` is the disk of the node that sent it; or null, if that node
-    /// may be wrong about its disk.
-    LOCKSTEP_DECL void apply(const history::record& record, const sim_disk* source);
+    /// may be wrong about its disk. If that node is a reader, `local` has the edits of its users.
+    LOCKSTEP_DECL void apply(const history::record& record, const sim_disk* source,
+                             const edit_history* local = nullptr);
     /// A run has not settled until this holds for the disk of the client's machine.
     LOCKSTEP_DECL bool equals(const sim_disk& disk, const std::string& root) const;
 
@@ -46,7 +47,7 @@ private:
     LOCKSTEP_DECL static listing listing_of(const folder::tree& tree);
     LOCKSTEP_DECL static void list(const disk_inode& directory, const std::string& path, listing& into);
     LOCKSTEP_DECL void move_and_remove(const history::record& record);
-    LOCKSTEP_DECL bool has_moved_on(const std::string& path, const content_hash& hash) const;
+    LOCKSTEP_DECL bool has_moved_on(const std::string& path) const;
     LOCKSTEP_DECL bool lacks(const sim_disk& disk, const content_hash& hash) const;
     LOCKSTEP_DECL void compare(const listing& right);
     LOCKSTEP_DECL void wrong(const std::string& what, std::string kind);

@@ -124,6 +124,7 @@ public:
     using mount_id = std::size_t;
     LOCKSTEP_DECL mount_id make_volume(disk_options options = {});
     const inode_ptr& root_of(mount_id id) const noexcept { return volumes_[id]; }
+    bool has_volumes() const noexcept { return !volumes_.empty(); }
     bool is_mounted(mount_id id) const noexcept { return volumes_[id]->covered != nullptr; }
     /// Paths of mount points below an open directory, relative to it.
     LOCKSTEP_DECL std::vector<std::string> mounts_below(fd directory) const;

@@ -58,6 +58,12 @@ public:
         const auto found = contents_.find(k);
         if (found != contents_.end()) found->second.given_up = true;
     }
+    /// Whether a user has discarded this content, or moved a file with it.
+    bool is_touched(const content_hash& hash) const {
+        return given_up_.contains(key(hash)) ||
+               std::ranges::any_of(ever_moved_, [&](const auto& moved) { return moved.second.contains(key(hash)); });
+    }
+
     /// Records that a file, open or closed, held this content after a user's write or a power failure.
     void stood(byte_view content) { stood_.try_emplace(key(content), content.begin(), content.end()); }
     bool has_stood(const content_hash& hash) const { return stood_.contains(key(hash)); }

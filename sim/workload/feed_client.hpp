@@ -20,6 +20,7 @@ public:
     struct source {
         history::reader* reader = nullptr;  ///< null if no node runs on the machine
         const sim_disk* disk = nullptr;     ///< see feed_listing::apply()
+        const edit_history* local = nullptr;
     };
     using find_source = std::function<source(node_id)>;
 

@@ -13,7 +13,8 @@ LOCKSTEP_DECL void feed_listing::reset(log_index index, const folder::tree& tree
     items_ = listing_of(tree);
 }
 
-LOCKSTEP_DECL void feed_listing::apply(const history::record& record, const sim_disk* source) {
+LOCKSTEP_DECL void feed_listing::apply(const history::record& record, const sim_disk* source,
+                                       const edit_history* local) {
     using kind = history::change::kind;
     if (record.index <= index_) return wrong("gets index " + std::to_string(record.index.value), "events out of order");
     index_ = record.index;
@@ -27,7 +28,8 @@ LOCKSTEP_DECL void feed_listing::apply(const history::record& record, const sim_
         if (change.what == kind::attributes) continue;
         items_[change.path] = {change.type, change.size, fetched.hash, fetched.mode};
         const bool is_promised = source && change.on_disk && change.type == folder::entry_type::file;
-        if (is_promised && lacks(*source, fetched.hash) && !has_moved_on(change.path, fetched.hash))
+        if (!is_promised || (local && local->is_touched(fetched.hash))) continue;
+        if (lacks(*source, fetched.hash) && !(source->has_volumes() && has_moved_on(change.path)))
             wrong("hears of " + change.path + " before the node's disk has it", "an event before its file");
     }
     world_.judged(checker_id::feed_listing);
@@ -74,10 +76,16 @@ LOCKSTEP_DECL void feed_listing::move_and_remove(const history::record& record) 
     }
 }
 
-/// Whether a later entry has taken the file from its path. A node that moves it to another file system builds it anew.
-LOCKSTEP_DECL bool feed_listing::has_moved_on(const std::string& path, const content_hash& hash) const {
-    const listing newest = listing_of(committed_(log_index(~std::uint64_t{0})));
-    return !newest.contains(path) || newest.at(path).hash != hash;
+/// Whether a later entry has moved this version. A node that moves it to another file system builds it anew.
+LOCKSTEP_DECL bool feed_listing::has_moved_on(const std::string& path) const {
+    const folder::entry& file = *committed_(index_).find(committed_(index_).resolve(path).value());
+    const folder::tree& newest = committed_(log_index(~std::uint64_t{0}));
+    for (log_index index = index_; &committed_(index) != &newest;) {
+        const folder::tree& later = committed_(++index);
+        if (!later.find(file.id) || later.find(file.id)->hash != file.hash) return false;
+        if (later.path_of(file.id).value() != path) return true;
+    }
+    return false;
 }
 
 /// Whether the disk lacks a content that no later version can have replaced. A moved file may leave the tree for a while.

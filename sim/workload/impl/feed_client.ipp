@@ -46,7 +46,7 @@ LOCKSTEP_DECL void feed_client::take(const history::past_tree& past) {
 LOCKSTEP_DECL void feed_client::take(const history::record_page& page) {
     for (const history::record& record : page.records) {
         if (record.gap_from) return after_.reset();
-        listing_.apply(record, find_(server_).disk);
+        listing_.apply(record, find_(server_).disk, find_(server_).local);
     }
     after_ = std::max(*after_, page.next);
 }
