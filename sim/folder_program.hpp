@@ -19,12 +19,8 @@ struct folder_program {
           node(std::move(o), s.runtime, s.file_system, s.streams, s.kernel_events, observer) {}
     folder_program(const folder_program&) = delete;
     folder_program& operator=(const folder_program&) = delete;
-    ~folder_program() {
-        if (on_end) on_end(node);
-    }
     const raft::core* core() const { return node.core(); }
 
-    std::function<void(const node_type&)> on_end;  ///< called when the process ends, also by a crash
     program_observer observer;
     node_type node;
 };

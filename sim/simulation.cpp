@@ -263,11 +263,12 @@ private:
             if (u->feed) u->feed->stay_home();
     }
 
+    static std::string last_file_of(node_id id) { return "last of " + std::to_string(id.value); }
     void ask_once_more() override {
         for (std::size_t i = 0; i < machines().size(); ++i) {
             const node_id id = machines()[i]->id();
             planned_edit last{{}, id, ~std::uint64_t{0}, 0, {}};
-            last.what = {edit_verb::write, "last of " + std::to_string(id.value), {}, 100};
+            last.what = {edit_verb::write, last_file_of(id), {}, 100};
             if (takes_part(id) && has_files(id)) users_[i]->user.start({last});
         }
     }
@@ -300,7 +301,6 @@ private:
         folders_.started(id, faults_->atlas().is_damaged(id));
         const auto tell = [this, &m, who = s.who](const report& r) { reported(m, who, r); };
         auto p = std::make_shared<folder_program>(std::move(o), s, tell);
-        p->on_end = contents_.on_end(id);
         p->node.on_applied = [this, id](const raft::entry& e, const folder::tree& tree) {
             applied(id, e, tree.digest());
             if (!has_files(id)) return;
@@ -335,7 +335,7 @@ private:
 
     bool is_meant_to_stop(machine& m, const std::string& why) override {
         const bool lacks_content = why.find(error_code(errc::no_content).message()) != why.npos;
-        if (!lacks_content || !contents_.lack_destroyed_chunk(data_nodes()))
+        if (!lacks_content || !contents_.proposes_destroyed(m.id(), data_nodes()))
             return admin_.is_told_of_removal(m.id(), why);
         begin_anew(m);
         return true;
@@ -422,7 +422,19 @@ private:
         return nodes;
     }
 
-    bool needs_left_out() override { return contents_.lack_destroyed_chunk(data_nodes()); }
+    /// A destroyed content holds up all edits only while its entry is undecided, and those of its author before that.
+    bool needs_left_out() override {
+        const std::vector<node_id> nodes = data_nodes();
+        if (contents_.wait_for_destroyed_entry(nodes)) return true;
+        std::vector<node_id> authors = nodes;
+        std::erase_if(authors, [&](node_id id) { return contents_.proposes_destroyed(id, nodes); });
+        if (authors == nodes && contents_.destroyed_versions(nodes).empty()) return false;
+        for (const node_id id : nodes)
+            for (const node_id author : authors)
+                if (!machines()[id.value - 1]->disk().find(std::string(root_path) + "/" + last_file_of(author)))
+                    return false;
+        return true;
+    }
 
     /// Follows the manual: a user saves a file anew once `status` lists it, if users have destroyed it on all nodes.
     void replace_destroyed_versions(const node_type& node) {
@@ -637,8 +649,14 @@ private:
     mount_faults mounts_{w_, root_path};
     absent_files absent_{w_, history_};
     past_states past_{w_, past_states::settings_of(what_), [this](node_id id) { return history_of(id); }};
-    stored_contents<node_type> contents_{
-        w_, what_, history_, members(), faults_->atlas(), past_, std::bind_front(&folder_cluster::running, this)};
+    stored_contents<node_type> contents_{w_,
+                                         what_,
+                                         history_,
+                                         members(),
+                                         faults_->atlas(),
+                                         faults_->log(),
+                                         past_,
+                                         std::bind_front(&folder_cluster::running, this)};
     restore_faults restores_{w_, root_path};
     wrong_options mistakes_;
     std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine

@@ -8,6 +8,7 @@
 #include <lockstep/raft/entry.hpp>
 
 #include <map>
+#include <set>
 #include <vector>
 
 namespace lockstep::sim {
@@ -20,6 +21,11 @@ struct chunked_content {
     node_id author;                      ///< of the first command
     log_index first, last;               ///< commands with this content
     std::vector<log_index> versions;     ///< those of them that the tree took
+};
+
+struct cut_content {
+    content_hash hash;
+    std::set<content_hash> chunks;
 };
 
 class chunked_contents {
@@ -52,6 +58,13 @@ public:
         const auto found = owners_.find(chunk);
         return found == owners_.end() ? std::span<const content_hash>() : found->second;
     }
+    /// Cuts any bytes as the nodes do. Most come again on other disks, so it keeps the results.
+    const cut_content& cut(byte_view bytes) const {
+        const auto [known, is_new] = cuts_.try_emplace(checksum(bytes));
+        if (!is_new) return known->second;
+        const std::vector<content_hash> chunks = chunks_of(bytes, needed_.cuts());
+        return known->second = {sha256(bytes), {chunks.begin(), chunks.end()}};
+    }
     /// Calls f(entry, content) for each chunked file of the tree.
     template <class F>
     void for_each_current(F f) const {
@@ -77,6 +90,7 @@ private:
     log_index at_;
     std::map<content_hash, chunked_content> contents_;
     std::map<content_hash, std::vector<content_hash>> owners_;
+    mutable std::map<std::uint64_t, cut_content> cuts_;  ///< by checksum
 };
 
 }  // namespace lockstep::sim

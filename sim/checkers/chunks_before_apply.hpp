@@ -23,14 +23,17 @@ namespace lockstep::sim {
 class chunks_before_apply {
 public:
     /// `holds` tells whether a node's store has a chunk. `damaged` tells whether a node may have lost stored data.
-    /// `is_excused` tells whether a node may go without a committed content of this size.
+    /// `is_excused` tells whether a node may go without the committed content of this index and size.
     chunks_before_apply(world& w, std::function<bool(node_id, const content_hash&)> holds,
                         std::function<bool(node_id)> damaged, needed_chunks needed = {},
-                        std::function<bool(node_id, std::uint64_t)> is_excused = {})
+                        std::function<bool(node_id, log_index, std::uint64_t)> is_excused = {})
         : world_(w), holds_(std::move(holds)), damaged_(std::move(damaged)), needed_(needed),
           is_excused_(std::move(is_excused)) {}
     chunks_before_apply(const chunks_before_apply&) = delete;
     chunks_before_apply& operator=(const chunks_before_apply&) = delete;
+
+    /// Optional. Tells whether users have destroyed a chunk of this author's command on all members.
+    std::function<bool(const content_hash&, node_id author)> is_destroyed;
 
     /// Call when the entries from `first` to `last` become durable. `committed` is the cluster's index before that.
     void logged(node_id node, log_index first, log_index last, log_index committed) {
@@ -44,10 +47,13 @@ public:
         if (e.kind != raft::entry_kind::command || !is_chunked_command(e.data.view()) || damaged_(node)) return;
         const auto command = decode_command(e.data);
         const auto names = command ? needed_.of(*command) : std::vector<content_hash>();
-        if (names.empty() || (!was_undecided && is_excused_ && is_excused_(node, command->size))) return;
+        if (names.empty() || (!was_undecided && is_excused_ && is_excused_(node, e.index, command->size))) return;
         world_.judged(checker_id::chunks_before_apply);
         ++looks_;
-        if (std::ranges::all_of(names, [&](const content_hash& name) { return holds_(node, name); })) return;
+        const auto is_accounted_for = [&](const content_hash& name) {
+            return holds_(node, name) || (is_destroyed && is_destroyed(name, command->session.node));
+        };
+        if (std::ranges::all_of(names, is_accounted_for)) return;
         world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " applies index " +
                                                  std::to_string(e.index.value) + " without the chunks of " +
                                                  command->path);
@@ -61,7 +67,7 @@ private:
     std::function<bool(node_id, const content_hash&)> holds_;
     std::function<bool(node_id)> damaged_;
     needed_chunks needed_;
-    std::function<bool(node_id, std::uint64_t)> is_excused_;
+    std::function<bool(node_id, log_index, std::uint64_t)> is_excused_;
     std::map<node_id, std::set<log_index>> undecided_;  ///< when they were logged; until they are applied
     std::uint64_t looks_ = 0;
 };

@@ -8,8 +8,8 @@
 #include <lockstep/storage/pack_format.hpp>
 
 #include <array>
+#include <functional>
 #include <map>
-#include <set>
 #include <vector>
 
 namespace lockstep::sim {
@@ -33,8 +33,8 @@ public:
     };
 
     /// Plain files count from `thin_bytes_min` on, and only while they are synced.
-    disk_chunks(sim_disk& disk, const chunked_contents& contents, content::chunking cuts, std::uint64_t thin_bytes_min)
-        : disk_(disk), contents_(contents), cuts_(cuts), thin_bytes_min_(thin_bytes_min) {
+    disk_chunks(const world& w, sim_disk& disk, const chunked_contents& contents, std::uint64_t thin_bytes_min)
+        : world_(w), disk_(disk), contents_(contents), thin_bytes_min_(thin_bytes_min) {
         disk.add_observer(*this);
     }
     disk_chunks(const disk_chunks&) = delete;
@@ -47,12 +47,18 @@ public:
         const auto found = counts_.find(chunk);
         return found == counts_.end() ? 0 : found->second[static_cast<std::size_t>(within)];
     }
-    /// Whether a user of this disk has changed or removed a file of thin size that had the chunk.
-    bool is_excused(const content_hash& chunk) const {
-        return destroyed_.contains(chunk) ||
-               std::ranges::any_of(contents_.with(chunk), [this](const auto& hash) { return changed_.contains(hash); });
+    /// Optional. Tells whether the node must know by now of a user's change at that time.
+    std::function<bool(time_point)> has_noticed;
+    /// Whether the disk may lack the chunk. That begins when its own user changes a file with the chunk. It ends once
+    /// the disk has the chunk, and the node must have noticed the change.
+    bool is_excused(const content_hash& chunk) {
+        const auto found = changed_at_.find(chunk);
+        if (found == changed_at_.end()) return false;
+        if (found->second == never || !has(chunk) || !has_noticed || !has_noticed(found->second)) return true;
+        changed_at_.erase(found);
+        return false;
     }
-    bool has_or_is_excused(const content_hash& chunk) { return has(chunk) || is_excused(chunk); }
+    bool has_or_is_excused(const content_hash& chunk) { return is_excused(chunk) || has(chunk); }
     /// By the serial numbers of their inodes.
     const std::map<std::uint64_t, known_file>& files() {
         survey();
@@ -76,13 +82,13 @@ public:
         if (disk_.actor() == sim_disk::user) ++user_changes_;
     }
     void synced(const disk_inode&) override { is_stale_ = true; }
-    void altering(const disk_inode& file, alteration) override {
-        if (disk_.actor() != sim_disk::user || file.content.size() < thin_bytes_min_) return;
-        changed_.insert(sha256(byte_view(file.content)));
-        // A file that was never committed may have had chunks of one that is.
-        if (const byte_view durable = file.synced_bytes();
-            durable.size() >= thin_bytes_min_ && cut_.insert(sha256(durable)).second)
-            for (const content_hash& chunk : chunks_of(durable, cuts_)) destroyed_.insert(chunk);
+    void altering(const disk_inode& file, alteration how) override {
+        if (disk_.actor() != sim_disk::user) return;
+        if (std::max(file.content.size(), file.synced_bytes().size()) < thin_bytes_min_) return;
+        const time_point at = how == alteration::decay ? never : world_.now();  // a node need never notice that
+        for (const byte_view bytes : {byte_view(file.content), file.synced_bytes()})
+            for (const content_hash& chunk : contents_.cut(bytes).chunks)
+                if (has(chunk) || changed_at_.contains(chunk)) changed_at_[chunk] = std::max(changed_at_[chunk], at);
         is_stale_ = true;
     }
 
@@ -127,10 +133,10 @@ private:
         file.survey = surveys_;
         if (file.bytes == bytes.size()) return;
         if (in == reach::packs) return read_records(file, bytes);
-        file.hash = sha256(bytes);
+        const cut_content& cut = contents_.cut(bytes);
+        file.hash = cut.hash;
         file.bytes = bytes.size();
-        const std::vector<content_hash> chunks = chunks_of(bytes, cuts_);
-        for (const content_hash& chunk : std::set(chunks.begin(), chunks.end())) add(file, chunk);
+        for (const content_hash& chunk : cut.chunks) add(file, chunk);
     }
     void read_records(known_file& file, byte_view bytes) {
         namespace format = storage::pack_format;
@@ -164,14 +170,13 @@ private:
         file = {};
     }
 
+    const world& world_;
     sim_disk& disk_;
     const chunked_contents& contents_;
-    content::chunking cuts_;
     std::uint64_t thin_bytes_min_;
     std::map<std::uint64_t, known_file> files_;
     std::map<content_hash, std::array<std::size_t, 4>> counts_;  ///< for each reach
-    std::set<content_hash> changed_;
-    std::set<content_hash> cut_, destroyed_;  ///< durable contents that users have changed, and their chunks
+    std::map<content_hash, time_point> changed_at_;              ///< by chunk, while it is excused
     std::vector<const disk_inode*> parts_;
     std::uint64_t surveys_ = 0, power_losses_ = 0, user_changes_ = 0;
     bool is_stale_ = true;

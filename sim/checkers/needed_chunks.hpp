@@ -44,6 +44,7 @@ public:
     std::vector<content_hash> data_of(const folder::command& command) const {
         return history_ ? chunks_of(history_->bytes_of(command.hash), cuts_) : std::vector<content_hash>();
     }
+    const content::chunking& cuts() const noexcept { return cuts_; }
 
 private:
     const edit_history* history_ = nullptr;

@@ -1,5 +1,5 @@
 // Checks that a node never removes or overwrites its last durable copy of a chunk that the tree or its history needs.
-// A chunk is exempt once a user of that node has changed a file that had it, since the node may not know that yet.
+// A chunk is exempt while the node may not know yet that its user has changed a file with it.
 // Source: docs/decisions/0035-stored-once.md.
 #pragma once
 
@@ -35,7 +35,9 @@ public:
         const bool is_pack = file.in == disk_chunks::reach::packs;
         if (is_pack && how != alteration::unlink) return;     // only a tail that never counted is cut off
         if (!is_pack && chunks_.has_part(file.hash)) return;  // a rename replaces it by its equal
-        world_.judged(checker_id::never_destroys);
+        if (!file.chunks.empty() && !chunks_.is_excused(file.chunks.front()) &&
+            std::ranges::any_of(contents_.with(file.chunks.front()), is_needed_))
+            world_.judged(checker_id::never_destroys);
         for (const content_hash& chunk : file.chunks)
             if (chunks_.count(chunk) == 1 && !chunks_.is_excused(chunk)) check(chunk, is_pack ? "a pack" : "a file");
     }

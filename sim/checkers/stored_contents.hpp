@@ -11,12 +11,13 @@
 #include <sim/checkers/past_states.hpp>
 #include <sim/checkers/purged_files.hpp>
 #include <sim/checkers/spare_budget.hpp>
+#include <sim/faults/fault_log.hpp>
 #include <sim/members/census.hpp>
 
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
+#include <set>
 
 namespace lockstep::sim {
 
@@ -28,25 +29,25 @@ public:
     using find_node = std::function<Node*(node_id)>;
 
     stored_contents(world& w, const scenario& what, const edit_history& history, const census& members,
-                    const fault_atlas& atlas, const past_states& past, find_node node)
-        : onlooker(w), tuned_(what.tuned), members_(members), atlas_(atlas), past_(past), node_(std::move(node)),
-          needed_(history, tuned_.node.cuts), on_majority_([this] { return views(); }, founders_of(what), needed_),
-          authors_(contents_, founders_of(what), [this](node_id id) { return sound_member(id); }) {}
+                    const fault_atlas& atlas, const fault_log& faults, const past_states& past, find_node node)
+        : onlooker(w), tuned_(what.tuned), members_(members), atlas_(atlas), faults_(faults), past_(past),
+          node_(std::move(node)), needed_(history, tuned_.node.cuts),
+          on_majority_([this] { return views(); }, founders_of(what), needed_),
+          authors_(contents_, founders_of(what), [this](node_id id) { return sound_member(id); }) {
+        before_apply_.is_destroyed = [this](const content_hash& chunk, node_id author) {
+            return is_destroyed(chunk, author, sound_members());
+        };
+    }
 
     void watch(machine& m) {
         const node_id id = m.id();
         watched& w = machines_[id];
-        w.chunks.emplace(m.disk(), contents_, tuned_.node.cuts, thin_bytes_min());
+        w.chunks.emplace(world_, m.disk(), contents_, thin_bytes_min());
+        w.chunks->has_noticed = std::bind_front(&stored_contents::has_noticed, this, id);
         if (!is_thin_run_) return;
         w.answers.emplace(world_, id, *w.chunks);
         w.keeps.emplace(world_, id, m.disk(), *w.chunks, contents_,
                         [this, id](const content_hash& hash) { return must_keep(id, hash); });
-    }
-    /// For the end of a process, which may come after the end of this object.
-    std::function<void(const Node&)> on_end(node_id id) const {
-        return [passed = let_entries_pass_, id](const Node& node) {
-            if (node.gate().passed() != 0) passed->insert(id);
-        };
     }
 
     void entry_applied(node_id id, const raft::entry& e) {
@@ -61,19 +62,32 @@ public:
     }
     void persisted(const seen_write& w) override {
         if (!w.what.entries.empty()) before_apply_.logged(w.node, w.what.first, w.log.last(), committed_);
+        watched& node = machines_.at(w.node);
+        const log_index first = w.what.entries.empty() ? node.logged + 1 : std::min(node.logged + 1, w.what.first);
+        node.logged = w.log.last();
+        if (faults_.troubles(w.node, world_.now() - room_noticed_within, {fault_kind::full}))
+            for (log_index i = first; i <= std::min(node.logged, committed_); ++i) node.logged_when_full.insert(i);
         for (const auto& [index, configuration] : w.what.configurations) {
             if (index > committed_) authors_.logged(configuration);
             last_configuration_ = std::max(last_configuration_, index);
         }
         committed_ = members_.record().committed().index;
     }
+    void said(const seen_message& m) override {
+        const auto* const append = m.get<raft::append_request>();
+        if (!append) return;
+        for (const raft::entry& e : append->entries) {
+            if (e.index <= members_.record().committed().index) continue;
+            if (!members_.has_data(m.what.to)) on_majority_.stands_in(e.index);
+            else if (is_thin_run_ && e.kind == raft::entry_kind::command && is_chunked_command(e.data.view()))
+                sent_.emplace(std::pair(e.index, e.term), decode_command(e.data).value());
+        }
+    }
     void said_other(node_id from, node_id to, const envelope_body& what) override {
         if (is_thin_run_ && sound_member(from)) machines_.at(from).answers->said(to, what);
     }
     void heard_other(node_id from, node_id to, const envelope_body& what) override {
         if (is_thin_run_ && machines_.contains(to)) machines_.at(to).answers->heard(from, what);
-        if (const auto* query = std::get_if<chunk_query>(&what); query && has_budgets(tuned_))
-            for (const content::chunk_ref& chunk : query->chunks) asked_at_[chunk.hash] = world_.now();
     }
     void purged(node_id id, const content_hash& hash) {
         if (disk_chunks* const disk = sound_member(id)) check_purged(world_, id, *disk, contents_, hash);
@@ -92,8 +106,6 @@ public:
     bool must_serve(node_id id, const folder::entry& file, bool reaches_all) {
         const chunked_content* const c = contents_.find(file.hash);
         if (!c || c->size < thin_bytes_min() || !has_budgets(tuned_)) return true;
-        // A node that let an entry pass may lack its manifest too.
-        if (!reaches_all && has_let_entries_pass(id)) return false;
         return std::ranges::all_of(c->data, [&](const content_hash& chunk) {
             if (!reaches_all) return chunks_on(id).has(chunk, disk_chunks::reach::packs);
             return std::ranges::any_of(machines_, [&](auto& m) { return m.second.can_read(chunk, world_.now()); });
@@ -119,24 +131,37 @@ public:
         return {};
     }
 
-    /// Whether nodes still ask for a chunk that none of `nodes` has, because one of their users has destroyed it.
-    bool lack_destroyed_chunk(const std::vector<node_id>& nodes) {
-        return std::ranges::any_of(asked_at_, [&](const auto& asked) {
-            return world_.now() - asked.second < std::chrono::seconds(30) && is_destroyed(asked.first, nodes);
+    /// Whether a log of `nodes` has an entry that none of them has applied, and whose content users have destroyed.
+    bool wait_for_destroyed_entry(const std::vector<node_id>& nodes) {
+        return std::ranges::any_of(sent_, [&](const auto& sent) {
+            const log_position at{sent.first.first, sent.first.second};
+            return std::ranges::none_of(nodes, [&](node_id id) { return machines_.at(id).applied >= at.index; }) &&
+                   std::ranges::any_of(nodes, [&](node_id id) { return members_.record().log(id).holds(at); }) &&
+                   is_destroyed(sent.second, nodes);
         });
     }
+    /// Whether the node has proposed a content that users have destroyed on all `nodes`.
+    bool proposes_destroyed(node_id id, const std::vector<node_id>& nodes) {
+        if (!node_(id) || !node_(id)->sync()) return false;
+        for (const auto& [sequence, proposal] : node_(id)->sync()->tracker().proposals())
+            if (is_destroyed(proposal.command, nodes)) return true;
+        return false;
+    }
 
-    /// The paths of current versions that none of `nodes` has. Only those count that the author's own user has changed
-    /// since, unless the author has lost its disk.
+    /// The paths of current versions that users have destroyed: each of `nodes` that had a chunk of such a version has
+    /// lost it to its own user. It first checks the majority, since the caller may replace the evidence.
     std::vector<std::string> destroyed_versions(const std::vector<node_id>& nodes) {
         std::vector<std::string> paths;
+        on_majority_.check(world_);
         contents_.for_each_current([&](const folder::entry& e, const chunked_content& c) {
-            const disk_chunks* const author = sound_member(c.author);
             const auto is_gone = [&](const content_hash& chunk) {
-                return is_destroyed(chunk, nodes) && (!author || author->is_excused(chunk));
+                const auto has_lost = [&](node_id id) {
+                    return sound_member(id) && has_held(id, chunk, e.content_version) &&
+                           !chunks_on(id).is_excused(chunk);
+                };
+                return is_destroyed(chunk, c.author, nodes) && std::ranges::none_of(nodes, has_lost);
             };
-            if (has_budgets(tuned_) && std::ranges::any_of(c.data, is_gone))
-                paths.push_back(contents_.tree().path_of(e.id).value());
+            if (std::ranges::any_of(c.data, is_gone)) paths.push_back(contents_.tree().path_of(e.id).value());
         });
         return paths;
     }
@@ -145,11 +170,16 @@ public:
     std::uint64_t apply_looks() const noexcept { return before_apply_.looks(); }
 
 private:
+    static constexpr duration change_noticed_within = std::chrono::seconds(6);
+
     struct watched {
         std::optional<disk_chunks> chunks;
         std::optional<honest_answers> answers;
         std::optional<never_destroys> keeps;
         log_index applied;  ///< the highest of all its processes
+        log_index logged;
+        std::set<log_index> logged_when_full;       ///< committed entries, which may have come without their contents
+        std::map<content_hash, log_index> held_at;  ///< `applied` when the disk was last seen with each chunk
         std::uint64_t user_changes = 0;
         time_point quiet_since{};
 
@@ -161,16 +191,34 @@ private:
         }
     };
 
-    bool is_destroyed(const content_hash& chunk, const std::vector<node_id>& nodes) {
-        return std::ranges::none_of(nodes, [&](node_id id) { return chunks_on(id).has(chunk); }) &&
-               std::ranges::any_of(nodes, [&](node_id id) { return chunks_on(id).is_excused(chunk); });
+    /// None of `nodes` has the chunk, and a user has destroyed it on one. The author's copy must have gone that way too.
+    bool is_destroyed(const content_hash& chunk, node_id author, const std::vector<node_id>& nodes) {
+        const auto is_excused = [&](node_id id) { return chunks_on(id).is_excused(chunk); };
+        if (!has_budgets(tuned_) || std::ranges::any_of(nodes, [&](node_id id) { return chunks_on(id).has(chunk); }))
+            return false;
+        const bool has_author = sound_member(author) && std::ranges::count(nodes, author) != 0;
+        return has_author ? is_excused(author) : std::ranges::any_of(nodes, is_excused);
     }
-
-    bool is_destroyed_on_members(const content_hash& chunk) {
+    bool is_destroyed(const folder::command& command, const std::vector<node_id>& nodes) {
+        return command.chunked && std::ranges::any_of(needed_.data_of(command), [&](const content_hash& chunk) {
+                   return is_destroyed(chunk, command.session.node, nodes);
+               });
+    }
+    std::vector<node_id> sound_members() {
         std::vector<node_id> nodes;
         for (const auto& [id, w] : machines_)
             if (sound_member(id)) nodes.push_back(id);
-        return has_budgets(tuned_) && is_destroyed(chunk, nodes);
+        return nodes;
+    }
+
+    /// A node that keeps all spares never relies on a file. Others learn of a change by an event, a poll or a rescan.
+    bool has_noticed(node_id id, time_point changed) const {
+        if (budget_of(tuned_, id) == all_spares) return true;
+        const kernel_event_options& events = tuned_.kernel_events;
+        const bool loses_events = events.dropped_one_in != 0 || events.halved_one_in != 0;
+        const time_point since =
+            world_.now() - change_noticed_within - (loses_events ? tuned_.node.rescan_interval : duration::zero());
+        return changed < since && !faults_.troubles(id, since);
     }
 
     bool is_own(node_id id, const raft::entry& e) const {
@@ -183,13 +231,16 @@ private:
     disk_chunks* sound_member(node_id id) {
         return members_.is_present(id) && members_.has_data(id) && !atlas_.is_damaged(id) ? &chunks_on(id) : nullptr;
     }
-    bool has_let_entries_pass(node_id id) const {
-        return let_entries_pass_->contains(id) || (node_(id) && node_(id)->gate().passed() != 0);
+    /// Whether the node was seen with the chunk after it had applied that index.
+    bool has_held(node_id id, const content_hash& chunk, log_index since) {
+        return machines_.at(id).held_at[chunk] >= since;
     }
 
     /// Without budgets, only the packs count, and a running node must also know of the chunk.
     bool holds(node_id id, const content_hash& chunk) {
-        if (has_budgets(tuned_)) return chunks_on(id).has_or_is_excused(chunk);
+        watched& w = machines_.at(id);
+        if (is_thin_run_ && w.chunks->has(chunk)) w.held_at[chunk] = w.applied;
+        if (has_budgets(tuned_)) return w.chunks->has_or_is_excused(chunk);
         const Node* const node = node_(id);
         if (node && node->core() && node->chunks().works()) return node->chunks().holds(chunk);
         return chunks_on(id).has(chunk, disk_chunks::reach::packs);
@@ -199,10 +250,12 @@ private:
         if (!sound_member(id)) return false;
         bool is_needed = std::ranges::any_of(contents_.find(hash)->versions,
                                              [&](log_index version) { return past_.must_keep(id, version, version); });
+        if (is_needed) world_.judged(checker_id::never_destroys_undo);
         contents_.tree().for_each([&, applied = machines_.at(id).applied](const folder::entry& e) {
             if (e.hash != hash || e.manifest.empty() || e.content_version > applied) return;
             // A full disk may have taken the entry without its manifest. It cannot know which chunks that lists.
-            is_needed = is_needed || !has_let_entries_pass(id) || chunks_on(id).has(e.manifest);
+            is_needed = is_needed || !machines_.at(id).logged_when_full.contains(e.content_version) ||
+                        holds(id, e.manifest) || has_held(id, e.manifest, e.content_version);
         });
         return is_needed;
     }
@@ -213,6 +266,7 @@ private:
             const Node* const node = node_(id);
             content_view& v = all.emplace_back();
             v.node = id;
+            v.applied = w.applied;
             v.damaged = atlas_.is_damaged(id);
             v.known = node && node->core() && node->chunks().works();
             v.durable = members_.record().log(id).last();
@@ -225,26 +279,25 @@ private:
     const tunables& tuned_;
     const census& members_;
     const fault_atlas& atlas_;
+    const fault_log& faults_;
     const past_states& past_;
     find_node node_;
     bool is_thin_run_ = has_thin_sizes(tuned_);
     needed_chunks needed_;
     chunked_contents contents_{needed_};
     std::map<node_id, watched> machines_;
-    /// The nodes whose earlier processes took committed entries without their contents.
-    std::shared_ptr<std::set<node_id>> let_entries_pass_ = std::make_shared<std::set<node_id>>();
     log_index committed_;  ///< before the log write that is being observed
     log_index last_configuration_;
-    std::map<content_hash, time_point> asked_at_;
+    std::map<std::pair<log_index, lockstep::term>, folder::command> sent_;  ///< the chunked ones
     content_checker on_majority_;
     authors_copy authors_;
-    chunks_before_apply before_apply_{
-        world_,
-        [this](node_id id, const content_hash& chunk) { return holds(id, chunk) || is_destroyed_on_members(chunk); },
-        [this](node_id id) { return atlas_.is_damaged(id); }, needed_,
-        [this](node_id id, std::uint64_t size) {
-            return has_let_entries_pass(id) || (has_budgets(tuned_) && size >= thin_bytes_min());
-        }};
+    chunks_before_apply before_apply_{world_,
+                                      [this](node_id id, const content_hash& chunk) { return holds(id, chunk); },
+                                      [this](node_id id) { return atlas_.is_damaged(id); }, needed_,
+                                      [this](node_id id, log_index index, std::uint64_t size) {
+                                          return machines_.at(id).logged_when_full.contains(index) ||
+                                                 (has_budgets(tuned_) && size >= thin_bytes_min());
+                                      }};
 };
 
 }  // namespace lockstep::sim

@@ -30,7 +30,7 @@ enum class crash_kind : std::uint8_t {
     power,    ///< unsynced changes are lost, kept or torn
 };
 
-enum class alteration : std::uint8_t { append, overwrite, unlink };
+enum class alteration : std::uint8_t { append, overwrite, unlink, decay };
 
 /// Receives each directory change, as inotify does.
 class disk_observer {

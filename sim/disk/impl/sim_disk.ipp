@@ -184,7 +184,7 @@ LOCKSTEP_DECL bool sim_disk::is_open_by_user(const disk_inode& file) const {
 
 LOCKSTEP_DECL void sim_disk::decay(disk_inode& file) {
     if (file.content.empty()) return;
-    foretell(file, alteration::overwrite);
+    foretell(file, alteration::decay);
     const std::size_t at = file.content.size() / 2;
     const std::byte flipped = file.content[at] ^ std::byte{1};
     file.write(at, {&flipped, 1});
