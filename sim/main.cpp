@@ -16,7 +16,7 @@ struct command {
 constexpr command all[] = {
     {"run", &commands::run},   {"consensus", &commands::run_consensus},   {"check-history", &commands::check_history},
     {"view", &commands::view}, {"explore", &commands::explore},           {"machine", &commands::run_machine},
-    {"demo", &commands::demo}, {"rendezvous", &commands::run_rendezvous},
+    {"demo", &commands::demo}, {"rendezvous", &commands::run_rendezvous}, {"all", &commands::run_all},
 };
 
 }  // namespace

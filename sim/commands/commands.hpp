@@ -13,6 +13,8 @@ namespace lockstep::sim::commands {
 
 /// Runs seeds. This is the default command.
 int run(int argc, char** argv);
+/// Runs seeds that draw the workload too.
+int run_all(int argc, char** argv);
 /// Runs seeds of clusters that replicate registers for clients.
 int run_consensus(int argc, char** argv);
 /// Runs seeds of clusters that replicate a plain struct, as lockstep::cluster does.

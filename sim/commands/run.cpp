@@ -1,4 +1,4 @@
-// The commands `run`, `consensus` and `machine`: run seeds or scenarios, print how they ended, and shrink a failing run.
+// The commands that run seeds or scenarios, print how they ended, and shrink a failing run.
 #include <sim/commands/clean_text.hpp>
 #include <sim/commands/commands.hpp>
 #include <sim/commands/isolated_run.hpp>
@@ -34,6 +34,8 @@ namespace {
 
 /// The maximum size of a seed range, so that counts of runs cannot overflow.
 constexpr std::uint64_t range_max = std::uint64_t{1} << 62;
+/// What `all` runs by default.
+constexpr const char* all_seeds = "0..199";
 
 double seconds_since(std::chrono::steady_clock::time_point begin) {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
@@ -283,7 +285,7 @@ void run_each(const run_request& r, const many_runs& wanted, findings& found) {
 many_runs runs_of_range(const run_request& r) {
     const auto seed = [&r](std::uint64_t i) { return r.from + r.shard + i * r.shards; };
     return {r.to - r.from < r.shard ? 0 : (r.to - r.from - r.shard) / r.shards + 1,
-            [&r, seed](std::uint64_t i) { return draw_scenario(seed(i), r.how); },
+            [&r, seed](std::uint64_t i) { return r.draw(seed(i)); },
             [&r](std::uint64_t, std::uint64_t drawn_from) { return r.command_of(drawn_from); }};
 }
 /// The scenario files. Only the first shard runs them.
@@ -325,6 +327,7 @@ int run_many(const run_request& r) {
     if (!r.json && all.runs < all.wanted && (r.keep_going || !found.first))
         std::printf("stopped by %s: %" PRIu64 " of %" PRIu64 " runs\n",
                     told_to_end != 0 ? "a signal" : "the time limit", all.runs, all.wanted);
+    if (!r.json && (r.draws_all() || r.verbose)) std::printf("%s", judgements_of(all).c_str());
     if (r.verbose)
         std::printf("\n%s, built from %s\n%s", r.asked().c_str(), version().c_str(), details_of(all, seconds).c_str());
     if (r.probes) std::printf("%s", probes_of(all).c_str());
@@ -347,6 +350,8 @@ int run_many(const run_request& r) {
 /// Completes a request. Returns an error message, or nothing.
 std::string check(run_request& r) {
     if (!r.seed_text.empty() && !r.range.empty()) return "give a seed or --seeds, not both";
+    if (r.draws_all() && r.seed_text.empty() && r.range.empty() && r.scenario_file.empty())
+        r.range = r.time_text.empty() ? all_seeds : "0.." + std::to_string(number_max - 1);
     if (!r.seed_text.empty() && !parse_number(r.seed_text, r.from))
         return "seed " + r.seed_text + ": want a number of at most 64 bits";
     r.to = r.from;
@@ -388,27 +393,34 @@ std::string check(run_request& r) {
     return {};
 }
 
-/// All these commands have the same options.
-int run_workload(workload_kind workload, const char* what, const char* name, int argc, char** argv) {
-    CLI::App app{what, name};
-    run_request r;
-    r.how.workload = workload;
-    r.word = workload == workload_kind::folder ? "" : argv[0];
-    r.invoked = name;
-    for (int i = 1; i < argc; ++i) r.invoked += " " + shell_word(argv[i]);
-    app.add_option("seed", r.seed_text, "run this seed (default: 0)");
-    app.add_option("--seeds", r.range, "run the seeds A..B, both included");
-    app.add_option("--swarm-seeds", r.swarm_range, "after --seeds, run the seeds A..B with --swarm");
-    app.add_option("--scenarios", r.more_files, "after the seeds, run these scenario files");
-    app.add_option("--scenario,--replay", r.scenario_file,
-                   "run this scenario file; a seed or --seeds replaces its own seeds");
-    app.add_flag("--every-seed", r.every_seed, "run all seeds of a scenario, also after one has met its expectations");
+void add_drawing_options(CLI::App& app, run_request& r) {
     app.add_option("--nodes", r.how.nodes, "number of nodes, 1 to 9 (default: 3; --swarm varies it)");
     app.add_option("--faulty", r.faulty_s, "seconds of virtual time with edits and faults (default: 20)");
     app.add_flag("--no-faults", r.no_faults, "inject no faults");
     app.add_flag("--members", r.how.members, "change the members in every run (default: in one swarm run in three)");
     app.add_flag("--budgets", r.how.budgets, "limit the spares in every run (default: in every other swarm run)");
     app.add_flag("--swarm", r.how.swarm, "draw every option at random, and allow every kind of fault");
+    app.add_option("--swarm-seeds", r.swarm_range, "after --seeds, run the seeds A..B with --swarm");
+}
+
+/// Without a workload, the seeds draw it.
+int run_workload(std::optional<workload_kind> workload, const char* what, const char* name, int argc, char** argv) {
+    CLI::App app{what, name};
+    run_request r;
+    r.how.workload = workload.value_or(workload_kind::folder);
+    r.word = workload == workload_kind::folder ? "" : argv[0];
+    r.invoked = name;
+    for (int i = 1; i < argc; ++i) r.invoked += " " + shell_word(argv[i]);
+    app.add_option("seed", r.seed_text,
+                   r.draws_all()
+                       ? "run this seed (default: " + std::string(all_seeds) + "; with --time-limit, all from 0 on)"
+                       : "run this seed (default: 0)");
+    app.add_option("--seeds", r.range, "run the seeds A..B, both included");
+    app.add_option("--scenarios", r.more_files, "after the seeds, run these scenario files");
+    app.add_option("--scenario,--replay", r.scenario_file,
+                   "run this scenario file; a seed or --seeds replaces its own seeds");
+    app.add_flag("--every-seed", r.every_seed, "run all seeds of a scenario, also after one has met its expectations");
+    if (!r.draws_all()) add_drawing_options(app, r);
     app.add_flag("--check-determinism", r.twice, "run each seed twice, and fail if the traces differ");
     app.add_flag("--keep-going", r.keep_going, "continue after a failure");
     app.add_option("--jobs", r.jobs, "number of runs at a time, each in its own process (default: 1)");
@@ -433,7 +445,7 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
                "1 wrong usage, or a file cannot be read or written; 127 a node crashed;\n"
                "128 something did not happen in time; 129 a property was violated.\n\n"
                "Other commands, each with --help:\n"
-               "lockstep-sim demo, consensus, machine, rendezvous, explore, view,\n"
+               "lockstep-sim all, demo, consensus, machine, rendezvous, explore, view,\n"
                "check-history. `lockstep-sim run` is the same as `lockstep-sim`.");
     try {
         app.parse(argc, argv);
@@ -448,7 +460,7 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
     if (app.count("--scenario") != 0)
         for (const char* said : {"--nodes", "--faulty", "--no-faults", "--swarm", "--members", "--budgets",
                                  "--swarm-seeds", "--shard", "--time-limit", "--keep-going", "--all-probes"})
-            if (app.count(said) != 0)
+            if (app.get_option_no_throw(said) && app.count(said) != 0)
                 return complain(std::string(said) + " cannot be combined with --scenario, which sets all options");
     if (r.json && (r.verbose || r.probes))
         return complain("--json cannot be combined with --verbose or --probes: it includes both");
@@ -465,11 +477,11 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
     if (!r.scenario_file.empty()) {
         scenario s;
         if (const std::string wrong = read_scenario(r.scenario_file, s); !wrong.empty()) return complain(wrong);
-        if (workload != workload_kind::folder && s.workload != workload)
+        if (r.how.workload != workload_kind::folder && s.workload != workload)
             return complain(r.scenario_file + ": is for `lockstep-sim --scenario`, not for `" + r.word + "`");
         return run_file(r, s);
     }
-    return r.is_many() ? run_many(r) : run_one(r, draw_scenario(r.from, r.how), r.command_of(r.from));
+    return r.is_many() ? run_many(r) : run_one(r, r.draw(r.from), r.command_of(r.from));
 }
 
 }  // namespace
@@ -478,6 +490,11 @@ int run(int argc, char** argv) {
     constexpr const char* what =
         "Runs the shipped node on simulated disks, networks, clocks and kernel events, and checks what it does.";
     return run_workload(workload_kind::folder, what, "lockstep-sim", argc, argv);
+}
+
+int run_all(int argc, char** argv) {
+    constexpr const char* what = "Runs the whole simulator. Each seed draws the workload, the features and the faults.";
+    return run_workload(std::nullopt, what, "lockstep-sim all", argc, argv);
 }
 
 int run_consensus(int argc, char** argv) {

@@ -1,6 +1,7 @@
 // The parsed arguments of a command that runs seeds and scenarios, and the command that repeats one run.
 #pragma once
 
+#include <sim/all/draw_any.hpp>
 #include <sim/commands/commands.hpp>
 #include <sim/commands/trace_run.hpp>
 #include <sim/seed_range.hpp>
@@ -27,6 +28,8 @@ struct run_request {
     bool no_faults = false, twice = false, keep_going = false, verbose = false, json = false, probes = false,
          all_probes = false, shrink = false, every_seed = false;
 
+    bool draws_all() const { return word == "all"; }
+    scenario draw(std::uint64_t seed) const { return draws_all() ? draw_any(seed) : draw_scenario(seed, how); }
     seed_range::extent extent() const { return every_seed ? seed_range::extent::whole : seed_range::extent::until_met; }
 
     /// The command that repeats a run.

@@ -1,0 +1,253 @@
+#include <sim/all/draw_any.hpp>
+
+#include <sim/all/fault_mix.hpp>
+#include <sim/faults/draw_budgets.hpp>
+#include <sim/faults/slow_links.hpp>
+#include <sim/workload/rotting_files.hpp>
+
+#include <range/v3/action/push_back.hpp>
+#include <range/v3/numeric/accumulate.hpp>
+
+#include <array>
+#include <chrono>
+#include <string>
+
+namespace lockstep::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Draws one run. Call one theme, and then take().
+class themed_run {
+public:
+    explicit themed_run(std::uint64_t seed) : world_(seed), random_(world_.fork("themed run")) {}
+
+    void plain() {
+        begin({.budgets = random_.one_in(3)});
+        vary_faults({part::consensus, part::snapshots, part::transfers, part::writer, part::barriers});
+    }
+    void swarm() {
+        begin({.faulty = random_.one_in(2) ? 10s : 20s, .swarm = true});
+        vary_faults({part::snapshots, part::transfers, part::writer, part::members});
+    }
+    void registers() {
+        begin({.workload = workload_kind::consensus, .faulty = 10s, .swarm = random_.one_in(2)});
+        vary_faults({part::consensus});
+    }
+    void machine() {
+        begin({.workload = workload_kind::machine, .faulty = 8s, .swarm = random_.one_in(4)});
+        vary_faults({part::consensus, part::snapshots, part::members});
+    }
+    void machine_on_disk() {
+        machine();
+        s_.tuned.machine_on_disk = true;
+    }
+    void rendezvous() { begin({.workload = workload_kind::rendezvous, .swarm = random_.one_in(2)}); }
+
+    void thin_files() {
+        begin_folder(one_of(random_, std::array{2u, 3u, 3u, 3u, 3u, 5u}));
+        s_.tuned.state_apart = random_.one_in(5);
+        if (random_.one_in(6)) s_.tuned.mounts = random_.between(1, s_.nodes);
+        add_thin_files();
+        if (s_.tuned.mounts != 0 || random_.one_in(3)) add_edits(1s);
+        if (random_.one_in(5)) ranges::push_back(s_.edits, draw_rotting_files(world_, s_.nodes, s_.tuned, s_.faulty));
+        add_faults({part::transfers, part::spares});
+    }
+
+    /// A witness, readers, locks and thin files meet.
+    void shapes() {
+        begin_folder(random_.between(3, 5));
+        invite_with_roles();
+        s_.tuned.lies = s_.tuned.readers != 0 && random_.one_in(3);
+        if (random_.one_in(2)) add_thin_files();
+        if (random_.one_in(2)) s_.tuned.lock_users = random_.between(2, s_.nodes + 1);
+        add_edits(1500ms);
+        add_faults({part::transfers, part::writer, part::locks, part::members});
+    }
+
+    void locks() {
+        begin_folder(3);
+        s_.tuned.lock_users = random_.between(3, 6);
+        s_.tuned.clock_drift_max = 50'000;
+        if (random_.one_in(3)) add_edits(2s);
+        add_faults({part::locks, part::snapshots});
+    }
+
+    /// Long jobs under a lock. No fault touches the leader or the majority, so each job must keep its lock.
+    void lock_jobs() {
+        begin_quiet_folder(5);
+        tunables& t = s_.tuned;
+        t.lock_users = random_.between(1, 3);
+        t.lock_start = 4s;
+        t.lock_work = draw(random_, 4s, 10s);
+        t.lock_ttl = draw(random_, 4s, 10s);
+        add_fault(s_, 3s, fault_kind::transfer, node_id(s_.nodes));
+        const duration first_end = t.lock_start + t.lock_work;
+        if (t.lock_users > 1) {
+            t.lock_ttl = 1h;
+            const duration at = first_end - draw(random_, 100ms, 1s);
+            add_fault(s_, at, fault_kind::cut, node_id(2), 6s);
+            if (random_.one_in(2)) add_fault(s_, at + draw(random_, 1ms, 5s), fault_kind::crash, node_id(2), 2s);
+        } else if (random_.one_in(2)) {
+            add_fault(s_, 5s, fault_kind::stall_disk, node_id(1), draw(random_, 1s, t.lock_work));
+            add_copy(5s, node_id(s_.nodes), 1, 2 * t.node.inline_max);
+        } else {
+            t.lock_ttl = 8s;
+            t.links.bytes_per_second = 125'000;
+            add_copy(5s, any_node(), random_.between(10, 30), 30'000);
+        }
+    }
+
+    /// One member has one long fault, or the members are upgraded. The others must go on meanwhile.
+    void troubled_minority() {
+        using enum fault_kind;
+        begin_quiet_folder(random_.between(3, 4));
+        s_.faulty = 32s;
+        s_.tuned.commit_within = 15s;
+        s_.tuned.node.inline_max = 4096;
+        if (!random_.one_in(4)) invite_with_roles();
+        add_edits(4s);
+        if (random_.one_in(4)) {
+            s_.tuned.upgraded_max = 30s;
+            return;
+        }
+        const fault_kind kind = one_of(random_, std::array{crash, cut, pause, stall_disk, full, full, full});
+        fault& f = add_fault(s_, 8s, kind, any_node(), s_.faulty);
+        if (kind == full) f.by = static_cast<std::int64_t>(random_.between(0, 100'000));
+        add_copy(9s, any_node(), 1, 200'000);
+    }
+
+    void slow_links() {
+        begin_quiet_folder(3);
+        s_.tuned.links.bytes_per_second = std::uint64_t{125'000} << random_.below(4);
+        s_.tuned.links.round_trip = draw(random_, 10ms, 1200ms);
+        add_edits(2s);
+        detail::add_copy(random_, s_);
+    }
+
+    scenario take() && {
+        make_legal(s_.tuned);
+        std::erase_if(s_.faults, [this](const fault& f) { return f.at >= s_.faulty; });
+        std::erase_if(s_.edits, [this](const planned_edit& e) { return e.at >= s_.faulty; });
+        order_by_time(s_.faults);
+        order_by_time(s_.edits);
+        return std::move(s_);
+    }
+
+private:
+    static constexpr std::uint64_t first_edit_number = 4'000'000;  ///< above those of all other drawn edits
+
+    node_id any_node() { return node_id(random_.between(1, s_.nodes)); }
+    void begin(const drawing& how) { s_ = draw_scenario(world_.seed(), how); }
+
+    /// Has the sizes and the final phases of a plain run, and no edits or planned faults yet.
+    void begin_folder(std::uint64_t nodes) {
+        begin({.nodes = nodes});
+        s_.edits.clear();
+        s_.faults.clear();
+        s_.idle = std::min<duration>(s_.idle, 5s);
+        s_.tuned.node.rescan_interval = tunables().node.rescan_interval;
+        s_.tuned.erases = s_.tuned.node.history.enabled && random_.one_in(3);
+        s_.tuned.feed = s_.tuned.node.history.enabled && random_.one_in(4);
+    }
+    /// Has the default options, and nothing goes wrong by chance.
+    void begin_quiet_folder(std::uint64_t nodes) {
+        s_.seed = world_.seed();
+        s_.nodes = nodes;
+        make_quiet(s_.tuned);
+    }
+
+    void invite_with_roles() {
+        s_.keys = true;
+        tunables& t = s_.tuned;
+        for (std::uint64_t id = 2; id <= s_.nodes; ++id) {
+            add_fault(s_, static_cast<int>(id) * 300ms, fault_kind::invite);
+            if (id == 2) continue;
+            if (id == 3 && !random_.one_in(3)) t.witnesses = id;
+            else if (!random_.one_in(3)) t.readers = 10 * t.readers + id;
+            else if (random_.one_in(2)) t.learners = 10 * t.learners + id;
+        }
+    }
+
+    void add_edit(duration at, node_id node, edit_order what) {
+        s_.edits.push_back({at, node, first_edit_number + s_.edits.size(), 0, std::move(what)});
+    }
+    void add_edits(duration pause_max) {
+        user_options users;
+        users.pause_max = pause_max;
+        for (node_id id(1); id.value <= s_.nodes; ++id.value)
+            ranges::push_back(s_.edits, draw_edits(world_, id, users, s_.faulty));
+    }
+    void add_copy(duration at, node_id node, std::uint64_t files, std::uint64_t bytes_each) {
+        for (std::uint64_t file = 0; file < files; ++file)
+            add_edit(at, node, {edit_verb::write, "copy" + std::to_string(file), {}, bytes_each});
+    }
+
+    /// Packs are small and soon collected, so that a dropped spare is really gone.
+    void add_thin_files() {
+        draw_budgets(world_, s_.nodes, s_.tuned);
+        node_options& node = s_.tuned.node;
+        node.pack_bytes = 4 << 10;
+        node.unused_bytes_max = 8 << 10;
+        node.collect_after_bytes = 1 << 10;
+        node.collect_again_after = 5s;
+        const bool holds_files = random_.one_in(3);
+        for (planned_edit& e : draw_large_edits(world_, s_.nodes, s_.tuned, s_.faulty)) {
+            if (holds_files && e.what.verb == edit_verb::write) e.what.held = draw(random_, 1ms, 500ms);
+            s_.edits.push_back(std::move(e));
+        }
+    }
+
+    /// A third of the runs keep their faults. The others keep a few kinds, and half of those get aimed faults too.
+    void vary_faults(std::initializer_list<part> parts) {
+        if (random_.one_in(3) || is_only_slow(s_)) return;
+        keep_few_kinds(s_);
+        if (random_.one_in(2)) aim_at(one_of(random_, parts), s_);
+    }
+    void add_faults(std::initializer_list<part> parts) {
+        add_few_kinds(s_);
+        if (random_.one_in(2)) aim_at(one_of(random_, parts), s_);
+        if (random_.one_in(2)) return;
+        // One node is away for long, so the majority has no node to spare.
+        const node_id away = any_node();
+        const duration at = draw(random_, 2s, s_.faulty);
+        add_fault(s_, at, fault_kind::crash, away, draw(random_, 3s, s_.faulty));
+    }
+
+    world world_;
+    random_generator random_;
+    scenario s_;
+};
+
+struct theme {
+    void (themed_run::*draw)();
+    std::uint64_t weight;
+};
+constexpr theme themes[] = {
+    {&themed_run::plain, 6},
+    {&themed_run::swarm, 18},
+    {&themed_run::registers, 5},
+    {&themed_run::machine, 7},
+    {&themed_run::machine_on_disk, 6},
+    {&themed_run::rendezvous, 4},
+    {&themed_run::thin_files, 22},
+    {&themed_run::shapes, 14},
+    {&themed_run::locks, 5},
+    {&themed_run::lock_jobs, 4},
+    {&themed_run::troubled_minority, 6},
+    {&themed_run::slow_links, 3},
+};
+
+}  // namespace
+
+scenario draw_any(std::uint64_t seed) {
+    std::uint64_t ticket =
+        world(seed).fork("theme").below(ranges::accumulate(themes, std::uint64_t{0}, {}, &theme::weight));
+    const theme* chosen = themes;
+    for (; ticket >= chosen->weight; ++chosen) ticket -= chosen->weight;
+    themed_run run(seed);
+    (run.*chosen->draw)();
+    return std::move(run).take();
+}
+
+}  // namespace lockstep::sim
