@@ -6,15 +6,13 @@
 #include <sim/commands/range_runs.hpp>
 #include <sim/commands/report.hpp>
 #include <sim/commands/run_request.hpp>
+#include <sim/commands/shrink_search.hpp>
 #include <sim/commands/trace_run.hpp>
 #include <sim/commands/version.hpp>
 #include <sim/features.hpp>
-#include <sim/shrink.hpp>
 #include <sim/trace/trace_file.hpp>
 
 #include <CLI/CLI.hpp>
-
-#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -78,30 +76,14 @@ int trace(const run_request& r, const scenario& s, const std::string& command) {
 
 /// Shrinks a failing run and saves the smallest scenario found before the time limit or a signal. The time limit starts
 /// again for shrinking.
-void shrink(const run_request& r, const scenario& first, const failure& wrong) {
+void shrink(const run_request& r, const scenario& first, const run_result& result) {
     listen_to_end();
     const auto begin = std::chrono::steady_clock::now();
     const double limit = std::chrono::duration<double>(r.time_limit).count();
     const auto is_over = [&] { return told_to_end != 0 || seconds_since(begin) >= limit; };
-    failure last = wrong;
-    std::uint64_t runs = 0;
-    const bool tells = ::isatty(STDERR_FILENO) != 0;
-    shrinker smaller(
-        first,
-        [&](const scenario& s) {
-            if (is_over()) return false;
-            ++runs;
-            if (tells)
-                std::fprintf(stderr, "\rshrinking: run %" PRIu64 ", %zu faults, %zu edits  ", runs, s.faults.size(),
-                             s.edits.size());
-            const auto result = run_isolated(s);
-            const bool same = result && is_alike(result->outcome, wrong);
-            if (same) last = result->outcome;
-            return same;
-        },
-        r.shrink_runs);
-    const scenario smallest = smaller.run();
-    if (tells) std::fprintf(stderr, "\r\033[K");
+    const shrunk_run found = search_smaller({first, result}, {r.jobs, r.shrink_runs, is_over});
+    const scenario& smallest = found.what;
+    const failure& last = found.result.outcome;
     const std::string path = r.small_file(first.seed), command = "lockstep-sim --scenario " + shell_word(path);
     const std::string head = "# " + text_of(last).substr(0, 300) + "\n";
     const std::string trouble = write_file(path, [&](std::ostream& out) { out << head << to_text(smallest); });
@@ -109,10 +91,10 @@ void shrink(const run_request& r, const scenario& first, const failure& wrong) {
     else if (r.json)
         std::printf("{\"shrunk\":%s,\"runs\":%" PRIu64 ",\"nodes\":%" PRIu64
                     ",\"faults\":%zu,\"edits\":%zu,\"text\":%s}\n",
-                    json_text(path).c_str(), runs, smallest.nodes, smallest.faults.size(), smallest.edits.size(),
+                    json_text(path).c_str(), found.runs, smallest.nodes, smallest.faults.size(), smallest.edits.size(),
                     json_text(last.text).c_str());
     else
-        std::printf("shrunk in %" PRIu64 " runs%s to %" PRIu64 " nodes, %zu faults, %zu edits: %s\n  %s\n", runs,
+        std::printf("shrunk in %" PRIu64 " runs%s to %" PRIu64 " nodes, %zu faults, %zu edits: %s\n  %s\n", found.runs,
                     is_over() ? " (stopped by the time limit or a signal)" : "", smallest.nodes, smallest.faults.size(),
                     smallest.edits.size(), text_of(last).substr(0, 300).c_str(), command.c_str());
     end_as_told();
@@ -191,7 +173,7 @@ int run_one(const run_request& r, const scenario& s, const std::string& command)
         reports.print();
     }
     if (r.probes) std::printf("%s", probes_of(all).c_str());
-    if (!passed && r.shrink) return shrink(r, s, result.outcome), all.worst();
+    if (!passed && r.shrink) return shrink(r, s, result), all.worst();
     const int traced = trace(r, s, command);
     return passed ? traced : all.worst();
 }
@@ -229,7 +211,7 @@ struct findings {
     totals all;
     struct first_failure {
         scenario what;
-        failure outcome;
+        run_result result;
         std::string command;
     };
     std::optional<first_failure> first;
@@ -246,7 +228,7 @@ void tell_verdict(const run_request& r, const many_runs& wanted, const range_run
     if (r.json) tell_object(json_of(s, result, command));
     else tell_outcome(s.seed, result, command);
     if (r.verbose) tell_options(s, false);
-    if (!passed && !found.first) found.first = {s, result.outcome, command};
+    if (!passed && !found.first) found.first = {s, result, command};
 }
 
 void run_each(const run_request& r, const many_runs& wanted, findings& found) {
@@ -333,7 +315,7 @@ int run_many(const run_request& r) {
     if (r.probes) std::printf("%s", probes_of(all).c_str());
     end_as_told();
     if (found.first) {
-        if (r.shrink) shrink(r, found.first->what, found.first->outcome);
+        if (r.shrink) shrink(r, found.first->what, found.first->result);
         else trace(r, found.first->what, found.first->command);
     }
     if (all.failures() == 0 && r.all_probes && !all.not_reached().empty()) {
@@ -428,7 +410,7 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
     app.add_option("--time-limit", r.time_text,
                    "start no run after this time, such as 90s; --shrink may take as long again");
     app.add_flag("--shrink", r.shrink, "reduce the first failing run to the smallest with that failure, and save it");
-    app.add_option("--shrink-runs", r.shrink_runs, "number of runs that --shrink may take")->default_val(2000);
+    app.add_option("--shrink-runs", r.shrink_runs, "number of runs that --shrink may take")->default_val(5000);
     app.add_option("--save,-o", r.save_file,
                    "write the run as a scenario to this file; with --shrink, the reduced run");
     app.add_option(
