@@ -80,6 +80,7 @@ private:
     time_point shows(time_point at) const noexcept {
         __extension__ using wide = __int128;
         if (at <= since_) return shown_;
+        if (options_.drift_ppm == 0) return shown_ + (at - since_);
         return shown_ +
                duration(static_cast<duration::rep>(static_cast<wide>((at - since_).count()) * rate() / million));
     }

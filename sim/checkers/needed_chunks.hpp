@@ -9,6 +9,7 @@
 #include <lockstep/folder/command.hpp>
 
 #include <iterator>
+#include <map>
 #include <vector>
 
 namespace lockstep::sim {
@@ -42,13 +43,16 @@ public:
     }
     /// Only the content's chunks. Empty for a content that no user wrote, which stood_somewhere reports.
     std::vector<content_hash> data_of(const folder::command& command) const {
-        return history_ ? chunks_of(history_->bytes_of(command.hash), cuts_) : std::vector<content_hash>();
+        std::vector<content_hash>& chunks = known_[command.hash];
+        if (history_ && chunks.empty()) chunks = chunks_of(history_->bytes_of(command.hash), cuts_);
+        return chunks;
     }
     const content::chunking& cuts() const noexcept { return cuts_; }
 
 private:
     const edit_history* history_ = nullptr;
     content::chunking cuts_;
+    mutable std::map<content_hash, std::vector<content_hash>> known_;
 };
 
 }  // namespace lockstep::sim

@@ -46,7 +46,9 @@ inline std::map<std::string, std::string> tree_of(const sim_disk& disk, const st
 class trees_equal final : public checker {
 public:
     trees_equal(std::map<node_id, const sim_disk*> disks, std::string root, std::int64_t grain_ns = 1)
-        : disks_(std::move(disks)), root_(std::move(root)), grain_ns_(grain_ns) {}
+        : disks_(std::move(disks)), root_(std::move(root)) {
+        coarsest_.options.stamp_grain_ns = grain_ns;
+    }
 
     /// Returns the committed path of the file that a disk has at `path`. It differs from `path` only if the node
     /// reports that its disk cannot have the committed name.
@@ -57,11 +59,12 @@ public:
 
     /// Describes the first path that differs between the disks of `among`, or all disks by default. Empty if none does.
     std::string difference(const std::set<node_id>& among = {}) const {
+        if (are_plainly_equal(among)) return {};
         std::map<std::string, std::string> first;
         node_id first_node;
         for (const auto& [node, disk] : disks_) {
             if (!among.empty() && !among.contains(node)) continue;
-            auto lines = with_committed_paths(node, tree_of(*disk, root_, grain_ns_));
+            auto lines = with_committed_paths(node, tree_of(*disk, root_, coarsest_.options.stamp_grain_ns));
             if (first_node == no_node) {
                 first = std::move(lines);
                 first_node = node;
@@ -74,6 +77,7 @@ public:
 
     /// Returns a path that still has the temporary name of a move, or an empty string.
     std::string temporary_name(const std::set<node_id>& among = {}) const {
+        if (are_plainly_equal(among)) return {};
         for (const auto& [node, disk] : disks_) {
             if (!among.empty() && !among.contains(node)) continue;
             for (const auto& [path, line] : with_committed_paths(node, tree_of(*disk, root_)))
@@ -91,6 +95,33 @@ public:
 
 private:
     using tree_lines = std::map<std::string, std::string>;
+
+    /// Whether the disks have the same tree without any temporary name. This is the usual case, and needs no text.
+    bool are_plainly_equal(const std::set<node_id>& among) const {
+        inode_ptr first;
+        for (const auto& [node, disk] : disks_) {
+            if (!among.empty() && !among.contains(node)) continue;
+            const inode_ptr top = disk->find(root_);
+            if (!first) first = top;
+            if (!top || !have_equal_entries(*first, *top)) return false;
+        }
+        return true;
+    }
+    bool have_equal_entries(const disk_inode& a, const disk_inode& b) const {
+        const auto visible = [](const disk_inode& d) { return d.entries.size() - d.entries.count(".lockstep"); };
+        return visible(a) == visible(b) && std::ranges::all_of(a.entries, [&](const auto& entry) {
+                   if (entry.first == ".lockstep") return true;
+                   const auto other = b.entries.find(entry.first);
+                   return other != b.entries.end() && !sync::name_before_temporary(entry.first) &&
+                          are_equal(*entry.second, *other->second);
+               });
+    }
+    bool are_equal(const disk_inode& a, const disk_inode& b) const {
+        if (a.type != b.type || a.mode != b.mode) return false;
+        if (a.is_directory()) return have_equal_entries(a, b);
+        return equal(a.content, b.content) &&
+               (a.type != file_type::regular || coarsest_.stored(a.mtime_ns) == coarsest_.stored(b.mtime_ns));
+    }
 
     std::string difference(node_id a, const tree_lines& of_a, node_id b, const tree_lines& of_b) const {
         const auto say = [](const tree_lines& all, const std::string& path) {
@@ -116,7 +147,7 @@ private:
 
     std::map<node_id, const sim_disk*> disks_;
     std::string root_;
-    std::int64_t grain_ns_;
+    volume coarsest_;
 };
 
 }  // namespace lockstep::sim

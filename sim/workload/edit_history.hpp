@@ -40,7 +40,15 @@ public:
     static std::uint64_t key(const content_hash& hash) noexcept {
         return checksum(std::as_bytes(std::span(hash.bytes)));
     }
-    static std::uint64_t key(byte_view content) { return key(sha256(content)); }
+    /// The checkers ask for the same contents again and again, and a checksum is much cheaper than their hash.
+    static std::uint64_t key(byte_view content) {
+        constexpr std::size_t known_max = 1 << 16;
+        static thread_local std::map<std::uint64_t, std::uint64_t> known;
+        if (known.size() == known_max) known.clear();
+        const auto [item, is_new] = known.try_emplace(checksum(content));
+        if (is_new) item->second = key(sha256(content));
+        return item->second;
+    }
 
     /// Records that a user closed a written file. Contents are identified by their bytes; empty files are ignored.
     void closed(node_id node, const std::string& path, byte_view content, time_point at, bool synced) {
