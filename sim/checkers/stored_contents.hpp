@@ -104,6 +104,7 @@ public:
 
     /// Whether the node's history must give this version. One of thin size may need peers.
     bool must_serve(node_id id, const folder::entry& file, bool reaches_all) {
+        if (faults_.troubles(id, world_.now() - change_noticed_within, {fault_kind::root_gone})) return false;
         const chunked_content* const c = contents_.find(file.hash);
         if (!c || c->size < thin_bytes_min() || !has_budgets(tuned_)) return true;
         return std::ranges::all_of(c->data, [&](const content_hash& chunk) {

@@ -1,5 +1,5 @@
 // The directory of a history's files, behind an interface, so that the history is compiled once for all file systems.
-// Blocking. No descriptor stays open between calls.
+// Blocking.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,6 +43,7 @@ public:
 };
 
 /// The directory `history` in `state`. It is created when it is first needed.
+/// Like the log, it keeps `state` open: files that have only moved with it must not count as lost.
 template <file_system FileSystem>
 class files_on final : public files {
 public:
@@ -105,13 +107,16 @@ public:
 
 private:
     result<typename FileSystem::directory> directory() {
-        auto state = open_own_directory(fs_, state_);
-        if (!state) return state;
-        auto found = fs_.open_directory_at(*state, directory_name);
+        if (!open_state_) {
+            auto state = open_own_directory(fs_, state_);
+            if (!state) return state;
+            open_state_.emplace(std::move(*state));
+        }
+        auto found = fs_.open_directory_at(*open_state_, directory_name);
         if (found || found.error() != errc::not_found) return found;
-        LOCKSTEP_TRY(fs_.make_directory(*state, directory_name, 0700));
-        LOCKSTEP_TRY(fs_.sync_directory(*state));
-        return fs_.open_directory_at(*state, directory_name);
+        LOCKSTEP_TRY(fs_.make_directory(*open_state_, directory_name, 0700));
+        LOCKSTEP_TRY(fs_.sync_directory(*open_state_));
+        return fs_.open_directory_at(*open_state_, directory_name);
     }
     result<typename FileSystem::file> open(const std::string& name, open_mode mode) {
         auto dir = directory();
@@ -125,6 +130,7 @@ private:
 
     FileSystem& fs_;
     std::string state_;
+    std::optional<typename FileSystem::directory> open_state_;
 };
 
 }  // namespace lockstep::history
