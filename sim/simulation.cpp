@@ -535,6 +535,7 @@ private:
             node_type* node = node_of(*m);
             if (!node) return "a node is down";
             all.push_back(node->status());
+            unwritable_[m->id()] = all.back().unwritable;
             if (lacks_names_only(all.back())) all.back().synced = all.back().commit, all.back().to_write = 0;
             if (state.empty() && all.back().state != state_wanted(m->id())) state = all.back().state;
         }
@@ -585,7 +586,7 @@ private:
     std::string committed_path(node_id id, const std::string& path) const {
         const node_type* node =
             id.value <= what_.tuned.disks_without_case ? node_of(*machines()[id.value - 1]) : nullptr;
-        return node ? sim::committed_path(*node, path) : path;
+        return node && unwritable_.contains(id) ? sim::committed_path(*node, unwritable_.at(id), path) : path;
     }
 
     /// Whether the node is still busy scanning. A polling node rescans forever, so it counts as busy only if it has had
@@ -635,7 +636,8 @@ private:
     std::uint64_t last_edit_ = ~std::uint64_t{0};  ///< counts down, away from the numbers of the scenario's edits
 
     upgrade_plan upgrades_{w_, what_};
-    std::map<node_id, time_point> looked_;  ///< when each node was last seen without pending hints
+    std::map<node_id, time_point> looked_;       ///< when each node was last seen without pending hints
+    std::map<node_id, named_paths> unwritable_;  ///< of each node's last status
     edit_history history_;
     stood_somewhere whole_{w_, history_, [this](node_id id) { return faults_->atlas().is_damaged(id); }};
     contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};

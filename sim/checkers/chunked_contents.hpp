@@ -88,8 +88,8 @@ private:
     needed_chunks needed_;
     folder::tree tree_;
     log_index at_;
-    std::map<content_hash, chunked_content> contents_;
-    std::map<content_hash, std::vector<content_hash>> owners_;
+    map_by_hash<chunked_content> contents_;
+    map_by_hash<std::vector<content_hash>> owners_;
     mutable std::map<std::uint64_t, cut_content> cuts_;  ///< by checksum
 };
 

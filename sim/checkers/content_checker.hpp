@@ -141,7 +141,7 @@ private:
     std::map<std::set<node_id>, log_index> voter_sets_;
     folder::tree committed_;
     log_index at_;
-    std::map<content_hash, std::vector<content_hash>> chunks_;  ///< by manifest: its own hash and those of its chunks
+    map_by_hash<std::vector<content_hash>> chunks_;  ///< by manifest: its own hash and those of its chunks
     std::uint64_t events_ = 0;
     std::uint64_t looks_ = 0;
 };

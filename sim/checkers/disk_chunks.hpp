@@ -72,8 +72,7 @@ public:
     }
     /// Whether files() may list the inode. It is much cheaper.
     bool may_count(const disk_inode& file) const {
-        return as_text(file.content).starts_with(storage::pack_format::magic) ||
-               (file.content.size() >= thin_bytes_min_ && !as_text(file.content).starts_with("LSTEP"));
+        return as_text(file.content).starts_with(storage::pack_format::magic) || is_of_thin_size(file);
     }
     std::uint64_t user_changes() const noexcept { return user_changes_; }
 
@@ -93,6 +92,10 @@ public:
     }
 
 private:
+    bool is_of_thin_size(const disk_inode& file) const {
+        return file.content.size() >= thin_bytes_min_ && !as_text(file.content).starts_with("LSTEP");
+    }
+
     void survey() {
         if (!is_stale_ && power_losses_ == disk_.power_losses()) return;
         is_stale_ = false;
@@ -108,10 +111,11 @@ private:
 
     void walk(const disk_inode& directory, reach in) {
         for (const auto& [name, inode] : directory.entries) {
-            if (name == ".lockstep" || (name == "state" && &directory == disk_.root().get())) walk_own(*inode);
+            if (inode->is_directory() && (name == ".lockstep" || (&directory == disk_.root().get() && name == "state")))
+                walk_own(*inode);
             else if (inode->is_directory()) walk(*inode, reach::everything);
             else if (name.starts_with("part-")) parts_.push_back(inode.get());
-            else if (may_count(*inode)) read(*inode, in);
+            else if (in == reach::packs ? may_count(*inode) : is_of_thin_size(*inode)) read(*inode, in);
         }
     }
     void walk_own(const disk_inode& directory) {
@@ -175,8 +179,8 @@ private:
     const chunked_contents& contents_;
     std::uint64_t thin_bytes_min_;
     std::map<std::uint64_t, known_file> files_;
-    std::map<content_hash, std::array<std::size_t, 4>> counts_;  ///< for each reach
-    std::map<content_hash, time_point> changed_at_;              ///< by chunk, while it is excused
+    map_by_hash<std::array<std::size_t, 4>> counts_;  ///< for each reach
+    map_by_hash<time_point> changed_at_;              ///< by chunk, while it is excused
     std::vector<const disk_inode*> parts_;
     std::uint64_t surveys_ = 0, power_losses_ = 0, user_changes_ = 0;
     bool is_stale_ = true;

@@ -50,10 +50,12 @@ private:
     std::string state_;
     std::function<bool()> damaged_;
     std::map<std::string, content_hash> kept_;  ///< the names that must stay on this machine, with their contents
-    std::string version_;                       ///< the last text of `.lockstepignore` that had the rule
-    std::multiset<std::string> arrivals_;       ///< each such text, once for each time that it appeared
-    time_point ruled_since_ = never;            ///< `never` unless the node can read `version_` now
-    time_point ends_at_ = never;                ///< `never` unless the rule was taken out of a usable file
+    std::string decoded_;                       ///< the text that was last seen
+    bool is_well_formed_ = true;
+    std::string version_;                  ///< the last text of `.lockstepignore` that had the rule
+    std::multiset<std::string> arrivals_;  ///< each such text, once for each time that it appeared
+    time_point ruled_since_ = never;       ///< `never` unless the node can read `version_` now
+    time_point ends_at_ = never;           ///< `never` unless the rule was taken out of a usable file
 };
 
 }  // namespace lockstep::sim

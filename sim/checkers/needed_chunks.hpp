@@ -8,11 +8,24 @@
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/folder/command.hpp>
 
+#include <array>
+#include <bit>
 #include <iterator>
 #include <map>
 #include <vector>
 
 namespace lockstep::sim {
+
+/// The first words nearly always decide, and then no memcmp() is called.
+struct by_first_word {
+    bool operator()(const content_hash& a, const content_hash& b) const noexcept {
+        using words = std::array<std::uint64_t, 4>;
+        const std::uint64_t of_a = std::bit_cast<words>(a)[0], of_b = std::bit_cast<words>(b)[0];
+        return of_a != of_b ? of_a < of_b : a < b;
+    }
+};
+template <class T>
+using map_by_hash = std::map<content_hash, T, by_first_word>;
 
 inline std::vector<content_hash> chunks_of(byte_view rest, const content::chunking& cuts) {
     std::vector<content_hash> names;
@@ -52,7 +65,7 @@ public:
 private:
     const edit_history* history_ = nullptr;
     content::chunking cuts_;
-    mutable std::map<content_hash, std::vector<content_hash>> known_;
+    mutable map_by_hash<std::vector<content_hash>> known_;
 };
 
 }  // namespace lockstep::sim

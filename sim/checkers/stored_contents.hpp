@@ -179,8 +179,8 @@ private:
         std::optional<never_destroys> keeps;
         log_index applied;  ///< the highest of all its processes
         log_index logged;
-        std::set<log_index> logged_when_full;       ///< committed entries, which may have come without their contents
-        std::map<content_hash, log_index> held_at;  ///< `applied` when the disk was last seen with each chunk
+        std::set<log_index> logged_when_full;  ///< committed entries, which may have come without their contents
+        map_by_hash<log_index> held_at;        ///< `applied` when the disk was last seen with each chunk
         std::uint64_t user_changes = 0;
         time_point quiet_since{};
 
@@ -240,8 +240,9 @@ private:
     /// Without budgets, only the packs count, and a running node must also know of the chunk.
     bool holds(node_id id, const content_hash& chunk) {
         watched& w = machines_.at(id);
-        if (is_thin_run_ && w.chunks->has(chunk)) w.held_at[chunk] = w.applied;
-        if (has_budgets(tuned_)) return w.chunks->has_or_is_excused(chunk);
+        const bool is_there = is_thin_run_ && w.chunks->has(chunk);
+        if (is_there) w.held_at[chunk] = w.applied;
+        if (has_budgets(tuned_)) return w.chunks->is_excused(chunk) || is_there;
         const Node* const node = node_(id);
         if (node && node->core() && node->chunks().works()) return node->chunks().holds(chunk);
         return chunks_on(id).has(chunk, disk_chunks::reach::packs);

@@ -20,13 +20,13 @@ inline bool lacks_names_only(const node_status& s) {
 /// The committed path of the file that the node's disk has at `path`. It differs from `path` only if the node reports
 /// that its disk cannot have the committed name.
 template <class Node>
-std::string committed_path(const Node& node, const std::string& path) {
+std::string committed_path(const Node& node, const named_paths& unwritable, const std::string& path) {
     const auto entry = node.sync() ? node.sync()->tracker().local().resolve(path) : std::nullopt;
     const auto wanted = entry ? node.committed().path_of(*entry) : std::nullopt;
     if (!wanted || *wanted == path) return path;
-    const named_paths named = node.status().unwritable;
-    const bool is_named = std::ranges::any_of(
-        named.first, [&](const skipped_path& p) { return is_taken(p) && (*wanted + "/").starts_with(p.path + "/"); });
+    const bool is_named = std::ranges::any_of(unwritable.first, [&](const skipped_path& p) {
+        return is_taken(p) && (*wanted + "/").starts_with(p.path + "/");
+    });
     return is_named ? *wanted : path;
 }
 

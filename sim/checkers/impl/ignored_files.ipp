@@ -45,7 +45,11 @@ LOCKSTEP_DECL void ignored_files::after_event(world&) {
     const bool is_denied = file && disk_.denies(*file);
     if (ruled_since_ != never && !is_denied && text == version_) return;
 
-    const bool is_usable = !is_denied && folder::decode_ignore_file(text).error.empty();
+    if (text != decoded_) {
+        decoded_ = text;
+        is_well_formed_ = folder::decode_ignore_file(text).error.empty();
+    }
+    const bool is_usable = !is_denied && is_well_formed_;
     if (is_usable && text.starts_with(private_rule)) {
         version_ = text;
         arrivals_.insert(version_);
