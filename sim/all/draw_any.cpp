@@ -27,7 +27,8 @@ public:
         vary_faults({part::consensus, part::snapshots, part::transfers, part::writer, part::barriers});
     }
     void swarm() {
-        begin({.faulty = random_.one_in(2) ? 10s : 20s, .swarm = true});
+        begin({.swarm = true});
+        while (s_.edits.size() * s_.nodes > swarm_work_max) begin({.faulty = s_.faulty / 2, .swarm = true});
         vary_faults({part::snapshots, part::transfers, part::writer, part::members});
     }
     void registers() {
@@ -35,12 +36,25 @@ public:
         vary_faults({part::consensus});
     }
     void machine() {
-        begin({.workload = workload_kind::machine, .faulty = 8s, .swarm = random_.one_in(4)});
+        begin({.workload = workload_kind::machine,
+               .faulty = 8s,
+               .swarm = random_.one_in(4),
+               .members = random_.one_in(3)});
         vary_faults({part::consensus, part::snapshots, part::members});
     }
     void machine_on_disk() {
         machine();
         s_.tuned.machine_on_disk = true;
+    }
+    void flawed_machine() {
+        begin({.workload = workload_kind::machine, .nodes = 3, .faulty = 8s});
+        // Most flaws need a fixed set of members.
+        std::erase_if(s_.faults, [](const fault& f) { return is_of_members(f.kind); });
+        s_.founders = 0;
+        const auto flaw = random_.between(1, static_cast<std::uint64_t>(machine_flaw::last));
+        s_.tuned.machine_flaw = flaw;
+        if (flaw != static_cast<std::uint64_t>(machine_flaw::damage)) s_.tuned.machine_on_disk = false;
+        vary_faults({part::snapshots});
     }
     void rendezvous() { begin({.workload = workload_kind::rendezvous, .swarm = random_.one_in(2)}); }
 
@@ -77,7 +91,7 @@ public:
     void lock_jobs() {
         begin_quiet_folder(5);
         tunables& t = s_.tuned;
-        t.lock_users = random_.between(1, 3);
+        t.lock_users = random_.one_in(3) ? random_.between(2, 3) : 1;
         t.lock_start = 4s;
         t.lock_work = draw(random_, 4s, 10s);
         t.lock_ttl = draw(random_, 4s, 10s);
@@ -93,8 +107,9 @@ public:
             add_copy(5s, node_id(s_.nodes), 1, 2 * t.node.inline_max);
         } else {
             t.lock_ttl = 8s;
+            t.lock_work = 10s;
             t.links.bytes_per_second = 125'000;
-            add_copy(5s, any_node(), random_.between(10, 30), 30'000);
+            add_copy(5s, any_node(), random_.between(20, 40), 30'000);
         }
     }
 
@@ -106,15 +121,17 @@ public:
         s_.tuned.commit_within = 15s;
         s_.tuned.node.inline_max = 4096;
         if (!random_.one_in(4)) invite_with_roles();
-        add_edits(4s);
-        if (random_.one_in(4)) {
+        for (auto at = 1s; at < s_.faulty; at += 1s)
+            add_edit(at, any_node(), {edit_verb::write, "note" + std::to_string(at.count()), {}, 100});
+        if (random_.one_in(3)) {
+            s_.tuned.commit_within = 6s;
             s_.tuned.upgraded_max = 30s;
             return;
         }
         const fault_kind kind = one_of(random_, std::array{crash, cut, pause, stall_disk, full, full, full});
-        fault& f = add_fault(s_, 8s, kind, any_node(), s_.faulty);
+        fault& f = add_fault(s_, 8s, kind, node_id(random_.between(1, 3)), s_.faulty);
         if (kind == full) f.by = static_cast<std::int64_t>(random_.between(0, 100'000));
-        add_copy(9s, any_node(), 1, 200'000);
+        for (const node_id id : {node_id(1), node_id(2)}) add_copy(9s, id, 1, 200'000);
     }
 
     void slow_links() {
@@ -136,6 +153,7 @@ public:
 
 private:
     static constexpr std::uint64_t first_edit_number = 4'000'000;  ///< above those of all other drawn edits
+    static constexpr std::uint64_t swarm_work_max = 2500;  ///< edits times nodes; larger runs take up to minutes
 
     node_id any_node() { return node_id(random_.between(1, s_.nodes)); }
     void begin(const drawing& how) { s_ = draw_scenario(world_.seed(), how); }
@@ -147,7 +165,7 @@ private:
         s_.faults.clear();
         s_.idle = std::min<duration>(s_.idle, 5s);
         s_.tuned.node.rescan_interval = tunables().node.rescan_interval;
-        s_.tuned.erases = s_.tuned.node.history.enabled && random_.one_in(3);
+        s_.tuned.erases = s_.tuned.node.history.enabled && random_.one_in(2);
         s_.tuned.feed = s_.tuned.node.history.enabled && random_.one_in(4);
     }
     /// Has the default options, and nothing goes wrong by chance.
@@ -183,6 +201,16 @@ private:
             add_edit(at, node, {edit_verb::write, "copy" + std::to_string(file), {}, bytes_each});
     }
 
+    /// With few verbs and few names, edits build on each other.
+    large_edit_mix draw_mix() {
+        using enum edit_verb;
+        const std::vector<edit_verb> verbs[] = {large_edit_mix::all_verbs(),
+                                                {write, save, overwrite},
+                                                {write, append, append, append, read, read},
+                                                {write, copy, copy, truncate, remove}};
+        return {one_of(random_, verbs), random_.between(1, 4), random_.between(3, 12), 6s};
+    }
+
     /// Packs are small and soon collected, so that a dropped spare is really gone.
     void add_thin_files() {
         draw_budgets(world_, s_.nodes, s_.tuned);
@@ -192,7 +220,7 @@ private:
         node.collect_after_bytes = 1 << 10;
         node.collect_again_after = 5s;
         const bool holds_files = random_.one_in(3);
-        for (planned_edit& e : draw_large_edits(world_, s_.nodes, s_.tuned, s_.faulty)) {
+        for (planned_edit& e : draw_large_edits(world_, s_.nodes, s_.tuned, s_.faulty, draw_mix())) {
             if (holds_files && e.what.verb == edit_verb::write) e.what.held = draw(random_, 1ms, 500ms);
             s_.edits.push_back(std::move(e));
         }
@@ -212,6 +240,10 @@ private:
         const node_id away = any_node();
         const duration at = draw(random_, 2s, s_.faulty);
         add_fault(s_, at, fault_kind::crash, away, draw(random_, 3s, s_.faulty));
+        if (random_.one_in(2)) return;
+        // The others restart before it is back.
+        for (node_id id(1); id.value <= s_.nodes; ++id.value)
+            if (id != away) add_fault(s_, s_.faulty - draw(random_, 1ms, 1s), fault_kind::crash, id, 1s);
     }
 
     world world_;
@@ -224,17 +256,10 @@ struct theme {
     std::uint64_t weight;
 };
 constexpr theme themes[] = {
-    {&themed_run::plain, 6},
-    {&themed_run::swarm, 18},
-    {&themed_run::registers, 5},
-    {&themed_run::machine, 7},
-    {&themed_run::machine_on_disk, 6},
-    {&themed_run::rendezvous, 4},
-    {&themed_run::thin_files, 22},
-    {&themed_run::shapes, 14},
-    {&themed_run::locks, 5},
-    {&themed_run::lock_jobs, 4},
-    {&themed_run::troubled_minority, 6},
+    {&themed_run::plain, 6},      {&themed_run::swarm, 18},          {&themed_run::registers, 5},
+    {&themed_run::machine, 7},    {&themed_run::machine_on_disk, 6}, {&themed_run::flawed_machine, 3},
+    {&themed_run::rendezvous, 5}, {&themed_run::thin_files, 30},     {&themed_run::shapes, 14},
+    {&themed_run::locks, 5},      {&themed_run::lock_jobs, 4},       {&themed_run::troubled_minority, 8},
     {&themed_run::slow_links, 3},
 };
 

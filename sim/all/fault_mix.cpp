@@ -63,7 +63,7 @@ void draw_arguments(random_generator& random, fault& f) {
     if (f.kind != fault_kind::crash) return;
     f.how = random.one_in(2) ? crash_kind::power : crash_kind::process;
     f.at_sync = random.one_in(2);
-    if (f.at_sync) f.call = random.between(1, 8);
+    if (f.at_sync) f.call = random.between(1, 10);
 }
 
 }  // namespace
@@ -111,6 +111,10 @@ void add_few_kinds(scenario& s) {
     if (random.one_in(2)) rates.down_max = rates.cut_max = 12s;
     if (s.tuned.mounts != 0) rates.unmount_every = rates.cover_every = 6s;
     std::set kinds{unmount, cover};
+    if (s.tuned.state_apart) {
+        kinds.insert(root_gone);
+        rates.root_gone_every = 4s;
+    }
     for (std::uint64_t left = random.between(0, few_kinds_max); left > 0; --left) {
         const auto [kind, every] = one_of(random, choices);
         if (damages(kind) && s.tuned.state_apart) continue;  // see draw_state_apart()

@@ -28,6 +28,7 @@ public:
     void outvoted(node_id id) {
         const bool is_wrong = (flaw_.kind() == machine_flaw::damage && id == flaw_.victim()) ||
                               (flaw_.kind() == machine_flaw::lost_field && flaw_.process_of(id).has_loaded);
+        world_.judged(checker_id::flaws_noticed);
         if (!is_wrong) wrong(id, "stops as diverged, although no other state is better");
         flaw_.cure();
     }
