@@ -71,7 +71,7 @@ completes barrier lockstep bar
 completes promote lockstep -C run member pro
 completes --force lockstep member remove 3 --f
 completes "" lockstep run --election-timeout --l
-completes "demo consensus machine rendezvous explore view check-history" lockstep-sim ''
+completes "all demo consensus machine rendezvous explore view check-history" lockstep-sim ''
 completes "" lockstep-sim --replay --s
 completes --nodes lockstep-sim explore --witness --nod
 exit $status

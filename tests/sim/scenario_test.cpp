@@ -1,6 +1,7 @@
 // Tests writing, parsing and shrinking scenarios.
 #include <tests/catch.hpp>
 
+#include <sim/all/draw_any.hpp>
 #include <sim/faults/slow_links.hpp>
 #include <sim/shrink.hpp>
 #include <sim/simulation.hpp>
@@ -143,7 +144,7 @@ TEST_CASE("every tunable can be set to its default value") {
     });
 }
 
-TEST_CASE("swarm seeds vary every tunable, up to production sizes") {
+TEST_CASE("drawn runs vary every tunable, up to production sizes") {
     std::map<std::string, std::string> usual;
     std::set<std::string> varied;
     const auto text = [](const auto& value) {
@@ -174,6 +175,13 @@ TEST_CASE("swarm seeds vary every tunable, up to production sizes") {
         if (t.machine_has_time) varied.emplace("machine-has-time");
         if (t.machine_on_disk) varied.emplace("machine-on-disk");
         if (t.runtime.lends_loop) varied.emplace("on-loop");
+    }
+    for (std::uint64_t seed = 0; seed < 100; ++seed) {
+        const tunables t = draw_any(seed).tuned;
+        if (t.lock_work != first.lock_work) varied.emplace("lock-work");
+        if (t.lock_start != first.lock_start) varied.emplace("lock-start");
+        if (t.lock_ttl != first.lock_ttl) varied.emplace("lock-ttl");
+        if (t.commit_within != first.commit_within) varied.emplace("commit-within");
     }
     for (const auto& [name, value] : usual) {
         INFO(name);

@@ -74,9 +74,10 @@ TEST_CASE("an event comes after its file, or says that the disk lacks it") {
 TEST_CASE("a file that a later entry has moved may be missing when its event comes") {
     for (const std::string later_name : {"a", "b"}) {
         feed_bench b;
+        (void)b.disk.make_volume();
         b.commit("a", "new");
         b.at_2 = b.tree;
-        b.commit(later_name, "new");
+        b.commit(later_name, later_name == "a" ? "next" : "new");
         CHECK(b.tell({.what = feed_bench::kind::changed, .path = "a", .size = 3}) ==
               (later_name == "a" ? "feed_listing" : ""));
     }

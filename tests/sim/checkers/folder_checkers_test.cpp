@@ -436,8 +436,8 @@ TEST_CASE("a damaged file may become a conflict copy, but no edit") {
 TEST_CASE("each directory must end with a mode that a user gave") {
     disk_bench b;
     edit_history history;
-    const auto verdict = [&](bool excused) {
-        users_modes(b.disk, "/data", history, [excused] { return excused; }).at_end(b.w);
+    const auto verdict = [&] {
+        users_modes(b.disk, "/data", history).at_end(b.w);
         return b.verdict();
     };
     b.make("/data", "d");
@@ -445,10 +445,9 @@ TEST_CASE("each directory must end with a mode that a user gave") {
     b.disk.find("/data/.lockstep")->mode = 0700;
     b.disk.find("/data/d/e")->mode = 0500;
     history.gave_mode(0500);
-    CHECK(verdict(false).empty());
+    CHECK(verdict().empty());
     b.disk.find("/data/d/e")->mode = 0700;
-    CHECK(verdict(true).empty());
-    CHECK(verdict(false) == "no user gave /d/e its mode 448");
+    CHECK(verdict() == "no user gave /d/e its mode 448");
     CHECK(b.failed_checker() == "users_modes");
 }
 
@@ -643,6 +642,32 @@ TEST_CASE("a demoted member counts as a holder until it is dropped") {
     CHECK(b.w.failed().value().checker == "content_checker");
 }
 
+TEST_CASE("a witness counts as a holder only while it stands in") {
+    content_bench b(chunked_create());
+    raft::configuration c;
+    c.highest = node_id(3);
+    c.log_format = shapes_log_format;
+    c.keyed = true;
+    for (const node_id id : {node_id(1), node_id(2), node_id(3)}) {
+        c.members[id].key.bytes[0] = static_cast<std::uint8_t>(id.value);
+        c.voters[id] = disk_id::from(1, id.value);
+    }
+    c.members[node_id(3)].kind = member_kind::witness;
+    b.checker.applied({log_index(3), term(1), raft::entry_kind::configuration, raft::encode_configuration(c)});
+    bool second_has_it = false;
+    b.views[1].stored = [&](const content_hash&) { return second_has_it; };
+    b.views[0].applied = b.views[1].applied = log_index(3);
+    b.checker.stands_in(log_index(2));
+    for (const bool has_it : {false, true}) {
+        second_has_it = has_it;
+        b.checker.check(b.w);
+        CHECK_FALSE(b.w.failed());
+    }
+    second_has_it = false;
+    b.checker.check(b.w);
+    CHECK(b.w.failed());
+}
+
 TEST_CASE("a node holds an inline content while it is in the log or in the chunk store") {
     folder::command c = chunked_create();
     c.chunked = false;
@@ -704,7 +729,7 @@ TEST_CASE("what a user closed on a reader must end up aside") {
 
 TEST_CASE("the holders of a lock take turns, with rising fences and all earlier updates") {
     disk_bench b;
-    lock_holds checker(b.w, [] { return false; });
+    lock_holds checker(b.w);
     checker.began(node_id(1), 5);
     checker.ended();
     checker.ended_well(5);
@@ -714,6 +739,13 @@ TEST_CASE("the holders of a lock take turns, with rising fences and all earlier 
 
     SECTION("two holders") { checker.began(node_id(3), 9); }
     SECTION("a lost update") { checker.found(""); }
+    SECTION("an update after an old counter came back") {
+        checker.overwritten(log_index(6), "");
+        checker.found("");
+        CHECK(b.verdict().empty());
+        checker.ended_well(8);
+        checker.found("");
+    }
     SECTION("a repeated fence") {
         checker.ended();
         checker.began(node_id(3), 8);

@@ -92,3 +92,11 @@ TEST_CASE("a restart excuses only the records after the start of the log") {
     h.checker.started(node_id(1));
     CHECK(h.outcome().text.empty() != is_saved);
 }
+
+TEST_CASE("a fault excuses only the history of its own node") {
+    const node_id troubled(GENERATE(1u, 2u));
+    chosen_history h(true);
+    h.past.refused = history::refusal::too_old;
+    h.checker.may_forget = [&](node_id id, time_point) { return id == troubled; };
+    CHECK(h.outcome().text.empty() == (troubled.value == 1));
+}

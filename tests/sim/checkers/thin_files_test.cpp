@@ -69,7 +69,7 @@ struct thin_bench {
     sim_disk disk{w, 1};
     edit_history written;
     chunked_contents contents{{written, {}}};
-    disk_chunks chunks{disk, contents, {}, 3};
+    disk_chunks chunks{w, disk, contents, 3};
 };
 
 }  // namespace
@@ -84,6 +84,12 @@ TEST_CASE("a node may remove a needed chunk only if it has another durable copy,
     SECTION("a changed file") {
         b.write("/", "f", "old");
         b.write("/", "f", "own");
+    }
+    SECTION("a change that the node must have noticed") {
+        b.write("/", "f", "old");
+        b.write("/", "f", "own");
+        b.chunks.has_noticed = [](time_point) { return true; };
+        passes = false;
     }
     SECTION("garbage") { is_needed = false; }
     SECTION("files that count for nothing") {
@@ -166,7 +172,7 @@ TEST_CASE("only an entry that was committed before it was logged may come withou
     thin_bench b;
     chunks_before_apply checker(
         b.w, [](node_id, const content_hash&) { return false; }, [](node_id) { return false; }, {},
-        [](node_id, std::uint64_t) { return true; });
+        [](node_id, log_index, std::uint64_t) { return true; });
     checker.logged(node_id(2), log_index(2), log_index(3), /*committed=*/log_index(2));
     checker.applied(node_id(2), thin_bench::creation(2, "old"));
     CHECK(b.failed_checker().empty());
@@ -183,4 +189,15 @@ TEST_CASE("a node must not write to a file that a user reads") {
     const auto acting = b.disk.act_as(thin_bench::node);
     b.write("/.lockstep/staging", "twin", "older");
     CHECK(b.failed_checker() == (is_read ? "visible_files" : ""));
+}
+
+TEST_CASE("a user's change excuses only a chunk that the disk had, and only until it is back") {
+    thin_bench b;
+    b.chunks.has_noticed = [](time_point) { return true; };
+    const bool was_durable = GENERATE(false, true);
+    b.write("/", "f", "old", was_durable);
+    b.write("/", "f", "own");
+    CHECK(b.chunks.is_excused(thin_bench::hash("old")) == was_durable);
+    b.pack("old");
+    CHECK_FALSE(b.chunks.is_excused(thin_bench::hash("old")));
 }

@@ -94,6 +94,14 @@ says " runs (stopped by the time limit or a signal) to "
 exits 128 --scenario less.scenario --verbose
 says "  lockstep-sim --scenario less.scenario"
 
+# `all` counts its checkers, and a saved run of it has the same trace.
+exits 0 all --seeds 0..7 --shard 1/4 --check-determinism
+says "2 runs, 0 failed"
+says "Runs in which each checker judged something:"
+exits 0 all 7 --save all.scenario
+[ "$("$sim" --scenario all.scenario)" = "$said" ] || fail "a saved run of all differs"
+exits 1 all --swarm
+
 # The verdict comes first, and details only if they are asked for.
 exits 0 42 --faulty 1
 [ "${said%%$'\n'*}" = "seed 42: passed" ] && [ "$(wc -l <<<"$said")" = 3 ] || fail "42: $said"
