@@ -27,6 +27,8 @@ public:
 
     /// Call regularly, and when the configuration has changed.
     void turn(time_point now) {
+        first_turn_ = std::min(first_turn_, now);
+        has_just_started_ = now < first_turn_ + linking_max;
         if (!member_.is_leader()) return reports_.clear();
         if (core().configuration().index != seen_configuration_) {
             seen_configuration_ = core().configuration().index;
@@ -107,6 +109,9 @@ private:
     std::string waits_for_upgrade(const change_request& request) const {
         const std::uint8_t format = request.raises_format() ? shapes_log_format : members_log_format;
         if (has_changed() && present().log_format >= format) return {};
+        // A lone voter leads at once, before an older member could tell its format.
+        if (request.raises_format() && has_just_started_ && member_.reachable().size() < present().members.size())
+            return "the members to connect";
         return member_.members().waits_for_upgrade(member_.reachable(), format);
     }
 
@@ -269,6 +274,8 @@ private:
     }
 
     Member& member_;
+    time_point first_turn_ = never;
+    bool has_just_started_ = true;
     thin::map<node_id, readiness_report> reports_;
     std::string dialled_at_;  ///< where another member reaches this one
     log_index recent_commit_;
