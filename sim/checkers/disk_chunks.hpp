@@ -22,7 +22,8 @@ public:
         packs,
         content_files,   ///< in a directory `contents`
         private_copies,  ///< also in staging
-        everything,
+        everything,      ///< that a node may rely on
+        twins,           ///< no node reads their chunks
     };
     struct known_file {
         reach in = reach::everything;
@@ -115,7 +116,8 @@ private:
                 walk_own(*inode);
             else if (inode->is_directory()) walk(*inode, reach::everything);
             else if (name.starts_with("part-")) parts_.push_back(inode.get());
-            else if (in == reach::packs ? may_count(*inode) : is_of_thin_size(*inode)) read(*inode, in);
+            else if (in == reach::packs ? may_count(*inode) : is_of_thin_size(*inode))
+                read(*inode, in == reach::private_copies && name.find("twin-") != name.npos ? reach::twins : in);
         }
     }
     void walk_own(const disk_inode& directory) {
@@ -179,7 +181,7 @@ private:
     const chunked_contents& contents_;
     std::uint64_t thin_bytes_min_;
     std::map<std::uint64_t, known_file> files_;
-    map_by_hash<std::array<std::size_t, 4>> counts_;  ///< for each reach
+    map_by_hash<std::array<std::size_t, 5>> counts_;  ///< for each reach
     map_by_hash<time_point> changed_at_;              ///< by chunk, while it is excused
     std::vector<const disk_inode*> parts_;
     std::uint64_t surveys_ = 0, power_losses_ = 0, user_changes_ = 0;

@@ -38,8 +38,9 @@ public:
         if (!file.chunks.empty() && !chunks_.is_excused(file.chunks.front()) &&
             std::ranges::any_of(contents_.with(file.chunks.front()), is_needed_))
             world_.judged(checker_id::never_destroys);
+        const std::size_t own = file.in == disk_chunks::reach::twins ? 0 : 1;
         for (const content_hash& chunk : file.chunks)
-            if (chunks_.count(chunk) == 1 && !chunks_.is_excused(chunk)) check(chunk, is_pack ? "a pack" : "a file");
+            if (chunks_.count(chunk) == own && !chunks_.is_excused(chunk)) check(chunk, is_pack ? "a pack" : "a file");
     }
 
 private:

@@ -95,6 +95,7 @@ TEST_CASE("a node may remove a needed chunk only if it has another durable copy,
     SECTION("files that count for nothing") {
         b.write("/", "f", "old", /*synced=*/false);
         b.write("/.lockstep/staging", "part-1", "old");
+        b.write("/.lockstep/staging", "twin-1", "old");
         passes = false;
     }
     const auto acting = b.disk.act_as(thin_bench::node);
