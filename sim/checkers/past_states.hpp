@@ -128,7 +128,9 @@ private:
         });
         if (files.empty()) return;
         const folder::entry file = files[random_.below(files.size())];
-        if (how_.erases && goes_on_ && random_.one_in(12)) erase(node, reader, file, *tree.path_of(file.id));
+        const bool may_be_content_file = !file.manifest.empty() && is_former(file);
+        if (how_.erases && goes_on_ && random_.one_in(may_be_content_file ? 5 : 12))
+            erase(node, reader, file, *tree.path_of(file.id));
         const bool was_within_reach = is_within_reach(node, file);
         reader.open(file, [this, node, index, file, was_within_reach](history::past_content content) {
             const bool is_owed =
