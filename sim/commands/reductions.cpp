@@ -99,8 +99,8 @@ scenario draw_reduction(random_generator& random, const scenario& s) {
     scenario smaller = s;
     one_of(random, reductions)(random, smaller);
     if (to_text(smaller) == to_text(s) || random.one_in(3)) smaller.seed = random.below(seeds);
-    parsed_scenario parsed = parse_scenario(to_text(smaller));
-    return parsed.wrong.empty() ? std::move(parsed.what) : s;
+    const parsed_scenario parsed = parse_scenario(to_text(smaller));
+    return parsed.wrong.empty() ? parsed.what : s;
 }
 
 }  // namespace lockstep::sim::commands

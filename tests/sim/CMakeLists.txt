@@ -15,7 +15,7 @@ endfunction()
 
 add_sim_test("everyday;address" sim_seeds sim ${sim} --seeds ${LOCKSTEP_PLAIN_SEEDS} --swarm-seeds ${LOCKSTEP_SWARM_SEEDS} --jobs 2)
 set_tests_properties(sim_seeds PROPERTIES COST 2000)
-add_sim_test("everyday;address" sim_all sim ${sim} all --seeds ${LOCKSTEP_PLAIN_SEEDS} --jobs 2)
+add_sim_test(everyday sim_all sim ${sim} all --seeds ${LOCKSTEP_PLAIN_SEEDS} --jobs 2)
 
 # Schedules that are kept because they failed once, or are known to be hard.
 file(GLOB scenarios CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/scenarios/*.scenario)

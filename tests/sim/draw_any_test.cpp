@@ -18,7 +18,8 @@ TEST_CASE("the seeds of all draw every workload, let the features meet, and can 
         INFO(seed);
         const scenario s = draw_any(seed);
         const parsed_scenario read = parse_scenario(to_text(s));
-        REQUIRE(read.wrong == "");
+        INFO(read.wrong);
+        REQUIRE(read.wrong.empty());
         CHECK(read.what.faults == s.faults);
         CHECK(to_text(read.what) == to_text(s));
         workloads.insert(s.workload);
@@ -39,8 +40,8 @@ TEST_CASE("a fault strikes at its cue, and only then") {
         "scenario 1\nquiet\nfaulty 7s\nset inline-max 50\nat 0.4s campaign 1\nat 3s edit 2 n1 write f 100\n" + line +
         " crash it process down 9s\nat 6s expect 2 " + (strikes ? "down\n" : "follows\n"));
     INFO(line);
-    REQUIRE(read.wrong == "");
-    CHECK(simulate(read.what, {}).outcome.text == "");
+    REQUIRE(read.wrong.empty());
+    CHECK(simulate(read.what, {}).outcome.text.empty());
 }
 
 TEST_CASE("a wrong cue is refused") {
