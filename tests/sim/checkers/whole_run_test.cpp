@@ -118,7 +118,7 @@ TEST_CASE("a node may request more chunks after an answer, a reconnection or a t
         fill();
         w.run_until(w.now() + options.answer_within);
         ask(1);
-        checker.started(n1);
+        checker.started(n1, {});
         fill();
         CHECK(verdict().empty());
         ask(1);
