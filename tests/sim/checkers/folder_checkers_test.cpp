@@ -608,7 +608,7 @@ struct content_bench {
 
     world w{1};
     std::vector<content_view> views;
-    content_checker checker{[this] { return views; }};
+    content_checker checker{[this] { return views; }, {node_id(1), node_id(2), node_id(3)}};
 };
 
 }  // namespace
