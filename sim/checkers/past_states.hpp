@@ -1,7 +1,7 @@
 // Reads the history of random nodes at random times. A node's tree at an index must equal the committed tree of that
 // index, or be refused. An old content must have its hash, or be refused. Unless an option limits the history, a node
 // may refuse only:
-// - what it has never seen, and what was committed before the end of a fault of its own disk or clock;
+// - entries that it has never applied, or that were committed before the end of a fault of its own disk or clock;
 // - a thin version that no reachable node has;
 // - a version from before a purge. In some runs, this checker purges and trims.
 // Source: docs/operating/history.md.
@@ -47,7 +47,7 @@ public:
 
     /// Optional. Tells whether a node can get a version that it has seen.
     std::function<bool(node_id, const folder::entry&)> must_serve;
-    /// Optional. Tells whether a fault may have cost a node what was committed at that time.
+    /// Optional. Tells whether a fault may have cost a node the record of an entry committed at that time.
     std::function<bool(node_id, time_point)> may_forget;
     /// Optional. Called when a node reports the end of a purge, with a former content of that path.
     std::function<void(node_id, const content_hash&)> on_purged;

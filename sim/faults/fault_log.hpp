@@ -11,7 +11,7 @@
 
 namespace lockstep::sim {
 
-/// A node that is down counts as crashed, whatever has ended it.
+/// Each end of a process counts as a crash, which lasts until the next start.
 class fault_log final : public onlooker {
 public:
     using onlooker::onlooker;
