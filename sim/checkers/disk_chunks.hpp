@@ -10,6 +10,7 @@
 #include <array>
 #include <functional>
 #include <map>
+#include <set>
 #include <vector>
 
 namespace lockstep::sim {
@@ -82,8 +83,15 @@ public:
         if (disk_.actor() == sim_disk::user) ++user_changes_;
     }
     void synced(const disk_inode&) override { is_stale_ = true; }
+    /// No later process can tell that a user's bytes have missed the disk.
+    void sync_failed(const disk_inode& file) override {
+        is_stale_ = true;
+        if (!users_files_.contains(file.serial) || !is_of_thin_size(file) || file.durable == file.content) return;
+        for (const content_hash& chunk : contents_.cut(file.content).chunks) changed_at_[chunk] = never;
+    }
     void altering(const disk_inode& file, alteration how) override {
         if (disk_.actor() != sim_disk::user) return;
+        users_files_.insert(file.serial);
         if (std::max(file.content.size(), file.synced_bytes().size()) < thin_bytes_min_) return;
         const time_point at = how == alteration::decay ? never : world_.now();  // a node need never notice that
         for (const byte_view bytes : {byte_view(file.content), file.synced_bytes()})
@@ -183,6 +191,7 @@ private:
     std::map<std::uint64_t, known_file> files_;
     map_by_hash<std::array<std::size_t, 5>> counts_;  ///< for each reach
     map_by_hash<time_point> changed_at_;              ///< by chunk, while it is excused
+    std::set<std::uint64_t> users_files_;             ///< the serial numbers of the files that users have changed
     std::vector<const disk_inode*> parts_;
     std::uint64_t surveys_ = 0, power_losses_ = 0, user_changes_ = 0;
     bool is_stale_ = true;

@@ -44,6 +44,8 @@ public:
     virtual void altering(const disk_inode&, alteration) {}
     /// Called after a successful sync. The file's content, or the directory's entries, are durable.
     virtual void synced(const disk_inode&) {}
+    /// Called after a failed sync. Later syncs succeed, although only the page cache may have the content.
+    virtual void sync_failed(const disk_inode&) {}
 };
 
 enum class unmount_mode : std::uint8_t {

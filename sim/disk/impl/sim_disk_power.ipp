@@ -18,6 +18,7 @@ LOCKSTEP_DECL result<> sim_disk::sync_failing(fd f) {
     const inode_ptr inode = inode_of(f);
     if (!inode) return make_error_code(errc::invalid_argument);
     inode->sync_failed(random_, unsynced_);
+    for (disk_observer* o : observers_) o->sync_failed(*inode);
     return make_error_code(errc::io_error);
 }
 
