@@ -21,7 +21,10 @@ public:
     void started(node_id node, log_position snapshot) override {
         nodes_[node] = {std::max({snapshot.index, applied_[node], nodes_[node].told}), false, {}, {}};
     }
-    void wiped(node_id node) override { applied_.erase(node); }
+    void wiped(node_id node) override {
+        applied_.erase(node);
+        nodes_.erase(node);
+    }
 
     void said(const seen_message& m) override {
         const node_id node = m.what.from;
