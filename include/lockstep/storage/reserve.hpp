@@ -79,10 +79,11 @@ public:
         const std::uint64_t needed = std::min(bytes_max_, found.share_bytes) + std::min(use.log_bytes, room / 8);
         const std::uint64_t wanted = std::min({useful, needed, room / 4});
         while (held_bytes() > useful + piece_bytes_ && draw_on_reserve(fs_, *state)) count(*state);
-        while (held_bytes() + piece_bytes_ <= wanted) {
+        for (std::uint64_t number = 0; held_bytes() + piece_bytes_ <= wanted; ++number) {
+            if (held_.contains(std::to_string(number))) continue;
             // Leave a piece free: another job may have just removed it for its own write.
             found.is_short = found.free_bytes < 2 * piece_bytes_;
-            if (found.is_short || !add_piece(*state)) break;
+            if (found.is_short || !add_piece(*state, number)) break;
             found.free_bytes -= piece_bytes_;
         }
         return found;
@@ -123,12 +124,10 @@ private:
         }
     }
 
-    bool add_piece(directory& state) {
+    bool add_piece(directory& state, std::uint64_t number) {
         if (held_.empty()) (void)fs_.make_directory(state, reserve_name, 0700);
         auto dir = fs_.open_directory_at(state, reserve_name);
         if (!dir) return false;
-        std::uint64_t number = 0;
-        while (held_.contains(std::to_string(number))) ++number;
         const std::string name = std::to_string(number);
         auto file = fs_.open_file(*dir, name, open_mode::create_new, 0600);
         if (!file) return false;
