@@ -2,7 +2,6 @@
 #pragma once
 
 #include <lockstep/base/byte_arena.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/embed/fitting_machine.hpp>
 #include <lockstep/embed/hosted_cluster.hpp>
 #include <lockstep/embed/in_term.hpp>
@@ -238,7 +237,7 @@ private:
                                                 embed::pass_on{});
         } else {
             static_assert(std::default_initializable<value>, "the result of a read needs a default value, for errors");
-            auto slot = thin::make_shared<std::optional<value>>();
+            auto slot = std::make_shared<std::optional<value>>();
             auto reader = [run = std::move(f), slot](const void* m) mutable {
                 slot->emplace(std::invoke(run, as_machine(m)));
                 return true;

@@ -12,13 +12,13 @@
 #include <sim/machine/machine.hpp>
 #include <sim/user_machine/machine_history.hpp>
 
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/node/cluster_options.hpp>
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -166,7 +166,7 @@ private:
     };
     struct process {
         std::set<std::uint64_t> pending;
-        thin::map<call_kind, std::set<std::uint64_t>> queues;  ///< the same calls, by queue_of()
+        std::map<call_kind, std::set<std::uint64_t>> queues;  ///< the same calls, by queue_of()
         bool has_changed_command = false;
         std::size_t seen = 0;  ///< the longest history that it has shown to a caller
         bool is_stopping = false;
@@ -229,11 +229,11 @@ private:
     const machine_history& history_;
     const cluster_options options_;
     const bool is_stored_;
-    thin::deque<call> calls_;
-    thin::deque<sent_command> commands_;
-    thin::map<node_id, process> processes_;
-    thin::map<node_id, std::uint64_t> settled_;  ///< the node's calls with lower numbers can have no further effect
-    thin::map<client_id, session> sessions_;
+    std::deque<call> calls_;
+    std::deque<sent_command> commands_;
+    std::map<node_id, process> processes_;
+    std::map<node_id, std::uint64_t> settled_;  ///< the node's calls with lower numbers can have no further effect
+    std::map<client_id, session> sessions_;
     std::size_t seen_ = 0;  ///< the longest history that an answer or a linearizable read has shown
     std::size_t bytes_max_ = 0;
     std::uint64_t openings_ = 0;

@@ -5,10 +5,9 @@
 #include <sim/checker.hpp>
 #include <sim/machine/machine.hpp>
 
-#include <lockstep/base/thin_map.hpp>
-
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -22,7 +21,7 @@ public:
 
     void begins(const machine& m) { deadlines_[m.id()] = m.clock().now() + stop_timeout_; }
     void after_event(world&) override {
-        thin::erase_if(deadlines_, [this](const auto& stop) { return !has_leader_(stop.first); });
+        std::erase_if(deadlines_, [this](const auto& stop) { return !has_leader_(stop.first); });
     }
     /// `abandoned` is the number of commands that the end of the stop has left with outcome_unknown.
     void ends(const machine& m, std::uint64_t abandoned) {
@@ -37,7 +36,7 @@ private:
     world& world_;
     duration stop_timeout_;
     std::function<bool(node_id)> has_leader_;
-    thin::map<node_id, time_point> deadlines_;  ///< of the stops that have no excuse yet, on their nodes' clocks
+    std::map<node_id, time_point> deadlines_;  ///< of the stops that have no excuse yet, on their nodes' clocks
 };
 
 }  // namespace lockstep::sim

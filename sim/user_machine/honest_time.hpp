@@ -10,11 +10,10 @@
 #include <sim/machine/machine.hpp>
 #include <sim/user_machine/machine_history.hpp>
 
-#include <lockstep/base/thin_map.hpp>
-
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,7 +27,7 @@ public:
         : world_(w), machines_(machines), history_(history), readings_(machines.size()) {}
 
     /// Call for each call that carries a command, once it is made.
-    void sent(std::uint64_t command) { sent_at_.emplace(command, fastest_); }
+    void sent(std::uint64_t command) { sent_at_.try_emplace(command, fastest_); }
 
     void after_event(world&) override {
         duration gain{};
@@ -80,12 +79,12 @@ private:
     world& world_;
     const std::vector<std::unique_ptr<machine>>& machines_;
     const machine_history& history_;
-    std::vector<time_point> readings_;            ///< of each clock after the last event
-    duration fastest_{};                          ///< a clock that always runs as fast as the fastest one
-    thin::map<std::uint64_t, duration> sent_at_;  ///< `fastest_` at the first call of each command
-    duration lead_max_{};                         ///< how far the cluster's time may be ahead of `fastest_`
-    std::size_t checked_ = 0;                     ///< steps of the history
-    cluster_time now_{};                          ///< of the last of them
+    std::vector<time_point> readings_;           ///< of each clock after the last event
+    duration fastest_{};                         ///< a clock that always runs as fast as the fastest one
+    std::map<std::uint64_t, duration> sent_at_;  ///< `fastest_` at the first call of each command
+    duration lead_max_{};                        ///< how far the cluster's time may be ahead of `fastest_`
+    std::size_t checked_ = 0;                    ///< steps of the history
+    cluster_time now_{};                         ///< of the last of them
     std::optional<cluster_time> due_ = history_.next_due();
     time_point quiet_at_{};
 };

@@ -8,10 +8,9 @@
 #include <sim/checkers/onlooker.hpp>
 #include <sim/machine/machine.hpp>
 
-#include <lockstep/base/thin_map.hpp>
-
 #include <cstddef>
 #include <cstdint>
+#include <map>
 
 namespace lockstep::sim {
 
@@ -62,7 +61,7 @@ private:
         return c.rotten_bits + c.rotten_reads + c.spoiled_sectors + c.astray_writes != 0;
     }
 
-    thin::map<node_id, node_record> nodes_;
+    std::map<node_id, node_record> nodes_;
 };
 
 }  // namespace lockstep::sim

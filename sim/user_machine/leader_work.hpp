@@ -10,7 +10,7 @@
 #include <sim/user_machine/machine_history.hpp>
 #include <sim/user_machine/machine_program.hpp>
 
-#include <lockstep/base/thin_map.hpp>
+#include <map>
 
 namespace lockstep::sim {
 
@@ -92,8 +92,8 @@ private:
     const machine_site& site_;
     const raft_record& record_;
     const machine_history& history_;
-    thin::map<node_id, process> processes_;
-    thin::map<node_id, term> last_led_;
+    std::map<node_id, process> processes_;
+    std::map<node_id, term> last_led_;
     term newest_{1};
 };
 

@@ -11,11 +11,9 @@
 #include <sim/user_machine/true_reports.hpp>
 #include <sim/user_machine/watched_machine.hpp>
 
-#include <lockstep/base/thin_map.hpp>
-#include <lockstep/base/thin_shared.hpp>
-
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -95,7 +93,7 @@ private:
     static constexpr std::uint64_t repeats_max = 4;
 
     operation_ptr operation_of(const planned_operation& o) const {
-        return thin::make_shared<operation>(
+        return std::make_shared<operation>(
             operation{o.number, world_.fork("operation", o.number), o.kind != operation_kind::any});
     }
 
@@ -125,7 +123,7 @@ private:
     void use_session(const operation_ptr& op, node_id id, client& c) {
         c.is_busy = true;
         if (c.session != client_id{} && !op->random.one_in(12)) return request(op, id, c);
-        const auto opened = thin::make_shared<client_id>();
+        const auto opened = std::make_shared<client_id>();
         const continuation then = [this, op, &c, opened](error_code error) {
             c = {*opened, 0, false, std::nullopt};
             if (const node_id next = any_node(*op); !error && next != no_node) request(op, next, c);
@@ -199,7 +197,7 @@ private:
 
     /// A read of the kind `until_true` waits for the commands that any node has applied by now.
     void read(const operation_ptr& op, node_id id, read_kind kind, const continuation& then) {
-        const auto seen = thin::make_shared<std::size_t>();
+        const auto seen = std::make_shared<std::size_t>();
         const std::size_t wanted = kind == read_kind::until_true ? same_.history().size() : 0;
         const auto reader = [this, seen, wanted](const void* m) {
             const auto& copy = *static_cast<const machine_copy*>(m);
@@ -263,8 +261,8 @@ private:
     honest_time& time_;
     leader_work& leaders_;
     true_reports& reports_;
-    thin::map<std::uint64_t, client> clients_;
-    thin::map<node_id, last_calls> last_;
+    std::map<std::uint64_t, client> clients_;
+    std::map<node_id, last_calls> last_;
     std::uint64_t last_count_ = 0;
     std::set<std::uint64_t> answered_;
     bool is_stopped_ = false;

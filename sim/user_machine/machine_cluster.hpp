@@ -13,8 +13,6 @@
 #include <sim/user_machine/machine_restarts.hpp>
 #include <sim/user_machine/store/node_stores.hpp>
 
-#include <lockstep/base/thin_shared.hpp>
-
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -69,7 +67,7 @@ private:
         machine_tuning tuning = machine_tuning_of(what_.tuned.node);
         flaw_.plant(id, kind, tuning);
         if (flaw_.process_of(id).has_changed_command) promises_.has_changed_command(id);
-        auto p = thin::make_shared<machine_program>(std::move(o), kind, tuning, s, tell);
+        auto p = std::make_shared<machine_program>(std::move(o), kind, tuning, s, tell);
         // same_machine compares the states.
         p->node.on_applied = [this, id](const raft::entry& e) { applied(id, e, 0); };
         p->node.on_installed = [this, id](log_position at) {

@@ -9,11 +9,10 @@
 #include <sim/members/unfinished_change.hpp>
 #include <sim/user_machine/machine_program.hpp>
 
-#include <lockstep/base/thin_deque.hpp>
-
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <string>
 #include <utility>
@@ -168,7 +167,7 @@ private:
     random_generator random_;
     node_id last_;  ///< the last computer that is a founder or was switched on
     node_id empty_founder_;
-    thin::deque<member_change> waiting_;
+    std::deque<member_change> waiting_;
     std::uint64_t ended_ = 0;  ///< the number of the first waiting change; answers to earlier ones are ignored
     time_point due_{};
     bool is_looking_ = false;

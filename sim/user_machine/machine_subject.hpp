@@ -5,7 +5,6 @@
 #include <sim/user_machine/value_comparison.hpp>
 
 #include <lockstep/base/random.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/machine/calls.hpp>
 #include <lockstep/machine/replicable.hpp>
 
@@ -84,7 +83,7 @@ bool agrees(const shared_bytes& old, std::uint32_t version, const shared_bytes& 
 
 template <replicable M>
 drawn_command erased(typename M::command drawn) {
-    const auto command = thin::make_shared<const typename M::command>(std::move(drawn));
+    const auto command = std::make_shared<const typename M::command>(std::move(drawn));
     const std::uint32_t version = version_of<M>(*command);
     byte_sink bytes;
     archives::write_value(bytes, *command, version);

@@ -6,11 +6,10 @@
 #include <sim/user_machine/machine_program.hpp>
 #include <sim/user_machine/same_machine.hpp>
 
-#include <lockstep/base/thin_map.hpp>
-
 #include <algorithm>
 #include <cstdint>
 #include <limits>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -150,8 +149,8 @@ private:
     const time_point end_;  ///< of the faults
     node_id victim_;
     time_point begins_at_{};
-    thin::map<node_id, time_point> upgraded_at_;
-    thin::map<node_id, process> processes_;
+    std::map<node_id, time_point> upgraded_at_;
+    std::map<node_id, process> processes_;
     std::set<node_id> have_told_;                                     ///< the shapes of the newest version
     std::size_t first_wrong_ = no_command, last_wrong_ = no_command;  ///< counted in commands of the history
 };

@@ -9,8 +9,6 @@
 #include <sim/user_machine/machine_history.hpp>
 #include <sim/user_machine/machine_program.hpp>
 
-#include <lockstep/base/thin_map.hpp>
-
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -150,7 +148,7 @@ private:
     const machine_site& site_;
     const machine_history& history_;
     random_generator random_;
-    thin::map<node_id, process> processes_;
+    std::map<node_id, process> processes_;
 };
 
 }  // namespace lockstep::sim

@@ -146,6 +146,7 @@ TEST_CASE("the rules refuse an include that points up or sideways", "[layers][ru
     CHECK(bad("sim/a.hpp", "lockstep/http/server.hpp"));
     CHECK(bad("sim/a.hpp", "sim/commands/commands.hpp"));
     CHECK(bad("sim/a.hpp", "sys/wait.h"));
+    CHECK(bad("sim/a.hpp", "lockstep/base/thin_map.hpp"));
     CHECK_FALSE(bad("sim/commands/a.cpp", "sim/simulation.hpp"));
     CHECK_FALSE(bad("sim/commands/a.cpp", "sys/wait.h"));
     CHECK(bad("include/lockstep/new_area/a.hpp", "vector"));

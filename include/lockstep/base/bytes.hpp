@@ -2,7 +2,6 @@
 #pragma once
 
 #include <lockstep/base/assert.hpp>
-#include <lockstep/base/thin_shared.hpp>
 
 #include <cstddef>
 #include <cstring>
@@ -40,7 +39,7 @@ public:
     shared_bytes() = default;
     /// Takes ownership of the buffer without copying it.
     explicit shared_bytes(byte_buffer buffer) {
-        auto owner = thin::make_shared<const byte_buffer>(std::move(buffer));
+        auto owner = std::make_shared<const byte_buffer>(std::move(buffer));
         view_ = byte_view(*owner);
         owner_ = std::move(owner);
     }
@@ -75,8 +74,8 @@ private:
     /// Replaces the bytes with `size` new ones, and returns them to be filled.
     std::span<std::byte> allocate(std::size_t size) {
         if (size == 0) return {};
-        auto block = thin::cell::with_room(size, 1);
-        const std::span room(static_cast<std::byte*>(block->room()), size);
+        auto block = std::make_shared_for_overwrite<std::byte[]>(size);
+        const std::span room(block.get(), size);
         owner_ = std::move(block);
         view_ = room;
         return room;

@@ -1,8 +1,6 @@
 // Lets an object hand out callbacks that may outlive it.
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
-
 #include <memory>
 #include <utility>
 
@@ -25,13 +23,13 @@ public:
     }
     void end() noexcept { token_.reset(); }
     /// Starts a new lifetime. All callbacks that guard() returned earlier are disabled.
-    void begin_anew() { token_ = thin::make_shared<const int>(0); }
+    void begin_anew() { token_ = std::make_shared<const int>(0); }
     /// Returns a pointer that expires when the lifetime ends. Check it after a call that may destroy or
     /// close the owner.
     std::weak_ptr<const int> watch() const noexcept { return token_; }
 
 private:
-    std::shared_ptr<const int> token_ = thin::make_shared<const int>(0);
+    std::shared_ptr<const int> token_ = std::make_shared<const int>(0);
 };
 
 }  // namespace lockstep

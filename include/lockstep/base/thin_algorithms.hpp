@@ -1,4 +1,4 @@
-// Standard algorithms that instantiate fewer functions for each call. See docs/decisions/0009-separate-compilation.md.
+// Deprecated: use std::visit and std::erase_if.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,4 @@
-// thin::deque: the part of std::deque that the node's queues use. All its types share the code that manages blocks.
-// See docs/decisions/0009-separate-compilation.md.
+// Deprecated: use std::deque.
 #pragma once
 
 #include <lockstep/base/assert.hpp>

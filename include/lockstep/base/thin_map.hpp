@@ -1,5 +1,4 @@
-// thin::map: the part of std::map that the node uses. All its types share the code of one red-black tree, which is
-// that of Boost.Intrusive. See docs/decisions/0009-separate-compilation.md.
+// Deprecated: use std::map.
 #pragma once
 
 #include <lockstep/base/assert.hpp>

@@ -1,5 +1,4 @@
-// thin::make_shared: like std::make_shared, but all types share the code of one control block. See
-// docs/decisions/0009-separate-compilation.md.
+// Deprecated: use std::make_shared.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,6 @@
 // The `runtime` concept: the clock, timers, event loop, background jobs and random numbers of one node.
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 
@@ -72,11 +71,11 @@ void offload_tasks(Runtime& rt, lane l, task job, task done, job_length length) 
 template <class Runtime, class Job, class Done>
 void offload(Runtime& rt, lane l, Job job, Done done, job_length length = job_length::any) {
     using value = std::remove_const_t<decltype(job())>;
-    std::shared_ptr<thin::cell> slot = thin::cell::with_room(sizeof(value), alignof(value));
+    const auto slot = std::make_shared<std::optional<value>>();
     offload_tasks(
-        rt, l, [slot, job = static_cast<Job&&>(job)]() mutable { slot->template emplace<value>(job()); },
-        [slot, done = static_cast<Done&&>(done)]() mutable {
-            if (void* const made = slot->object()) done(std::move(*static_cast<value*>(made)));
+        rt, l, [slot, job = std::move(job)]() mutable { slot->emplace(job()); },
+        [slot, done = std::move(done)]() mutable {
+            if (*slot) done(std::move(**slot));
         },
         length);
 }

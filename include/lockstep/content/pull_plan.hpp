@@ -5,7 +5,6 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/sha256.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/content/chunk.hpp>
 #include <lockstep/content/peer_window.hpp>
@@ -13,6 +12,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <span>
 #include <utility>
@@ -27,7 +27,7 @@ struct pull_query {
     friend bool operator==(const pull_query&, const pull_query&) = default;
 };
 
-using chunks_by_hash = thin::map<content_hash, shared_bytes>;
+using chunks_by_hash = std::map<content_hash, shared_bytes>;
 
 /// Hashes the chunks of an answer, and leaves out the empty ones. Slow: call it in a job.
 inline chunks_by_hash by_hash(const std::vector<shared_bytes>& chunks) {
@@ -46,14 +46,14 @@ public:
     /// Marks a chunk as wanted, and increments its reference count. Node `source` probably has the chunk and is
     /// asked first. A new chunk that `is_urgent` is requested before all that are not.
     void want(const chunk_ref& chunk, node_id source, bool is_urgent = false) {
-        auto [at, fresh] = wanted_.emplace(chunk.hash);
+        auto [at, fresh] = wanted_.try_emplace(chunk.hash);
         item& wanted = at->second;
         ++wanted.reasons;
         if (source != no_node) wanted.source = source;
         if (!fresh) return;
         wanted.chunk = chunk;
         wanted.order = (is_urgent ? 0 : ordinary_orders) + next_order_++;
-        open_.emplace(wanted.order, chunk.hash);
+        open_.try_emplace(wanted.order, chunk.hash);
         bytes_ += chunk.bytes;
     }
     /// Undoes one want(). When the reference count reaches 0, the chunk is forgotten.
@@ -157,7 +157,7 @@ public:
     /// Returns the queries to send now. Chunks that have been wanted longest come first.
     std::vector<pull_query> take_queries(time_point now) {
         expire(now);
-        thin::map<node_id, pull_query> filling;
+        std::map<node_id, pull_query> filling;
         std::vector<pull_query> out;
         retry_at_ = never;
         for (auto at = open_.begin(); at != open_.end() && has_room(filling);) {
@@ -207,8 +207,8 @@ private:
         std::size_t reasons = 0;
         node_id source;
         progress state = progress::open;
-        std::uint64_t asked = 0;                ///< id of the query that requests the chunk; 0 if none
-        thin::map<node_id, absence> absent_at;  ///< peers that lacked the chunk
+        std::uint64_t asked = 0;               ///< id of the query that requests the chunk; 0 if none
+        std::map<node_id, absence> absent_at;  ///< peers that lacked the chunk
     };
     struct peer_state {
         std::set<std::uint64_t> queries;
@@ -230,7 +230,7 @@ private:
     /// How many queries that were given up are remembered, for the sake of late answers.
     static constexpr std::size_t given_up_max = 256;
     static constexpr std::uint64_t ordinary_orders = std::uint64_t{1} << 63;  ///< urgent chunks have lower ones
-    using filling_queries = thin::map<node_id, pull_query>;
+    using filling_queries = std::map<node_id, pull_query>;
 
     /// Records that the peer lacks the chunk, and backs off exponentially before asking that peer again.
     void mark_absent(item& wanted, node_id from, time_point now) {
@@ -293,7 +293,8 @@ private:
         }
         peer_state& peer = peers_[to];
         peer.queries.insert(query.id);
-        queries_.emplace(query.id, sent_query{to, query.chunks, peer.window.asked(bytes, now), now + timeout_of(peer)});
+        queries_.try_emplace(query.id,
+                             sent_query{to, query.chunks, peer.window.asked(bytes, now), now + timeout_of(peer)});
         out.push_back(std::move(query));
     }
 
@@ -330,21 +331,21 @@ private:
     void reopen(item& wanted) {
         wanted.state = progress::open;
         wanted.asked = 0;
-        open_.emplace(wanted.order, wanted.chunk.hash);
+        open_.try_emplace(wanted.order, wanted.chunk.hash);
     }
 
-    void erase(thin::map<content_hash, item>::iterator at) {
+    void erase(std::map<content_hash, item>::iterator at) {
         bytes_ -= at->second.chunk.bytes;
         open_.erase(at->second.order);
         wanted_.erase(at);
     }
 
     pull_options options_;
-    thin::map<content_hash, item> wanted_;
-    thin::map<std::uint64_t, content_hash> open_;  // wanted chunks that are not requested yet, in order
-    thin::map<node_id, peer_state> peers_;
-    thin::map<std::uint64_t, sent_query> queries_;
-    thin::map<std::uint64_t, sent_query> given_up_;
+    std::map<content_hash, item> wanted_;
+    std::map<std::uint64_t, content_hash> open_;  // wanted chunks that are not requested yet, in order
+    std::map<node_id, peer_state> peers_;
+    std::map<std::uint64_t, sent_query> queries_;
+    std::map<std::uint64_t, sent_query> given_up_;
     std::uint64_t next_order_ = 1;
     std::uint64_t next_query_ = 1;
     std::uint64_t bytes_ = 0;

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <lockstep/base/config.hpp>
-#include <lockstep/base/thin_deque.hpp>
 
 #include <boost/asio/any_io_executor.hpp>
 
+#include <deque>
 #include <memory>
 #include <mutex>
 
@@ -43,7 +43,7 @@ LOCKSTEP_DECL void post_delivery(const boost::asio::any_io_executor& to, deliver
 class delivery_queue : public std::enable_shared_from_this<delivery_queue> {
 public:
     /// Empties `batch`. `to` may be a part of a delivery.
-    LOCKSTEP_DECL void add(const boost::asio::any_io_executor& to, thin::deque<delivery::ready>& batch);
+    LOCKSTEP_DECL void add(const boost::asio::any_io_executor& to, std::deque<delivery::ready>& batch);
 
 private:
     struct turn;
@@ -51,7 +51,7 @@ private:
     LOCKSTEP_DECL void take_turn(const boost::asio::any_io_executor* on);
 
     std::mutex mutex_;
-    thin::deque<delivery::ready> waiting_;
+    std::deque<delivery::ready> waiting_;
     bool has_turn_ = false;  ///< a turn is posted, and has not begun
 };
 

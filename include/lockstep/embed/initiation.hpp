@@ -1,7 +1,6 @@
 // Turns an Asio completion handler into a call, and hands the call to the node's thread.
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/embed/call.hpp>
 #include <lockstep/embed/node_host.hpp>
 
@@ -199,7 +198,7 @@ struct initiation {
     template <class Handler, class Begin, class Finish>
     void operator()(Handler&& handler, Begin begin, Finish finish) const {
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
-        auto pending = thin::make_shared<handler_call<Values...>>();
+        auto pending = std::make_shared<handler_call<Values...>>();
         pending->adopt(handler_operation<std::decay_t<Handler>, Begin, Finish, Values...>::make(
             std::forward<Handler>(handler), std::move(begin), std::move(finish), executor, *host));
         if (slot.is_connected()) slot.assign(canceller{host, pending});

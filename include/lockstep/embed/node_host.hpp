@@ -2,8 +2,6 @@
 #pragma once
 
 #include <lockstep/base/config.hpp>
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/embed/call.hpp>
 #include <lockstep/embed/delivery.hpp>
 #include <lockstep/embed/hosted_node.hpp>
@@ -12,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -84,8 +83,8 @@ private:
     LOCKSTEP_DECL void free_node();
     LOCKSTEP_DECL void finish();
 
-    const std::shared_ptr<delivery_queue> deliveries_ = thin::make_shared<delivery_queue>();
-    thin::deque<delivery::ready> completed_;  ///< in this turn of the loop
+    const std::shared_ptr<delivery_queue> deliveries_ = std::make_shared<delivery_queue>();
+    std::deque<delivery::ready> completed_;  ///< in this turn of the loop
     const boost::asio::any_io_executor* completed_for_ = nullptr;
     node_factory make_;
     report_handler reports_;
@@ -93,10 +92,10 @@ private:
     phase phase_ = phase::idle;
     error_code cause_;
     call_ptr<> starter_;
-    thin::deque<call_ptr<>> stoppers_;
-    thin::deque<call_ptr<>> awaiting_end_;
+    std::deque<call_ptr<>> stoppers_;
+    std::deque<call_ptr<>> awaiting_end_;
     std::vector<task_type> spare_inbox_;  ///< empty; it only keeps its memory
-    thin::deque<watcher> watchers_;       ///< a timer is pending exactly if this is not empty
+    std::deque<watcher> watchers_;        ///< a timer is pending exactly if this is not empty
 
     mutable std::mutex mutex_;
     std::unique_ptr<asio_runtime> runtime_;  ///< other threads use it, and this one resets it, only under mutex_

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/machine/batch_timer.hpp>
 #include <lockstep/machine/machine_state.hpp>
 #include <lockstep/snapshot/kept_snapshot.hpp>
@@ -52,7 +51,7 @@ public:
     ~applied_machine() { stop(); }
 
     std::shared_ptr<machine_state> fresh_state() const {
-        return thin::make_shared<machine_state>(kind_, digest_interval_);
+        return std::make_shared<machine_state>(kind_, digest_interval_);
     }
     std::shared_ptr<const stop_flag> stopping() const noexcept { return stop_; }
 
@@ -227,7 +226,7 @@ private:
     std::uint64_t digest_interval_;
     unique_function<void(applied_batch)> batch_applied_;
     std::shared_ptr<machine_state> state_;  ///< after begin(), only jobs of the lane may access the state
-    std::shared_ptr<stop_flag> stop_ = thin::make_shared<stop_flag>(false);
+    std::shared_ptr<stop_flag> stop_ = std::make_shared<stop_flag>(false);
     installed_state at_start_;
     cluster_origin origin_;
     std::vector<raft::entry> queued_;  ///< bounded by raft::options::apply_bytes_max

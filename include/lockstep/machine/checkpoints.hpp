@@ -5,13 +5,12 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/thin_algorithms.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/machine/applied_machine.hpp>
 #include <lockstep/machine/checkpoint_format.hpp>
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <set>
 #include <stdexcept>
@@ -55,7 +54,7 @@ public:
         auto job = [store = store_](machine_state& state) -> opened {
             const auto found = store.open();
             if (!found) return {{found.error(), found.error().message()}};
-            lease current = thin::make_shared<const std::uint64_t>(found->current);
+            lease current = std::make_shared<const std::uint64_t>(found->current);
             storage_error failure = state.open(store.path_of(*current), current);
             return {std::move(failure), state.stored(), std::move(current), found->highest};
         };
@@ -101,7 +100,7 @@ public:
 
     /// Removes the directories that nothing uses. Precondition: open() has succeeded.
     void turn() {
-        const bool has_unused = thin::erase_if(leases_, [](const auto& known) { return known.expired(); }) != 0;
+        const bool has_unused = std::erase_if(leases_, [](const auto& known) { return known.expired(); }) != 0;
         if (std::exchange(has_swept_, true) && !has_unused) return;
         std::set<std::uint64_t> in_use;
         for (const auto& known : leases_)
@@ -131,7 +130,7 @@ private:
     }
 
     lease new_lease() {
-        lease number = thin::make_shared<const std::uint64_t>(next_number_++);
+        lease number = std::make_shared<const std::uint64_t>(next_number_++);
         leases_.push_back(number);
         return number;
     }
@@ -152,7 +151,7 @@ private:
 
     void finish_copy(log_position at, const lease& number, checkpoint_rest rest,
                      unique_function<void(made_checkpoint)> done) {
-        auto job = [files = thin::make_shared<reader_type>(store_, number), path = store_.path_of_new(*number), at,
+        auto job = [files = std::make_shared<reader_type>(store_, number), path = store_.path_of_new(*number), at,
                     number, trial = machine_.fresh_state(), finish = std::move(rest),
                     stop = machine_.stopping()]() mutable -> made_checkpoint {
             storage_error failure = run_guarded([&] {
@@ -171,7 +170,7 @@ private:
     applied_machine<Member, Runtime>& machine_;
     Runtime& rt_;
     store_type store_;
-    thin::deque<std::weak_ptr<const std::uint64_t>> leases_;
+    std::deque<std::weak_ptr<const std::uint64_t>> leases_;
     std::uint64_t next_number_ = 1;
     std::shared_ptr<std::atomic<bool>> waits_ = std::make_shared<std::atomic<bool>>(false);
     bool has_swept_ = false;

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <lockstep/base/assert.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/machine/calls.hpp>
 
 #include <cstdint>
@@ -26,7 +25,7 @@ public:
         while (!by_use_.empty() && by_use_.size() >= sessions_max)
             sessions_.erase(by_use_.extract(by_use_.begin()).mapped());
         sessions_[client_id(at.value)].used_at = at;
-        by_use_.emplace(at, client_id(at.value));
+        by_use_.try_emplace(at, client_id(at.value));
     }
 
     standing take(log_index at, const request_id& request) {
@@ -34,7 +33,7 @@ public:
         if (found == sessions_.end()) return standing::unknown;
         session& s = found->second;
         by_use_.erase(std::exchange(s.used_at, at));
-        by_use_.emplace(at, request.client);
+        by_use_.try_emplace(at, request.client);
         if (s.answer.index == log_index{} || request.number > s.number) return standing::next;
         return request.number == s.number ? standing::repeated : standing::stale;
     }
@@ -75,7 +74,7 @@ public:
     void load(Archive& ar) {
         ar(sessions_);
         by_use_.clear();
-        for (const auto& [client, s] : sessions_) by_use_.emplace(s.used_at, client);
+        for (const auto& [client, s] : sessions_) by_use_.try_emplace(s.used_at, client);
     }
 
 private:
@@ -91,7 +90,7 @@ private:
     };
 
     std::map<client_id, session> sessions_;
-    thin::map<log_index, client_id> by_use_;
+    std::map<log_index, client_id> by_use_;
 };
 
 }  // namespace lockstep

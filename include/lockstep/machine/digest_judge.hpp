@@ -3,7 +3,6 @@
 // reload_trial shows that a load changes nothing. A machine on disk gets no trial: it stops, and keeps its files.
 #pragma once
 
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/machine/applied_machine.hpp>
@@ -13,6 +12,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <optional>
 #include <string>
 
@@ -102,7 +102,7 @@ private:
     applied_machine<Member, Runtime>& machine_;
     Runtime& rt_;
     const duration withhold_time_max_;
-    thin::deque<log_index> confirmed_;  ///< the newest windows in which a reloaded copy behaved like the machine
+    std::deque<log_index> confirmed_;  ///< the newest windows in which a reloaded copy behaved like the machine
     bool has_reported_trial_ = false;
     time_point stop_at_ = never;
     std::optional<time_point> withholds_until_;

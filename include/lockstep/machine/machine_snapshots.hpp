@@ -7,7 +7,6 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/machine/applied_machine.hpp>
 #include <lockstep/machine/checkpoints.hpp>
@@ -146,7 +145,7 @@ private:
     }
 
     void spool(unique_function<void(byte_sink&)> frozen, machine_snapshot& into, saved_handler done) {
-        auto file = thin::make_shared<spool_type>(fs_);
+        auto file = std::make_shared<spool_type>(fs_);
         auto job = [file, write = std::move(frozen), directory = options_.directory, piece_bytes = options_.piece_bytes,
                     stop = state_.stopping()] {
             const auto append = [&](byte_view piece) {

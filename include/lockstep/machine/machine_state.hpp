@@ -7,7 +7,6 @@
 
 #include <lockstep/base/byte_arena.hpp>
 #include <lockstep/base/config.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/machine/any_machine.hpp>
@@ -23,6 +22,7 @@
 #include <lockstep/raft/entry.hpp>
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <set>
@@ -58,8 +58,8 @@ struct applied_batch {
     std::vector<own_command> own;
     std::vector<digest_report> digests;  ///< of the windows before the first mark
     std::uint32_t version_reached = 1;
-    storage_error failure;              ///< `detail` is the message with which the node stops
-    thin::deque<ended_window> windows;  ///< from the first mark on
+    storage_error failure;             ///< `detail` is the message with which the node stops
+    std::deque<ended_window> windows;  ///< from the first mark on
     mark_state marks;
     std::uint64_t commands = 0;  ///< calls of the machine's apply()
 };

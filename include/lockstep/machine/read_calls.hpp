@@ -5,15 +5,15 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/machine/calls.hpp>
 #include <lockstep/machine/machine_state.hpp>
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -37,7 +37,7 @@ public:
         if (calls_.size() >= reads_max_) return done(errc::would_block);
         const timer_id timer =
             deadline == never ? 0 : rt_.schedule(deadline, [this, ticket] { give_up(ticket, errc::timed_out); });
-        calls_.emplace(ticket, call{kind, std::move(reader), timer, std::move(done)});
+        calls_.try_emplace(ticket, call{kind, std::move(reader), timer, std::move(done)});
         (kind == read_kind::linearizable ? unconfirmed_ : ready_).insert(ticket);
         member_.turn_soon();
     }
@@ -81,7 +81,7 @@ public:
     /// Gives the readers that are ready to the lane.
     void run_ready() {
         if (ready_.empty()) return;
-        thin::deque<reading> batch;
+        std::deque<reading> batch;
         for (const std::uint64_t ticket : std::exchange(ready_, {})) {
             call& c = calls_.at(ticket);
             batch.push_back({ticket, c.kind, std::move(c.reader)});
@@ -91,7 +91,7 @@ public:
             if (note && std::ranges::any_of(readings, &reading::shows_local_state)) note(state.position());
             return std::move(readings);
         };
-        machine_.run(std::move(job), [this](thin::deque<reading> readings) {
+        machine_.run(std::move(job), [this](std::deque<reading> readings) {
             for (reading& r : readings) has_read(r);
         });
     }
@@ -135,8 +135,8 @@ private:
     Machine& machine_;
     Runtime& rt_;
     const std::size_t reads_max_;
-    thin::map<std::uint64_t, call> calls_;  ///< by ticket
-    std::set<std::uint64_t> unconfirmed_;   ///< linearizable reads that need a read barrier
+    std::map<std::uint64_t, call> calls_;  ///< by ticket
+    std::set<std::uint64_t> unconfirmed_;  ///< linearizable reads that need a read barrier
     std::set<std::uint64_t> ready_;
     std::set<std::uint64_t> asleep_;  ///< reads that wait for a change of the state
     std::function<void(log_position)> note_shown_;

@@ -3,13 +3,13 @@
 #pragma once
 
 #include <lockstep/base/random.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/machine/archives.hpp>
 #include <lockstep/machine/command_shape.hpp>
 
 #include <algorithm>
 #include <concepts>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <type_traits>
@@ -205,8 +205,8 @@ private:
     command_shape parts_;
     std::uint64_t hash_ = 0;
     token last_ = 0;
-    thin::deque<const void*> entered_;                          ///< the enclosing types, or the shared objects so far
-    thin::deque<std::pair<const void*, std::size_t>> unknown_;  ///< variants and their alternatives that `known_` lacks
+    std::deque<const void*> entered_;                          ///< the enclosing types, or the shared objects so far
+    std::deque<std::pair<const void*, std::size_t>> unknown_;  ///< variants and their alternatives that `known_` lacks
     bool walks_value_ = false;
     bool uses_unknown_ = false;
 };

@@ -3,11 +3,11 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/raft/progress.hpp>
 
 #include <chrono>
+#include <map>
 
 namespace lockstep {
 
@@ -37,7 +37,7 @@ private:
         log_index match;
         time_point progressed_at{};
     };
-    thin::map<node_id, taker> takers_;
+    std::map<node_id, taker> takers_;
 };
 
 }  // namespace lockstep

@@ -3,11 +3,11 @@
 #pragma once
 
 #include <lockstep/base/checksum.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/machine/snapshot_source.hpp>
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -78,7 +78,7 @@ private:
     FileSystem& fs_;
     std::optional<typename FileSystem::directory> directory_;
     std::optional<typename FileSystem::file> file_;
-    thin::deque<piece> pieces_;  ///< not read yet
+    std::deque<piece> pieces_;  ///< not read yet
     std::uint64_t size_ = 0;
     std::uint64_t synced_ = 0;
     std::uint64_t read_ = 0;

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/codec/node_messages.hpp>
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 
@@ -20,7 +20,7 @@ enum class digest_verdict : std::uint8_t {
 
 struct digest_finding {
     machine_digest mine;
-    thin::map<node_id, log_index> differing{};  ///< with machine_digest::loaded of each
+    std::map<node_id, log_index> differing{};  ///< with machine_digest::loaded of each
     digest_verdict verdict = digest_verdict::upheld;
 };
 
@@ -42,7 +42,7 @@ public:
         const auto digests = said_.find(index);
         if (digests == said_.end() || !digests->second.contains(self)) return std::nullopt;
         digest_finding found{digests->second.at(self)};
-        thin::map<std::uint64_t, std::size_t> votes, trusted_votes;
+        std::map<std::uint64_t, std::size_t> votes, trusted_votes;
         for (const auto& [node, theirs] : digests->second) {
             if (theirs.digest == found.mine.digest) continue;
             found.differing[node] = theirs.loaded;
@@ -57,7 +57,7 @@ public:
     }
 
 private:
-    thin::map<log_index, thin::map<node_id, machine_digest>> said_;
+    std::map<log_index, std::map<node_id, machine_digest>> said_;
 };
 
 }  // namespace lockstep

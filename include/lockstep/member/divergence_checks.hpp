@@ -75,7 +75,7 @@ public:
     }
     /// A restarted peer has lost the state that differed.
     void connected(const hello& peer) {
-        thin::erase_if(peers_, [this](const auto& known) { return !is_member(known.first); });
+        std::erase_if(peers_, [this](const auto& known) { return !is_member(known.first); });
         if (peers_[peer.node].run != peer.run) peers_[peer.node] = {peer.run, std::nullopt};
     }
 
@@ -137,7 +137,7 @@ private:
 
     Member& member_;
     digest_watch digests_;
-    thin::map<node_id, peer_state> peers_;
+    std::map<node_id, peer_state> peers_;
     log_index loaded_;  ///< of this node's newest digest
     log_index first_difference_;
     bool is_condemned_ = false;

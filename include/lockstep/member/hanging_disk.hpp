@@ -2,7 +2,6 @@
 // on, so the node would look well to its peers and to monitoring.
 #pragma once
 
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/runtime.hpp>
@@ -10,6 +9,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -70,7 +70,7 @@ private:
         bool hangs() const noexcept { return still_for >= hang_after; }
     };
 
-    thin::deque<watched> lanes_;
+    std::deque<watched> lanes_;
     time_point looked_at_{};
 };
 

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
@@ -446,7 +445,7 @@ private:
         if (callbacks_.install)
             callbacks.install = [this](const raft::install_request& wanted) { callbacks_.install(wanted); };
         callbacks.event = [this](const raft::event& e) {
-            if (!stopped_) thin::visit([this](const auto& x) { this->on(x); }, e);
+            if (!stopped_) std::visit([this](const auto& x) { this->on(x); }, e);
         };
         callbacks.fatal = [this](const storage_error& e) { fail_writing_log(e); };
         callbacks.damaged = [this](const storage_error& e) {

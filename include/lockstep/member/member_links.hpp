@@ -1,7 +1,6 @@
 // A member's transport: where it listens, which peers it links, and when each of them was last heard.
 #pragma once
 
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/member/changes/invitations.hpp>
@@ -12,6 +11,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -138,7 +138,7 @@ public:
         std::vector<node_id> sending;
         for (const node_id peer : linked_) {
             if (transport_.is_connected(peer, channel::control)) unconnected_since_.erase(peer);
-            else unconnected_since_.emplace(peer, reported_at_);
+            else unconnected_since_.try_emplace(peer, reported_at_);
             if (members.is_voter(peer)) longest = std::max(longest, round_trip(peer));
             if (arriving_at(peer) > since) sending.push_back(peer);
         }
@@ -166,9 +166,9 @@ private:
     const member_options& options_;
     typename P::runtime& rt_;
     typename P::transport transport_;
-    std::set<node_id> linked_;              ///< the peers, as the transport has them
-    thin::map<node_id, time_point> heard_;  ///< time of the last valid message from each peer
-    thin::map<node_id, time_point> unconnected_since_;
+    std::set<node_id> linked_;             ///< the peers, as the transport has them
+    std::map<node_id, time_point> heard_;  ///< time of the last valid message from each peer
+    std::map<node_id, time_point> unconnected_since_;
     time_point started_at_{};
     time_point reported_at_{};
     duration reported_round_trip_{};

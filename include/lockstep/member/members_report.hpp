@@ -1,8 +1,6 @@
 // Describes the members of a cluster for the operator.
 #pragma once
 
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/member/changes/member_progress.hpp>
 #include <lockstep/member/member_change.hpp>
 #include <lockstep/member/node_names.hpp>
@@ -11,6 +9,8 @@
 #include <algorithm>
 #include <bit>
 #include <cstddef>
+#include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -54,7 +54,7 @@ inline int tolerated_failures(const std::vector<const member_status*>& working, 
 namespace detail {
 
 /// The standings of this node, and of the members that are connected to it.
-using standing_map = thin::map<node_id, std::optional<member_standing>>;
+using standing_map = std::map<node_id, std::optional<member_standing>>;
 
 inline void describe_links(member_status& member, node_id self, const standing_map& connected) {
     if (!connected.contains(member.id)) return;
@@ -79,7 +79,7 @@ inline void add_reported_witness(const raft::configuration& c, standing_map& con
 /// Returns how many of these voters may fail, and marks those that are needed.
 inline int judge_voters(const raft::voter_set& voters, const standing_map& connected, std::vector<member_status>& all) {
     std::vector<const member_status*> working;
-    thin::deque<member_status*> failed;
+    std::deque<member_status*> failed;
     for (member_status& member : all) {
         if (!voters.contains(member.id)) continue;
         const auto said = connected.find(member.id);

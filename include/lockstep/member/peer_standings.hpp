@@ -2,7 +2,6 @@
 // A report also tells a voter what its disk is known to have stored, which reveals a rollback (rollback_watch.hpp).
 #pragma once
 
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
@@ -11,6 +10,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -100,7 +100,7 @@ private:
     }
 
     Member& member_;
-    thin::map<node_id, reporting_peer> peers_;
+    std::map<node_id, reporting_peer> peers_;
     member_standing told_;
     time_point repeat_at_{};
 };

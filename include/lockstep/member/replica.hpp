@@ -5,8 +5,6 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
-#include <lockstep/base/thin_algorithms.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/member/commands/undecided_commands.hpp>
@@ -99,7 +97,7 @@ public:
     /// `done(false, …)` if no leader confirmed the commit index: try again.
     void read_barrier(unique_function<void(bool ok, log_index index)> done) {
         const std::uint64_t id = ++next_read_;
-        asked_.emplace(id, std::move(done));
+        asked_.try_emplace(id, std::move(done));
         step(raft::input::read_barrier{id});
     }
 
@@ -119,7 +117,7 @@ private:
         else if (auto* m = std::get_if<raft::message>(&in))
             if (auto* forwarded = std::get_if<raft::forwarded_proposal>(&m->body)) commands = &forwarded->commands;
         if (!commands) return true;
-        const auto left_out = thin::erase_if(*commands, [&](const shared_bytes& c) { return undecided_.contains(c); });
+        const auto left_out = std::erase_if(*commands, [&](const shared_bytes& c) { return undecided_.contains(c); });
         sometimes(probe::repeated_command_not_taken, left_out != 0);
         return left_out == 0 || !commands->empty();
     }
@@ -220,7 +218,7 @@ private:
         auto done = std::move(at->second);
         asked_.erase(at);
         if (!result.ok) return done(false, result.index);
-        confirmed_.emplace({result.index, result.id}, std::move(done));
+        confirmed_.try_emplace({result.index, result.id}, std::move(done));
     }
 
     void serve_reads() {
@@ -245,8 +243,8 @@ private:
     raft::core core_;
     replica_callbacks callbacks_;
     undecided_commands undecided_;  // used only if callbacks_.numbered is set
-    thin::map<std::uint64_t, unique_function<void(bool, log_index)>> asked_;
-    thin::map<std::pair<log_index, std::uint64_t>, unique_function<void(bool, log_index)>>
+    std::map<std::uint64_t, unique_function<void(bool, log_index)>> asked_;
+    std::map<std::pair<log_index, std::uint64_t>, unique_function<void(bool, log_index)>>
         confirmed_;  // by index and id
     duration_histogram sync_durations_;
     std::uint64_t next_read_ = 0;

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/codec/member_messages.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/raft/core.hpp>
@@ -10,6 +9,7 @@
 #include <lockstep/raft/progress.hpp>
 
 #include <algorithm>
+#include <map>
 #include <variant>
 
 namespace lockstep {
@@ -66,7 +66,7 @@ private:
     /// follower acknowledged the entries.
     static constexpr unsigned refusals_believed = 3;
 
-    thin::map<node_id, unsigned> refusals_;  ///< consecutive rejections that contradict an earlier acknowledgement
+    std::map<node_id, unsigned> refusals_;  ///< consecutive rejections that contradict an earlier acknowledgement
 };
 
 }  // namespace lockstep

@@ -4,8 +4,6 @@
 #pragma once
 
 #include <lockstep/base/assert.hpp>
-#include <lockstep/base/thin_algorithms.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/start_result.hpp>
@@ -13,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -119,8 +118,8 @@ public:
     bool learn(const raft::configuration_at& committed) {
         if (committed.index <= committed_.index) return false;
         committed_ = committed;
-        thin::erase_if(later_, [&](const auto& c) { return c.index <= committed_.index; });
-        thin::erase_if(told_, [&](const auto& told) { return committed_.value.has_removed(told.first); });
+        std::erase_if(later_, [&](const auto& c) { return c.index <= committed_.index; });
+        std::erase_if(told_, [&](const auto& told) { return committed_.value.has_removed(told.first); });
         sort_by_kind();
         return true;
     }
@@ -188,7 +187,7 @@ public:
     std::vector<peer_address> peers() const {
         if (!has_changed() && later_.empty() && !has_founders()) return configured_;
         if (waits_to_be_added()) return {};
-        thin::map<node_id, peer_address> by_id;
+        std::map<node_id, peer_address> by_id;
         const auto add = [&](const raft::configuration& c) {
             for (const auto& [node, member] : c.members)
                 if (own_kind_ == member_kind::data || member.kind == member_kind::data)
@@ -270,8 +269,8 @@ private:
     peer_address own_;
     raft::configuration_at committed_;
     std::vector<raft::configuration_at> later_;
-    thin::map<node_id, std::string> told_;
-    thin::map<node_id, std::string> given_;
+    std::map<node_id, std::string> told_;
+    std::map<node_id, std::string> given_;
     member_kind own_kind_ = member_kind::data;
     std::array<std::set<node_id>, 3> by_kind_;
 };

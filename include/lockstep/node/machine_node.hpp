@@ -6,8 +6,6 @@
 //                                                  snapshot_keeper
 #pragma once
 
-#include <lockstep/base/thin_algorithms.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/machine/class_version_warning.hpp>
 #include <lockstep/machine/command_calls.hpp>
 #include <lockstep/machine/digest_judge.hpp>
@@ -29,6 +27,7 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -142,7 +141,7 @@ public:
         if (member_.stopped()) done(errc::halted, {});
         else if (snapshot_calls_.size() >= snapshot_calls_max) done(errc::would_block, {});
         else {
-            snapshot_calls_.emplace(last_ticket_ + 1, snapshot_call{machine_.applied().index, std::move(done)});
+            snapshot_calls_.try_emplace(last_ticket_ + 1, snapshot_call{machine_.applied().index, std::move(done)});
             keeper_.snapshots().want_checkpoint();
             cut_log();
         }
@@ -270,7 +269,7 @@ private:
         callbacks.message = [this](node_id from, envelope_body& body) {
             if (std::holds_alternative<chunk_query>(body) && member_.gives_snapshot_to(from))
                 keeper_.snapshots().takers().asked(from, rt_.now());
-            thin::visit([&](const auto& message) { this->handle(from, message); }, body);
+            std::visit([&](const auto& message) { this->handle(from, message); }, body);
         };
         callbacks.intercept = [this](raft::message m) {
             if (std::holds_alternative<raft::forwarded_proposal>(m.body)) time_.stamp();
@@ -500,7 +499,7 @@ private:
     cluster_event_feed<machine_node, runtime_type> events_{*this, rt_};
     leadership_waits<member_type, machine_type> leadership_{member_, machine_};
     applied_notes<runtime_type, file_system_type> notes_{rt_};
-    thin::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket
+    std::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket
     std::uint64_t last_ticket_ = 0;
     std::uint64_t saved_ = 0;   ///< snapshots whose predecessor was released for garbage collection
     std::uint64_t needed_ = 0;  ///< the size of the newest snapshot at the last turn

@@ -3,8 +3,6 @@
 #pragma once
 
 #include <lockstep/base/config.hpp>
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/runtime.hpp>
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -13,6 +11,8 @@
 
 #include <array>
 #include <condition_variable>
+#include <deque>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -50,7 +50,7 @@ private:
     boost::asio::io_context& loop_;
     std::mutex mutex_;
     std::condition_variable wake_;
-    thin::deque<work> queue_;  ///< guarded by mutex_
+    std::deque<work> queue_;   ///< guarded by mutex_
     bool halted_ = false;      ///< guarded by mutex_
     bool running_ = false;     ///< guarded by mutex_
     bool is_on_loop_ = false;  ///< the first job belongs to the event loop; guarded by mutex_
@@ -100,8 +100,8 @@ private:
     boost::asio::steady_timer timer_;
     time_point armed_for_ = never;
     timer_id last_timer_ = 0;
-    thin::map<timer_key, task> timers_;
-    thin::map<timer_id, time_point> due_;  ///< the due time of each pending timer, which is part of its key in timers_
+    std::map<timer_key, task> timers_;
+    std::map<timer_id, time_point> due_;  ///< the due time of each pending timer, which is part of its key in timers_
     bool stopped_ = false;
     std::random_device random_;
     std::array<bool, lane_count> may_use_loop_{};

@@ -2,8 +2,6 @@
 #pragma once
 
 #include <lockstep/base/config.hpp>
-#include <lockstep/base/thin_map.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/byte_streams.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/os/connect_to_any.hpp>
@@ -14,6 +12,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -107,8 +106,8 @@ private:
     asio_streams_options options_;
     std::shared_ptr<listener> listener_;
     name_lookups names_;
-    thin::map<std::string, std::size_t> turns_;  ///< number of connect() calls per address
-    std::shared_ptr<bool> alive_ = thin::make_shared<bool>(true);
+    std::map<std::string, std::size_t> turns_;  ///< number of connect() calls per address
+    std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 static_assert(byte_streams<asio_streams>, "see docs/concepts/byte_streams.md");

@@ -3,10 +3,10 @@
 #pragma once
 
 #include <lockstep/base/assert.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <cstddef>
+#include <deque>
 
 namespace lockstep::raft {
 
@@ -52,7 +52,7 @@ private:
         log_index last;
         std::size_t bytes;
     };
-    thin::deque<item> items_;
+    std::deque<item> items_;
     std::size_t bytes_ = 0;
 };
 

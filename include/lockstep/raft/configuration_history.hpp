@@ -2,7 +2,6 @@
 #pragma once
 
 #include <lockstep/base/assert.hpp>
-#include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/raft/configuration.hpp>
 
 #include <algorithm>
@@ -32,7 +31,7 @@ public:
     /// after the oldest.
     bool truncate(log_index from) {
         LOCKSTEP_ASSERT(from > oldest().index);
-        return thin::erase_if(all_, [&](const configuration_at& c) { return c.index >= from; }) != 0;
+        return std::erase_if(all_, [&](const configuration_at& c) { return c.index >= from; }) != 0;
     }
     /// Forgets the configurations that are no longer in force at `index`.
     void compact(log_index index) { all_.erase(all_.begin(), in_force_at(index)); }

@@ -4,7 +4,6 @@
 
 #include <lockstep/base/config.hpp>
 #include <lockstep/base/random.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/raft/byte_ledger.hpp>
 #include <lockstep/raft/configuration_history.hpp>
@@ -21,6 +20,7 @@
 #include <lockstep/raft/write_tracker.hpp>
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -279,7 +279,7 @@ private:
         node_id peer;  // no_node: this node needs the entries to apply them
         log_index from;
     };
-    thin::deque<fetch_need> fetch_needs_;
+    std::deque<fetch_need> fetch_needs_;
     std::optional<fetch_request> fetching_;
     node_id fetched_for_;
     time_point fetch_retry_;

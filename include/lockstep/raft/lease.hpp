@@ -5,11 +5,11 @@
 // drift. This file keeps the times; the core decides. Source: Ongaro 6.4.1.
 #pragma once
 
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/time.hpp>
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 
 namespace lockstep::raft {
 
@@ -47,7 +47,7 @@ private:
         std::uint64_t round;
         time_point at;
     };
-    thin::deque<time_of> times_;
+    std::deque<time_of> times_;
 };
 
 }  // namespace lockstep::raft

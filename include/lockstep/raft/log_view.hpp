@@ -3,12 +3,12 @@
 #pragma once
 
 #include <lockstep/base/config.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/raft/byte_ledger.hpp>
 #include <lockstep/raft/fingerprint.hpp>
 #include <lockstep/raft/io.hpp>
 
 #include <cstddef>
+#include <deque>
 #include <optional>
 #include <vector>
 
@@ -80,7 +80,7 @@ private:
     log_position base_;
     std::vector<term_run> runs_;
     log_index last_;
-    thin::deque<entry> window_;  // always ends at last_
+    std::deque<entry> window_;  // always ends at last_
     std::size_t window_bytes_ = 0;
     std::vector<entry> block_;
 };

@@ -1,7 +1,6 @@
 // Sends a probe to several names at once, and collects what it finds there.
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/rendezvous/decision.hpp>
 #include <lockstep/rendezvous/proofs.hpp>
 #include <lockstep/transport/join_call.hpp>
@@ -48,7 +47,7 @@ public:
                 return encode(proven);
             };
             auto answered = [this, i, key](const result<shared_bytes>& bytes) { take(round_[i], key, bytes); };
-            calls_.push_back(thin::make_shared<call>(rt_, std::move(request), std::move(answered)));
+            calls_.push_back(std::make_shared<call>(rt_, std::move(request), std::move(answered)));
             calls_.back()->start(streams_, names[i], timeout);
         }
     }

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/log_storage.hpp>
@@ -56,7 +55,7 @@ public:
             return;
         }
         drop();
-        job_ = thin::make_shared<job>();
+        job_ = std::make_shared<job>();
         job_->wanted = wanted;
         if (fetches_) return ask();
         job_->snapshot = {.at = wanted.at, .manifest = {}, .configuration = wanted.configuration};
@@ -136,7 +135,7 @@ private:
     /// the ticket of the fetch.
     template <class Ask, class Then>
     typename Exchange::id wait_for(Ask ask_for, Then then) {
-        auto ticket = thin::make_shared<typename Exchange::id>();
+        auto ticket = std::make_shared<typename Exchange::id>();
         auto here = [this, ticket, then = std::move(then)]() mutable {
             if (job_->waiting.erase(*ticket) != 0 && job_->waiting.empty()) then();
         };

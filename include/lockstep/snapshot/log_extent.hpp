@@ -4,9 +4,9 @@
 
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/ids.hpp>
-#include <lockstep/base/thin_deque.hpp>
 
 #include <cstdint>
+#include <deque>
 
 namespace lockstep {
 
@@ -59,7 +59,7 @@ private:
     };
 
     std::uint64_t grain_;
-    thin::deque<mark> marks_;  ///< in order of log index
+    std::deque<mark> marks_;  ///< in order of log index
     std::uint64_t begin_ = 0;
     std::uint64_t end_ = 0;
 };

@@ -2,12 +2,12 @@
 // garbage collection must keep. Pure: no files and no background jobs.
 #pragma once
 
-#include <lockstep/base/thin_map.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/storage/chunk_reader.hpp>
 #include <lockstep/storage/chunk_table.hpp>
 
 #include <algorithm>
+#include <map>
+#include <memory>
 #include <set>
 #include <span>
 
@@ -87,7 +87,7 @@ public:
 
     void grow(const pack_size& pack) {
         pack_state& state = packs_[pack.pack];
-        if (!state.pin) state.pin = thin::make_shared<const std::uint32_t>(pack.pack);
+        if (!state.pin) state.pin = std::make_shared<const std::uint32_t>(pack.pack);
         bytes_ += pack.bytes - state.bytes;
         state.bytes = pack.bytes;
     }
@@ -156,8 +156,8 @@ private:
     }
 
     chunk_table table_;
-    thin::map<std::uint32_t, pack_state> packs_;
-    thin::map<std::uint32_t, pack_state> marked_;
+    std::map<std::uint32_t, pack_state> packs_;
+    std::map<std::uint32_t, pack_state> marked_;
     std::uint32_t active_ = 0;  ///< the newest pack used for appending; 0 if none
     std::uint64_t bytes_ = 0;
     std::uint64_t chunk_bytes_ = 0;

@@ -5,8 +5,6 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/storage/chunk_collector.hpp>
 #include <lockstep/storage/chunk_reader.hpp>
@@ -14,6 +12,8 @@
 #include <lockstep/storage/pack_recovery.hpp>
 #include <lockstep/storage/put_jobs.hpp>
 
+#include <deque>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -42,7 +42,7 @@ public:
         : rt_(rt), fs_(fs), state_directory_(std::move(state_directory)), options_(options) {
         LOCKSTEP_ASSERT(options_.pack_bytes >= 4096 && options_.pack_bytes <= pack_format::pack_bytes_max / 2);
         if (options_.reserve_bytes != 0)
-            reserve_ = thin::make_shared<reserve_type>(fs_, state_directory_, options_.reserve_bytes);
+            reserve_ = std::make_shared<reserve_type>(fs_, state_directory_, options_.reserve_bytes);
     }
     chunk_store(const chunk_store&) = delete;
     chunk_store& operator=(const chunk_store&) = delete;
@@ -174,7 +174,7 @@ public:
         }
         begin_collection();
         collection_.emplace();
-        collection_->live = thin::make_shared<const std::vector<content_hash>>(std::move(live));
+        collection_->live = std::make_shared<const std::vector<content_hash>>(std::move(live));
         collection_->done = std::move(done);
         collection_->how = how;
         work();
@@ -287,7 +287,7 @@ private:
             busy_ = false;
             take(result);
             catalog_.seal_active();
-            thin::deque<std::pair<put_handler, storage_error>> answers;
+            std::deque<std::pair<put_handler, storage_error>> answers;
             answers.push_back({std::exchange(sealed_, {}), result.error});
             finish(std::move(answers));
         }));
@@ -323,8 +323,8 @@ private:
         busy_ = false;
         for (const placed_chunk& chunk : result.durable) catalog_.set(chunk);
         take(result);
-        thin::deque<std::pair<put_handler, storage_error>> answers;
-        thin::deque<put_call> again;
+        std::deque<std::pair<put_handler, storage_error>> answers;
+        std::deque<put_call> again;
         auto group = std::exchange(writing_, {});
         for (put_call& call : group) {
             bool all = true;
@@ -346,7 +346,7 @@ private:
 
     /// Starts the next job or, after a fatal error, fails all pending calls. Then runs the callbacks, which may
     /// destroy this object.
-    void finish(thin::deque<std::pair<put_handler, storage_error>> answers) {
+    void finish(std::deque<std::pair<put_handler, storage_error>> answers) {
         collected_handler collected;
         if (failed_.code) {
             for (put_call& call : waiting_) answers.push_back({std::move(call.done), failed_});
@@ -480,7 +480,7 @@ private:
         collection c = std::move(*collection_);
         collection_.reset();
         if (catalog_.has_marked_packs()) c.report.left_garbage = true;
-        rt_.post(alive_.guard([c = thin::make_shared<collection>(std::move(c))] { c->done(c->report, c->error); }));
+        rt_.post(alive_.guard([c = std::make_shared<collection>(std::move(c))] { c->done(c->report, c->error); }));
         work();
     }
 
@@ -498,8 +498,8 @@ private:
     chunk_catalog catalog_;
     std::uint64_t damaged_ = 0;
     std::size_t queued_bytes_ = 0;
-    thin::deque<put_call> waiting_;
-    thin::deque<put_call> writing_;
+    std::deque<put_call> waiting_;
+    std::deque<put_call> writing_;
     std::optional<collection> collection_;
     storage_error failed_;
     bool asked_to_open_ = false;

@@ -6,9 +6,9 @@
 #include <lockstep/base/endian.hpp>
 #include <lockstep/base/random.hpp>
 #include <lockstep/base/sha256.hpp>
-#include <lockstep/base/thin_deque.hpp>
 
 #include <cstdint>
+#include <deque>
 #include <limits>
 #include <vector>
 
@@ -99,7 +99,7 @@ private:
     }
 
     std::uint64_t salt_;
-    thin::deque<item> items_;
+    std::deque<item> items_;
     std::vector<std::uint32_t> slots_;  ///< indexes into `items_`; the number of slots is a power of two
 };
 

@@ -4,12 +4,11 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
 
 #include <algorithm>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,7 +33,7 @@ public:
     using records_handler = unique_function<void(std::vector<log_record>, storage_error)>;
 
     explicit memory_log(Runtime& rt,
-                        std::shared_ptr<memory_log_contents> kept = thin::make_shared<memory_log_contents>())
+                        std::shared_ptr<memory_log_contents> kept = std::make_shared<memory_log_contents>())
         : rt_(rt), kept_(std::move(kept)), bytes_(bytes_between(0, kept_->records.size())) {}
     /// Takes the same arguments as `wal`, so that a node can construct either. Ignores the file system and directory.
     template <class FileSystem>
@@ -168,7 +167,7 @@ private:
     Runtime& rt_;
     std::shared_ptr<memory_log_contents> kept_;
     std::uint64_t bytes_;  ///< a running sum, since a node asks for it often
-    thin::deque<append_call> waiting_;
+    std::deque<append_call> waiting_;
     duration delay_{};
     storage_error failed_;
     bool open_ = false;

@@ -1,7 +1,6 @@
 // Lists the contents of a pack, from its index or by reading all of it. Changes nothing. Blocking.
 #pragma once
 
-#include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/storage/pack_format.hpp>
 
@@ -165,7 +164,7 @@ private:
         // Invalid bytes beyond the fsynced part count as an unfinished write, not as damage.
         const auto is_gap = [&](const pack_damage& d) { return d.offset >= durable && d.offset < whole; };
         contents.has_gap = std::any_of(contents.damage.begin(), contents.damage.end(), is_gap);
-        thin::erase_if(contents.damage, [&](const pack_damage& d) { return d.offset >= durable; });
+        std::erase_if(contents.damage, [&](const pack_damage& d) { return d.offset >= durable; });
         return {};
     }
 

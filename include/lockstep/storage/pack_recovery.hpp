@@ -1,13 +1,12 @@
 // Opens the packs at a start: reads the indexes, scans packs without one, and cuts off unfinished writes. Blocking.
 #pragma once
 
-#include <lockstep/base/thin_map.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/storage/chunk_store_types.hpp>
 #include <lockstep/storage/pack_writer.hpp>
 #include <lockstep/storage/write_again.hpp>
 
 #include <limits>
+#include <map>
 #include <memory>
 #include <set>
 
@@ -99,7 +98,7 @@ private:
         if (contents->indexed) return {};
         ++found_.report.packs_scanned;
         if (auto error = repair(dir, number, *contents); error.code) return error;
-        unsealed_.emplace(number, std::move(contents->index));
+        unsealed_.try_emplace(number, std::move(contents->index));
         last_has_gap_ = contents->has_gap;
         return {};
     }
@@ -155,7 +154,7 @@ private:
             unsealed_.erase(last);
             found_.catalog.set_active(static_cast<std::uint32_t>(last_));
         }
-        writer_ = thin::make_shared<writer>(fs_, std::move(dir), path_, pack_bytes_, salt_, next, std::move(active));
+        writer_ = std::make_shared<writer>(fs_, std::move(dir), path_, pack_bytes_, salt_, next, std::move(active));
         for (const auto& [number, index] : unsealed_)
             if (auto error = writer_->write_index(index); error.code) return error;
         for (const auto& name : unwanted_)
@@ -171,7 +170,7 @@ private:
     std::uint64_t salt_;
     storage_error error_;
     recovered_chunks found_;
-    thin::map<std::uint64_t, pack_format::pack_index> unsealed_;
+    std::map<std::uint64_t, pack_format::pack_index> unsealed_;
     std::uint64_t last_ = 0;  ///< the last readable pack
     bool last_has_gap_ = false;
     std::vector<std::string> unwanted_;

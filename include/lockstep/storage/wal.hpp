@@ -4,8 +4,6 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
@@ -14,6 +12,7 @@
 #include <lockstep/storage/wal_writer.hpp>
 
 #include <algorithm>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -242,9 +241,9 @@ private:
         wal_recovery<FileSystem> recovery(fs, *dir, path);
         if (files.error = recovery.run(); files.error.code) return files;
         auto& log = recovery.recovered();
-        files.writer = thin::make_shared<log_writer>(fs, std::move(*dir), path, segment_size, salt, log);
+        files.writer = std::make_shared<log_writer>(fs, std::move(*dir), path, segment_size, salt, log);
         if (files.error = files.writer->start(); files.error.code) return files;
-        files.reader = thin::make_shared<log_reader>(fs, std::move(*read_dir), path);
+        files.reader = std::make_shared<log_reader>(fs, std::move(*read_dir), path);
         files.bytes = files.writer->bytes();
         files.log = std::move(log.log);
         files.index = std::move(log.index);
@@ -346,7 +345,7 @@ private:
     }
 
     /// Stops the log after a failed write. Moves all waiting appends into `group`, whose callbacks the caller runs.
-    void fail(const storage_error& error, thin::deque<append_wait>& group) {
+    void fail(const storage_error& error, std::deque<append_wait>& group) {
         failed_ = error;
         for (auto& call : waiting_) group.push_back({log_index(), 0, {}, std::move(call.done)});
         waiting_.clear();
@@ -448,8 +447,8 @@ private:
     appended_handler segment_begun_;        ///< the callback of a pending begin_segment()
     std::uint64_t begun_segment_ = 0;       ///< the segment that the last begin_segment() began
     std::optional<log_index> appended_;     ///< the last index, counting pending appends; empty before any append
-    thin::deque<append_call> waiting_;
-    thin::deque<append_wait> writing_;
+    std::deque<append_call> waiting_;
+    std::deque<append_wait> writing_;
     std::uint64_t bytes_ = 0;
     storage_error failed_;
     bool asked_to_open_ = false;

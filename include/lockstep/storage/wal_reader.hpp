@@ -1,13 +1,12 @@
 // Reads records of a write-ahead log from known places. Blocking: runs on the reads lane, one call at a time.
 #pragma once
 
-#include <lockstep/base/thin_algorithms.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/storage/wal_format.hpp>
 #include <lockstep/storage/wal_recovery.hpp>
 
 #include <algorithm>
+#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
@@ -43,7 +42,7 @@ public:
 
     /// Closes removed segments, so that the disk space is freed.
     void forget_before(std::uint64_t sequence) {
-        thin::erase_if(open_, [&](const auto& kept) { return kept->sequence < sequence; });
+        std::erase_if(open_, [&](const auto& kept) { return kept->sequence < sequence; });
     }
 
 private:
@@ -119,7 +118,7 @@ private:
     FileSystem& fs_;
     directory dir_;
     std::string path_;
-    thin::deque<std::unique_ptr<segment>> open_;
+    std::deque<std::unique_ptr<segment>> open_;
 };
 
 }  // namespace lockstep::storage

@@ -3,7 +3,6 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/runtime.hpp>
@@ -14,6 +13,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -57,7 +57,7 @@ public:
         if (store_.has(*w.manifest)) {
             advance(ticket);
         } else {
-            w.awaited.emplace(*w.manifest, 0);
+            w.awaited.try_emplace(*w.manifest, 0);
             awaiting_[*w.manifest].insert(ticket);
             keep({{*w.manifest, manifest}});
         }
@@ -200,7 +200,7 @@ private:
         std::optional<content::manifest> list;  ///< the decoded manifest; empty until it is fetched
         stage now = stage::manifest;            ///< what is being fetched
         node_id source;
-        thin::map<content_hash, std::uint32_t> awaited;  ///< with their sizes
+        std::map<content_hash, std::uint32_t> awaited;  ///< with their sizes
         std::uint64_t awaited_bytes = 0;
         bool may_draw = false;
         bool may_be_gone = false;
@@ -232,7 +232,7 @@ private:
     void request(id ticket, const std::vector<content::chunk_ref>& refs) {
         wish& w = wishes_.at(ticket);
         for (const auto& ref : refs) {
-            if (store_.has(ref.hash) || !w.awaited.emplace(ref.hash, ref.bytes).second) continue;
+            if (store_.has(ref.hash) || !w.awaited.try_emplace(ref.hash, ref.bytes).second) continue;
             w.awaited_bytes += ref.bytes;
             // A chunk list overtakes the chunks that were sent ahead, since the progress is unknown without it.
             plan_.want(ref, w.source, /*is_urgent=*/w.now == stage::pieces);
@@ -404,9 +404,9 @@ private:
     Reader& reader_;
     Writer& writer_;
     content::pull_plan plan_;
-    thin::map<id, wish> wishes_;
-    thin::map<id, log_position> excused_;
-    thin::map<content_hash, std::set<id>> awaiting_;
+    std::map<id, wish> wishes_;
+    std::map<id, log_position> excused_;
+    std::map<content_hash, std::set<id>> awaiting_;
     std::set<content_hash> complete_;  ///< cache of manifests whose chunks are all stored; may be cleared at any time
     std::size_t unstored_bytes_ = 0;
     bool paused_ = false;

@@ -7,6 +7,7 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/content/pull_plan.hpp>
 
+#include <map>
 #include <memory>
 #include <optional>
 
@@ -30,7 +31,7 @@ public:
         r.done = std::move(done);
         std::vector<content_hash> near;
         for (const content::chunk_ref& chunk : r.chunks)
-            if (r.bytes.emplace(chunk.hash).second && reader_.may_read(chunk.hash)) near.push_back(chunk.hash);
+            if (r.bytes.try_emplace(chunk.hash).second && reader_.may_read(chunk.hash)) near.push_back(chunk.hash);
         if (near.empty() && !r.chunks.empty()) return ask_peers(r);
         reader_.read(near, [this, ticket, near](std::vector<std::optional<shared_bytes>> read) {
             const auto at = requests_.find(ticket);
@@ -133,7 +134,7 @@ private:
     Runtime& rt_;
     Reader& reader_;
     content::pull_plan plan_;
-    thin::map<std::uint64_t, request> requests_;
+    std::map<std::uint64_t, request> requests_;
     lifetime alive_;
 };
 

@@ -1,12 +1,12 @@
 // Sends chunks to other members that request them.
 #pragma once
 
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
 
 #include <cstddef>
+#include <deque>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -61,8 +61,8 @@ private:
 
     Member& member_;
     Reader& reader_;
-    thin::map<node_id, std::size_t> serving_;                ///< number of answers being read or queued, per peer
-    thin::map<node_id, thin::deque<chunk_answer>> answers_;  ///< answers queued until the bulk channel has room
+    std::map<node_id, std::size_t> serving_;               ///< number of answers being read or queued, per peer
+    std::map<node_id, std::deque<chunk_answer>> answers_;  ///< answers queued until the bulk channel has room
 };
 
 }  // namespace lockstep

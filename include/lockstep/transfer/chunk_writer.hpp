@@ -3,9 +3,6 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
-#include <lockstep/base/thin_algorithms.hpp>
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/log_storage.hpp>
@@ -14,6 +11,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <deque>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -61,7 +59,7 @@ public:
 
     void turn() {
         if (room_again_at_ > rt_.now()) return;
-        thin::erase_if(without_room_, [](stored& waiting) { return !waiting.wanted(); });
+        std::erase_if(without_room_, [](stored& waiting) { return !waiting.wanted(); });
         for (stored& waiting : std::exchange(without_room_, {})) {
             if (draws(waiting)) put(std::move(waiting));
             else without_room_.push_back(std::move(waiting));
@@ -90,7 +88,7 @@ private:
     }
 
     void put(stored what) {
-        auto waiting = thin::make_shared<stored>(std::move(what));
+        auto waiting = std::make_shared<stored>(std::move(what));
         ++being_stored_;
         auto ended = alive_.guard([this, waiting](const storage_error& error) {
             --being_stored_;
@@ -137,7 +135,7 @@ private:
     Runtime& rt_;
     Store& store_;
     chunk_writer_callbacks callbacks_;
-    thin::deque<stored> without_room_;
+    std::deque<stored> without_room_;
     std::size_t being_stored_ = 0;
     bool full_ = false;
     bool lacks_room_ = false;

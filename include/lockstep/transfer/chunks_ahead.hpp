@@ -3,12 +3,12 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/content/chunk.hpp>
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
 #include <utility>
@@ -63,10 +63,10 @@ private:
     };
 
     void forget_old(time_point now) {
-        thin::erase_if(files_, [now](const auto& file) { return file.second.until <= now; });
+        std::erase_if(files_, [now](const auto& file) { return file.second.until <= now; });
     }
 
-    thin::map<std::pair<node_id, std::string>, of_file> files_;
+    std::map<std::pair<node_id, std::string>, of_file> files_;
 };
 
 }  // namespace lockstep

@@ -11,9 +11,6 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/slices.hpp>
-#include <lockstep/base/thin_algorithms.hpp>
-#include <lockstep/base/thin_map.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/log_storage.hpp>
@@ -27,6 +24,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -303,7 +301,7 @@ private:
             typename Exchange::id id{};
             bool done = false;
         };
-        const auto m = thin::make_shared<mending>();
+        const auto m = std::make_shared<mending>();
         m->id = ask(alive_.guard([this, m] {  // the callback may run before ask() returns
             sometimes(probe::damaged_chunk_fetched_anew);
             m->done = true;
@@ -358,7 +356,7 @@ private:
     }
 
     void collect(const std::vector<content_hash>& old) {
-        thin::erase_if(roots_.past_chunks, [&](const auto& name) { return std::ranges::binary_search(old, name); });
+        std::erase_if(roots_.past_chunks, [&](const auto& name) { return std::ranges::binary_search(old, name); });
         weigh_past();
         logged_at_.clear();
         mend();
@@ -421,7 +419,7 @@ private:
     unused_chunks unused_;
     unique_function<void(std::optional<storage::collection_report>)> scrub_next_;  ///< of a scrub() that has not begun
     unique_function<void(std::optional<storage::collection_report>)> scrubbed_;    ///< of the running one
-    thin::map<content_hash, log_index> logged_at_;  ///< for each manifest, the last applied entry that references it
+    std::map<content_hash, log_index> logged_at_;  ///< for each manifest, the last applied entry that references it
     stage now_ = stage::idle;
     content_roots roots_;
     lost lost_;  ///< needed chunks that were lost to damage

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <lockstep/base/member_kind.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
@@ -16,6 +15,7 @@
 #include <chrono>
 #include <cstdint>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -92,7 +92,7 @@ public:
     void add_roots(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) {
         ahead_.add_roots(chunks, rt_.now());
         for (const auto& [ticket, p] : preparations_) manifests.push_back(sha256(p.manifest.view()));
-        thin::erase_if(pins_, [now = rt_.now()](const auto& pin) { return pin.second <= now; });
+        std::erase_if(pins_, [now = rt_.now()](const auto& pin) { return pin.second <= now; });
         for (const auto& [manifest, until] : pins_) manifests.push_back(manifest);
     }
 
@@ -188,7 +188,7 @@ private:
     template <class What>
     void fetch(const std::pair<node_id, content_hash>& key, const What& what, std::optional<id> question,
                unique_function<void()> done) {
-        const auto [at, is_new] = for_peers_.emplace(key);
+        const auto [at, is_new] = for_peers_.try_emplace(key);
         at->second.until = rt_.now() + fetched_for;
         if (question) at->second.questions.insert(*question);
         if (forget_peers_at_ == never) forget_peers_at_ = at->second.until;
@@ -217,7 +217,7 @@ private:
         const time_point now = rt_.now();
         ask_again_at_ = now + ask_again_after;
         const std::set<node_id> peers = member_.peers();
-        thin::map<node_id, std::size_t> repeated_bytes;
+        std::map<node_id, std::size_t> repeated_bytes;
         for (auto& [ticket, p] : preparations_) {
             const bool renews = p.renew_at <= now;
             if (renews) p.renew_at = now + renew_after;
@@ -245,9 +245,9 @@ private:
     Member& member_;
     Runtime& rt_;
     Fetcher& fetcher_;
-    thin::map<id, preparation> preparations_;
-    thin::map<content_hash, time_point> pins_;  ///< manifests fetched for peers, and until when they must be kept
-    thin::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< contents being fetched at a peer's request
+    std::map<id, preparation> preparations_;
+    std::map<content_hash, time_point> pins_;  ///< manifests fetched for peers, and until when they must be kept
+    std::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< contents being fetched at a peer's request
     chunks_ahead ahead_;
     announced_handler announced_;
     time_point forget_peers_at_ = never;

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/cutter.hpp>
 #include <lockstep/content/manifest.hpp>
@@ -29,7 +28,7 @@ public:
     /// other write is running.
     void write(std::shared_ptr<Source> source, unique_function<void(std::optional<shared_bytes>)> done) {
         LOCKSTEP_ASSERT(!writing_);
-        writing_ = thin::make_shared<writing>(std::move(source), cuts_);
+        writing_ = std::make_shared<writing>(std::move(source), cuts_);
         written_ = std::move(done);
         write_on();
     }

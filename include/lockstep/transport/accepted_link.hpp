@@ -1,7 +1,6 @@
 // One accepted connection: of a peer, of a newcomer with a join request, or of a stranger.
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/transport/admission.hpp>
 #include <lockstep/transport/conversation.hpp>
 #include <lockstep/transport/framed_stream.hpp>
@@ -26,7 +25,7 @@ public:
 
     accepted_link(std::shared_ptr<hub<Runtime>> h, std::weak_ptr<owner> o, std::shared_ptr<Stream> stream)
         : hub_(std::move(h)), owner_(std::move(o)), timer_(hub_->runtime),
-          connection_(thin::make_shared<framed_stream<Stream>>(std::move(stream), handshake_bytes_max)) {}
+          connection_(std::make_shared<framed_stream<Stream>>(std::move(stream), handshake_bytes_max)) {}
 
     void start() {
         typename framed_stream<Stream>::callbacks c;

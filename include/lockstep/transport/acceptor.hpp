@@ -1,15 +1,12 @@
 // Owns the connections that a transport has accepted: a bounded number of strangers, and those of admitted peers.
 #pragma once
 
-#include <lockstep/base/thin_algorithms.hpp>
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_map.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/transport/accepted_link.hpp>
 #include <lockstep/transport/admission.hpp>
 #include <lockstep/transport/hub.hpp>
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <memory>
 #include <utility>
@@ -26,7 +23,7 @@ public:
     explicit acceptor(std::shared_ptr<hub<Runtime>> h) : hub_(std::move(h)) {}
 
     void accept(std::shared_ptr<Stream> stream) {
-        strangers_.push_back(thin::make_shared<link>(hub_, this->weak_from_this(), std::move(stream)));
+        strangers_.push_back(std::make_shared<link>(hub_, this->weak_from_this(), std::move(stream)));
         const auto added = strangers_.back();
         added->start();
         if (strangers_.size() > hub_->options.strangers_max) close_a_stranger();
@@ -43,7 +40,7 @@ public:
     /// which must have broken unnoticed. If the peer has a new disk id, all its old connections are closed. Returns
     /// whether a bulk connection was closed.
     bool identified(std::shared_ptr<link> l, const hello& who, channel on) {
-        thin::erase_if(strangers_, [&](const auto& s) { return s == l; });
+        std::erase_if(strangers_, [&](const auto& s) { return s == l; });
         if (hub_->peers.admits_guests && control_disks_.size() >= hub_->peers.peers.size() + guests_max)
             peers_changed();
         const bool has_new_disk = on == channel::control && !has_control_from(who);
@@ -63,13 +60,13 @@ public:
     }
 
     void gone(const link& l) {
-        thin::erase_if(strangers_, [&](const auto& s) { return s.get() == &l; });
-        thin::erase_if(members_, [&](const auto& m) { return m.second.get() == &l; });
+        std::erase_if(strangers_, [&](const auto& s) { return s.get() == &l; });
+        std::erase_if(members_, [&](const auto& m) { return m.second.get() == &l; });
     }
 
     /// Closes the connections that the hub's list no longer admits.
     void peers_changed() {
-        thin::deque<way> barred;
+        std::deque<way> barred;
         for (const auto& [from, l] : members_)
             if (!l->is_admitted()) barred.push_back(from);
         for (const way& from : barred) replace(from, nullptr);
@@ -97,7 +94,7 @@ private:
                                          [of_idle](const auto& s) { return s->is_idle() == of_idle; });
         ++hub_->counters.rejected;
         (*oldest)->close();
-        thin::erase_if(strangers_, [closed = oldest->get()](const auto& s) { return s.get() == closed; });
+        std::erase_if(strangers_, [closed = oldest->get()](const auto& s) { return s.get() == closed; });
     }
 
     void replace(way w, std::shared_ptr<link> l) {
@@ -106,13 +103,13 @@ private:
             old = std::move(found->second);
             members_.erase(found);
         }
-        if (l) members_.emplace(w, std::move(l));
+        if (l) members_.try_emplace(w, std::move(l));
         if (old) old->close();
     }
 
     std::shared_ptr<hub<Runtime>> hub_;
-    thin::deque<std::shared_ptr<link>> strangers_;  ///< oldest first; includes newcomers that wait for an answer
-    thin::map<way, std::shared_ptr<link>> members_;
+    std::deque<std::shared_ptr<link>> strangers_;  ///< oldest first; includes newcomers that wait for an answer
+    std::map<way, std::shared_ptr<link>> members_;
     std::map<node_id, disk_id> control_disks_;  ///< the disk id that each peer sent on its latest control connection
 };
 

@@ -1,7 +1,6 @@
 // The connection to one peer on one channel, which this node dials and redials.
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/transport/address_choice.hpp>
 #include <lockstep/transport/admission.hpp>
@@ -160,7 +159,7 @@ private:
         state_ = state::greeting;
         greeted_at_ = hub_->runtime.now();
         limit_time();
-        connection_ = thin::make_shared<framed_stream<stream>>(std::move(connected), handshake_bytes_max);
+        connection_ = std::make_shared<framed_stream<stream>>(std::move(connected), handshake_bytes_max);
         typename framed_stream<stream>::callbacks c;
         c.received = guarded([](dialled_link& l, std::size_t bytes) {
             l.hub_->count_received(l.channel_, bytes);
@@ -247,7 +246,7 @@ private:
         back_off_ = hub_->options.back_off_min;
         timer_.stop();
         const link_ends ends = hub_->ends(from, channel_, /*is_dialled=*/true);
-        talk_ = thin::make_shared<conversation<Runtime, stream>>(
+        talk_ = std::make_shared<conversation<Runtime, stream>>(
             *hub_, connection_, ends, guarded([](dialled_link& l) { l.broken(errc::timed_out); }));
         talk_->add_sample(hub_->runtime.now() - greeted_at_);
         ++hub_->counters.connects;

@@ -1,7 +1,6 @@
 // The port of a node that has a key, but no id yet. It takes join requests, and refuses every hello.
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/transport/acceptor.hpp>
 
 #include <memory>
@@ -16,8 +15,8 @@ template <class Runtime, class Streams>
 class door {
 public:
     door(Runtime& rt, Streams& streams, decltype(transport_callbacks::join) asked)
-        : streams_(streams), hub_(thin::make_shared<hub<Runtime>>(rt, stream_transport_options{})),
-          acceptor_(thin::make_shared<acceptor<Runtime, stream>>(hub_)) {
+        : streams_(streams), hub_(std::make_shared<hub<Runtime>>(rt, stream_transport_options{})),
+          acceptor_(std::make_shared<acceptor<Runtime, stream>>(hub_)) {
         hub_->peers.keyed = true;
         hub_->callbacks.join = std::move(asked);
         hub_->callbacks.problem = [](const std::string&) {};

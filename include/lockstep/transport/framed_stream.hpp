@@ -2,11 +2,11 @@
 #pragma once
 
 #include <lockstep/base/keys.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/transport/frame.hpp>
 
 #include <algorithm>
+#include <deque>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -128,7 +128,7 @@ private:
     std::shared_ptr<Stream> stream_;
     frame_reader reader_;
     callbacks callbacks_;
-    thin::deque<shared_bytes> outgoing_;  ///< the rest of the batch, after the piece that is being written
+    std::deque<shared_bytes> outgoing_;  ///< the rest of the batch, after the piece that is being written
     bool writing_ = false;
     bool received_ = false;
 };

@@ -1,7 +1,6 @@
 // State shared by all connections of a stream_transport: the node's identity, peers, callbacks and counters.
 #pragma once
 
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/transport/handshake.hpp>
@@ -84,9 +83,9 @@ struct hub {
     void problem(std::string text, std::optional<refusal_reason> reason = {}) {
         if (stopped) return;
         const time_point now = runtime.now();
-        thin::erase_if(told_, [&](const auto& reported) { return reported.second + options.problem_interval <= now; });
+        std::erase_if(told_, [&](const auto& reported) { return reported.second + options.problem_interval <= now; });
         if (told_.contains(text) || told_.size() >= options.problems_max) return;
-        told_.emplace(text, now);
+        told_.try_emplace(text, now);
         if (reason == refusal_reason::unknown_node && callbacks.unknown_peer) callbacks.unknown_peer(std::move(text));
         else callbacks.problem(std::move(text));
     }
@@ -96,7 +95,7 @@ struct hub {
     }
 
 private:
-    thin::map<std::string, time_point> told_;
+    std::map<std::string, time_point> told_;
 };
 
 /// A reusable timer. Setting or stopping it cancels the previous callback. Stops on destruction.

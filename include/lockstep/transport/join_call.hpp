@@ -2,7 +2,6 @@
 // sends one request, and waits for one answer.
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/transport/framed_stream.hpp>
 #include <lockstep/transport/handshake.hpp>
@@ -65,7 +64,7 @@ private:
     void ask(std::shared_ptr<stream> connected) {
         const result<shared_bytes> request = request_(connected->peer_key());
         if (!request) return finish(request.error());
-        connection_ = thin::make_shared<framed_stream<stream>>(std::move(connected), join_answer_bytes_max);
+        connection_ = std::make_shared<framed_stream<stream>>(std::move(connected), join_answer_bytes_max);
         typename framed_stream<stream>::callbacks c;
         c.received = [](std::size_t) {};
         c.written = [](std::size_t) {};

@@ -1,12 +1,11 @@
 // Listens at an address, and notices when a member of any cluster dials it. It sends no frame.
 #pragma once
 
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/transport/framed_stream.hpp>
 #include <lockstep/transport/handshake.hpp>
 
+#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
@@ -35,7 +34,7 @@ private:
 
     void accept(const std::shared_ptr<stream>& s) {
         if (connections_.size() == connections_max) connections_.pop_front();
-        connections_.push_back(thin::make_shared<framed_stream<stream>>(s, handshake_bytes_max));
+        connections_.push_back(std::make_shared<framed_stream<stream>>(s, handshake_bytes_max));
         auto& connection = *connections_.back();
         typename framed_stream<stream>::callbacks c;
         c.received = [](std::size_t) {};
@@ -60,7 +59,7 @@ private:
     }
 
     Streams& streams_;
-    thin::deque<std::shared_ptr<framed_stream<stream>>> connections_;
+    std::deque<std::shared_ptr<framed_stream<stream>>> connections_;
     bool has_met_member_ = false;
 };
 

@@ -4,10 +4,10 @@
 
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/bytes.hpp>
-#include <lockstep/base/thin_deque.hpp>
 
 #include <algorithm>
 #include <cstddef>
+#include <deque>
 #include <utility>
 
 namespace lockstep::framing {
@@ -74,7 +74,7 @@ public:
 private:
     std::size_t bytes_max_;
     std::size_t frames_max_;
-    thin::deque<shared_bytes> frames_;
+    std::deque<shared_bytes> frames_;
     std::size_t bytes_ = 0;
     std::size_t writing_ = 0;  ///< part of bytes_ that is being written
     bool refused_ = false;

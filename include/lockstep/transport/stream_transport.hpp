@@ -3,10 +3,6 @@
 // sends on the one that the peer dialled.
 #pragma once
 
-#include <lockstep/base/thin_algorithms.hpp>
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_map.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/byte_streams.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
@@ -18,7 +14,9 @@
 #include <lockstep/transport/options.hpp>
 
 #include <algorithm>
+#include <deque>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -39,7 +37,7 @@ class stream_transport {
 
 public:
     stream_transport(Runtime& rt, ByteStreams& streams, stream_transport_options options = {})
-        : streams_(streams), hub_(thin::make_shared<hub>(rt, options)) {}
+        : streams_(streams), hub_(std::make_shared<hub>(rt, options)) {}
     ~stream_transport() { stop(); }
     stream_transport(const stream_transport&) = delete;
     stream_transport& operator=(const stream_transport&) = delete;
@@ -50,7 +48,7 @@ public:
     result<> start(const hello& self, const std::string& listen, std::vector<peer_address> peers,
                    transport_callbacks callbacks) {
         LOCKSTEP_ASSERT(!acceptor_ && self.node != no_node);
-        auto accepts = thin::make_shared<acceptor>(hub_);
+        auto accepts = std::make_shared<acceptor>(hub_);
         if (!listen.empty()) {
             LOCKSTEP_TRY(streams_.listen(listen, [accepts, h = hub_](std::shared_ptr<stream> s) {
                 if (!h->stopped) accepts->accept(std::move(s));
@@ -90,8 +88,8 @@ public:
     void ask_to_join(const std::string& address, key_hash inviter, shared_bytes request,
                      unique_function<void(result<shared_bytes>)> answered) requires secure_streams<ByteStreams> {
         if (hub_->stopped) return;
-        thin::erase_if(joins_, [](const auto& j) { return j->finished(); });
-        joins_.push_back(thin::make_shared<join_call>(hub_->runtime, inviter, std::move(request), std::move(answered)));
+        std::erase_if(joins_, [](const auto& j) { return j->finished(); });
+        joins_.push_back(std::make_shared<join_call>(hub_->runtime, inviter, std::move(request), std::move(answered)));
         joins_.back()->start(streams_, address, hub_->options.handshake_timeout + hub_->options.join_timeout);
     }
 
@@ -261,18 +259,18 @@ private:
 
     /// Dials the peers that have no links yet, in the order of their ids.
     void add_links() {
-        thin::map<node_id, const peer_address*> others;
+        std::map<node_id, const peer_address*> others;
         for (const peer_address& p : hub_->peers.peers) {
             if (p.node == hub_->self.node) continue;
             LOCKSTEP_ASSERT(p.node != no_node && !others.contains(p.node));
-            others.emplace(p.node, &p);
+            others.try_emplace(p.node, &p);
         }
         for (const auto& [node, peer] : others) {
             if (links_.contains({node, channel::control})) continue;
-            const auto control = thin::make_shared<link>(hub_, streams_, *peer);
-            links_.emplace(way(node, channel::control), control);
+            const auto control = std::make_shared<link>(hub_, streams_, *peer);
+            links_.try_emplace(way(node, channel::control), control);
             for (const channel on : {channel::bulk, channel::urgent})
-                links_.emplace(way(node, on), thin::make_shared<link>(hub_, streams_, *peer, on, control));
+                links_.try_emplace(way(node, on), std::make_shared<link>(hub_, streams_, *peer, on, control));
             control->start();
         }
     }
@@ -292,8 +290,8 @@ private:
     ByteStreams& streams_;
     std::shared_ptr<hub> hub_;
     std::shared_ptr<acceptor> acceptor_;  ///< created by start()
-    thin::map<way, std::shared_ptr<link>> links_;
-    thin::deque<std::shared_ptr<join_call>> joins_;
+    std::map<way, std::shared_ptr<link>> links_;
+    std::deque<std::shared_ptr<join_call>> joins_;
     bool peers_set_ = false;  ///< set_peers() was called, so start() ignores its peers
 };
 

@@ -10,7 +10,6 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/kernel_events.hpp>
 #include <lockstep/concepts/policies.hpp>
@@ -51,7 +50,7 @@ public:
     /// Fails with instance_limit or watch_limit if the kernel has no inotify instance or watch left.
     result<> start(const directory& marks, watcher_callbacks callbacks) {
         callbacks_ = std::move(callbacks);
-        alive_ = thin::make_shared<int>(0);
+        alive_ = std::make_shared<int>(0);
         LOCKSTEP_TRY(kernel_.start(guarded([this] { ready(); })));
         auto watched = watch_marks(marks);
         if (!watched) kernel_.stop();
@@ -172,7 +171,7 @@ private:
     result<> watch_marks(const directory& marks) {
         auto opened = fs_.open_directory_at(marks, "");
         if (!opened) return opened.error();
-        marks_ = thin::make_shared<directory>(std::move(*opened));
+        marks_ = std::make_shared<directory>(std::move(*opened));
         auto watch = kernel_.add(*marks_);
         if (!watch) return watch.error();
         marks_watch_ = *watch;

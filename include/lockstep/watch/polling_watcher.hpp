@@ -1,7 +1,6 @@
 // A watcher that does not need kernel events: it requests a full scan at fixed intervals.
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/watcher.hpp>
@@ -27,7 +26,7 @@ public:
     template <class Directory>
     result<> start(const Directory&, watcher_callbacks callbacks) {
         callbacks_ = std::move(callbacks);
-        alive_ = thin::make_shared<int>(0);
+        alive_ = std::make_shared<int>(0);
         arm();
         return {};
     }

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/watch/inotify_watcher.hpp>
 #include <lockstep/watch/polling_watcher.hpp>
@@ -28,14 +27,14 @@ public:
     result<> start(const directory& marks, watcher_callbacks callbacks) {
         polls_ = choice_ == watcher_choice::polling;
         if (polls_) return polling_.start(marks, std::move(callbacks));
-        auto shared = thin::make_shared<watcher_callbacks>(std::move(callbacks));
+        auto shared = std::make_shared<watcher_callbacks>(std::move(callbacks));
         auto started = inotify_.start(marks, forward(shared));
         if (started || choice_ == watcher_choice::inotify) return started;
         sometimes(probe::kernel_gives_no_events);
         inotify_.stop();
         polls_ = true;
         auto polling = polling_.start(marks, forward(shared));
-        alive_ = thin::make_shared<int>(0);
+        alive_ = std::make_shared<int>(0);
         rt_.post([shared, alive = std::weak_ptr<int>(alive_), why = started.error()] {
             if (alive.expired()) return;
             shared->problem("cannot use inotify (" + why.message() + "): polling every second" + advice(why));

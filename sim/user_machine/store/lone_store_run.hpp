@@ -6,8 +6,6 @@
 #include <sim/user_machine/store/doomed_process.hpp>
 #include <sim/user_machine/store/same_store.hpp>
 
-#include <lockstep/base/thin_shared.hpp>
-
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -26,7 +24,7 @@ public:
     }
 
     void run() {
-        go_on_in(thin::make_shared<store_files>(store_image()), causes::new_directory);
+        go_on_in(std::make_shared<store_files>(store_image()), causes::new_directory);
         for (std::size_t round = 0; round < rounds && !world_.failed(); ++round) {
             stop();
             crash();
@@ -58,7 +56,7 @@ private:
         commit_batch(/*durable=*/false);
         apply_batch();
         const store_image image = std::exchange(rest, {})();
-        go_on_in(thin::make_shared<store_files>(image), causes::from_late_checkpoint);
+        go_on_in(std::make_shared<store_files>(image), causes::from_late_checkpoint);
     }
 
     /// Repeats one commit under growing limits until it fits, and then finds the largest limit that kills it.
@@ -72,7 +70,7 @@ private:
         while (deadly + 1 < enough && !world_.failed()) {
             const std::uint64_t limit = std::min(deadly + deadly / 4 + step_bytes_min, (deadly + enough) / 2);
             copy_.machine.reset();
-            const auto files = thin::make_shared<store_files>(before);
+            const auto files = std::make_shared<store_files>(before);
             (dies_in(doomed, *files, limit) ? deadly : enough) = limit;
             files->commits.push_back(doomed);
             go_on_in(files, causes::after_kill_in_commit);

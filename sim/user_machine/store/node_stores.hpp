@@ -13,13 +13,12 @@
 #include <sim/user_machine/store/stand_in_files.hpp>
 #include <sim/user_machine/watched_machine.hpp>
 
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_map.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/machine/store_directory.hpp>
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
+#include <map>
 #include <memory>
 #include <set>
 #include <stdexcept>
@@ -43,7 +42,7 @@ public:
         const stand_in_files stand_in(m.system()->file_system, directory);
         real_store& real = real_stores_[{m.id(), inode->serial}];
         const bool is_left = real.files && real.power_losses == m.disk().power_losses();
-        if (!is_left) real = {thin::make_shared<store_files>(image_in(m, stand_in)), m.disk().power_losses()};
+        if (!is_left) real = {std::make_shared<store_files>(image_in(m, stand_in)), m.disk().power_losses()};
         machine_copy copy = stores_.open("node " + std::to_string(m.id().value), kind, real.files,
                                          is_left ? causes::after_crash : causes::from_checkpoint);
         if (world_.failed()) throw std::runtime_error("the run has failed");
@@ -150,8 +149,8 @@ private:
     call_promises& promises_;
     same_store stores_;
     random_generator random_;
-    thin::deque<store_image> images_;                                       ///< by number
-    thin::map<std::pair<node_id, std::uint64_t>, real_store> real_stores_;  ///< by the inode of the simulated directory
+    std::deque<store_image> images_;                                       ///< by number
+    std::map<std::pair<node_id, std::uint64_t>, real_store> real_stores_;  ///< by the inode of the simulated directory
     std::set<node_id> robbed_;
 };
 

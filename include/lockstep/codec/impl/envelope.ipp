@@ -2,13 +2,13 @@
 
 #include <lockstep/codec/envelope.hpp>
 
-#include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/codec/impl/configuration_at.ipp>
 #include <lockstep/codec/impl/member_messages.ipp>
 #include <lockstep/codec/impl/node_messages.ipp>
 
 #include <tuple>
 #include <utility>
+#include <variant>
 
 namespace lockstep {
 
@@ -125,7 +125,7 @@ inline std::uint8_t version_of(const envelope_body& body) {
 template <class Variant>
 void save_variant(output_archive& ar, const Variant& v) {
     ar.number(static_cast<std::uint8_t>(v.index()));
-    thin::visit([&](const auto& message) { ar.write(message); }, v);
+    std::visit([&](const auto& message) { ar.write(message); }, v);
 }
 
 template <class Variant, std::size_t... I>

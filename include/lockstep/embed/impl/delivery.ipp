@@ -1,6 +1,5 @@
 #pragma once
 
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/embed/delivery.hpp>
 
 #include <lockstep/base/unique_function.hpp>
@@ -9,6 +8,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 
+#include <deque>
 #include <typeinfo>
 #include <utility>
 
@@ -36,7 +36,7 @@ struct delivery_queue::turn {
     boost::asio::any_io_executor executor;
 };
 
-LOCKSTEP_DECL void delivery_queue::add(const boost::asio::any_io_executor& to, thin::deque<delivery::ready>& batch) {
+LOCKSTEP_DECL void delivery_queue::add(const boost::asio::any_io_executor& to, std::deque<delivery::ready>& batch) {
     std::unique_lock hold(mutex_);
     for (; !batch.empty(); batch.pop_front()) waiting_.push_back(std::move(batch.front()));
     unlock_with_turn(hold, to);

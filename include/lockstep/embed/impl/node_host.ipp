@@ -1,10 +1,7 @@
 #pragma once
 
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/embed/node_host.hpp>
 
-#include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/os/signal_free_thread.hpp>
 
@@ -12,7 +9,9 @@
 #include <boost/asio/post.hpp>
 
 #include <chrono>
+#include <deque>
 #include <exception>
+#include <memory>
 #include <utility>
 
 namespace lockstep::embed {
@@ -28,7 +27,7 @@ public:
 
     void add(const std::shared_ptr<node_host>& host) {
         const std::lock_guard hold(mutex_);
-        thin::erase_if(hosts_, [](const auto& known) { return known.expired(); });
+        std::erase_if(hosts_, [](const auto& known) { return known.expired(); });
         hosts_.push_back(host);
     }
 
@@ -39,12 +38,12 @@ private:
     }
 
     std::mutex mutex_;
-    thin::deque<std::weak_ptr<node_host>> hosts_;
+    std::deque<std::weak_ptr<node_host>> hosts_;
 };
 
 LOCKSTEP_DECL std::shared_ptr<node_host> node_host::launch(boost::asio::execution_context& context, node_factory make,
                                                            report_handler reports) {
-    auto host = thin::make_shared<node_host>(std::move(make), std::move(reports));
+    auto host = std::make_shared<node_host>(std::move(make), std::move(reports));
     boost::asio::use_service<host_service>(context).add(host);
     host->thread_ = lockstep::detail::signal_free_thread([host] { host->run(); });
     return host;
@@ -93,7 +92,7 @@ LOCKSTEP_DECL std::string node_host::failure() const {
 
 LOCKSTEP_DECL void node_host::deliver(const boost::asio::any_io_executor& to, delivery::ready d) {
     if (phase_ >= phase::ending) {
-        thin::deque<delivery::ready> alone;
+        std::deque<delivery::ready> alone;
         alone.push_back(std::move(d));
         return deliveries_->add(to, alone);
     }
@@ -138,7 +137,7 @@ LOCKSTEP_DECL void node_host::stop(call_ptr<> stopped) {
 
 LOCKSTEP_DECL void node_host::await_end(call_ptr<> ended) {
     if (phase_ == phase::ended) return ended->complete(cause_);
-    thin::erase_if(awaiting_end_, [](const call_ptr<>& cancelled) { return cancelled->is_done(); });
+    std::erase_if(awaiting_end_, [](const call_ptr<>& cancelled) { return cancelled->is_done(); });
     awaiting_end_.push_back(std::move(ended));
 }
 

@@ -3,8 +3,6 @@
 #include <lockstep/machine/machine_state.hpp>
 
 #include <lockstep/base/checksum.hpp>
-#include <lockstep/base/thin_algorithms.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/machine/archives.hpp>
 #include <lockstep/machine/command_format.hpp>
 #include <lockstep/member/newer_format.hpp>
@@ -13,6 +11,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <memory>
 #include <utility>
 
 namespace lockstep {
@@ -187,7 +186,7 @@ LOCKSTEP_DECL checkpoint_rest machine_state::checkpoint(const std::string& direc
 LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entries, node_id self,
                                                  const stop_flag& stop) {
     applied_batch out;
-    thin::erase_if(entries, [this](const raft::entry& e) { return e.index <= at_.index; });
+    std::erase_if(entries, [this](const raft::entry& e) { return e.index <= at_.index; });
     out.own.reserve(entries.size());
     std::size_t count = 0;
     result<> read;
@@ -276,7 +275,7 @@ LOCKSTEP_DECL result<> machine_state::apply_time(const raft::entry& e) {
 }
 
 LOCKSTEP_DECL void machine_state::set_shapes(shape_table shapes) {
-    shapes_ = thin::make_shared<const shape_table>(std::move(shapes));
+    shapes_ = std::make_shared<const shape_table>(std::move(shapes));
     answer_.set_unifies_nans(true);
 }
 

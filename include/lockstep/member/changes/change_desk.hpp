@@ -2,7 +2,6 @@
 // the moves that next_move() decides. It keeps nothing that the next leader would need.
 #pragma once
 
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
@@ -13,6 +12,7 @@
 #include <lockstep/raft/core.hpp>
 
 #include <chrono>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -276,7 +276,7 @@ private:
     Member& member_;
     time_point first_turn_ = never;
     bool has_just_started_ = true;
-    thin::map<node_id, readiness_report> reports_;
+    std::map<node_id, readiness_report> reports_;
     std::string dialled_at_;  ///< where another member reaches this one
     log_index recent_commit_;
     log_index sampled_commit_;

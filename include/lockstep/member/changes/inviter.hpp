@@ -2,7 +2,6 @@
 // key. A listed key always gets that answer, so a crash or a lost answer costs no invitation.
 #pragma once
 
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/observer.hpp>
@@ -13,6 +12,7 @@
 #include <lockstep/member/roster.hpp>
 
 #include <chrono>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -79,7 +79,7 @@ public:
     void admit(change_request add, answer_handler answer) {
         const public_key key = add.key;
         if (is_listed(key)) return answer({join_verdict::admitted, {}, known().committed()});
-        const auto [waiting, is_new] = waiting_.emplace(key);
+        const auto [waiting, is_new] = waiting_.try_emplace(key);
         waiting->second = std::move(answer);
         if (!is_new) return;  // the first request is still open
         member_.changes().request(std::move(add), patience,
@@ -146,7 +146,7 @@ private:
 
     Member& member_;
     invitations given_;
-    thin::map<public_key, answer_handler> waiting_;  ///< at most one for each open change
+    std::map<public_key, answer_handler> waiting_;  ///< at most one for each open change
     time_point raise_again_at_{};
     std::string not_raised_;  ///< why the last attempt to raise the format has failed
 };

@@ -1,11 +1,11 @@
 // How far the members have come, as their leader sees it. Plain values.
 #pragma once
 
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -24,7 +24,7 @@ struct member_progress {
 
     bool disk_hangs() const { return standing && standing->disk_hangs; }
 };
-using progress_map = thin::map<node_id, member_progress>;
+using progress_map = std::map<node_id, member_progress>;
 
 /// Whether a member with this standing is connected to `peer`. That is assumed of one that sends no reports.
 inline bool reaches(const std::optional<member_standing>& standing, node_id peer) {

@@ -2,7 +2,6 @@
 // refused, or its time has run out.
 #pragma once
 
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/member_messages.hpp>
@@ -13,6 +12,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -78,7 +78,7 @@ private:
         handler done;
         std::string waits_for;  ///< as the leader last said
     };
-    using open_map = thin::map<std::uint64_t, open_change>;
+    using open_map = std::map<std::uint64_t, open_change>;
 
     void send(open_change& open) {
         const node_id leader = member_.leader();

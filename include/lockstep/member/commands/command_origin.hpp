@@ -4,12 +4,12 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/result.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/member/commands/outbox.hpp>
 #include <lockstep/member/commands/session_table.hpp>
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -165,9 +165,9 @@ private:
     std::uint64_t run_;
     log_index session_;  // 0 until the session is open
     std::uint64_t last_number_ = 0;
-    thin::deque<proposal> undecided_;  // with consecutive numbers
-    std::size_t bytes_ = 0;            // total size of the undecided commands
-    outbox outbox_;                    // number 0 is the command that opens the session
+    std::deque<proposal> undecided_;  // with consecutive numbers
+    std::size_t bytes_ = 0;           // total size of the undecided commands
+    outbox outbox_;                   // number 0 is the command that opens the session
 };
 
 }  // namespace lockstep

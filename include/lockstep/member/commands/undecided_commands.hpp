@@ -5,11 +5,11 @@
 #include <lockstep/base/bytes.hpp>
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/ids.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <utility>
 #include <vector>
 
@@ -56,7 +56,7 @@ private:
     }
 
     // A hash table that allocates nothing for a command. A chain ends at a place below `first_`.
-    thin::deque<logged> known_;                                                     ///< in the order of the log
+    std::deque<logged> known_;                                                      ///< in the order of the log
     std::uint64_t first_ = 1;                                                       ///< the place of known_.front()
     std::vector<std::uint64_t> newest_ = std::vector<std::uint64_t>(bucket_count);  ///< a place for each bucket
 };

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/codec/node_messages.hpp>
 
 #include <algorithm>
@@ -64,7 +63,7 @@ public:
         else other_lists_[peer] = std::move(theirs);
     }
     /// The lists that differ from this node's, by peer.
-    const thin::map<node_id, std::set<node_id>>& other_lists() const noexcept { return other_lists_; }
+    const std::map<node_id, std::set<node_id>>& other_lists() const noexcept { return other_lists_; }
 
     /// Returns a new founding record if this node must found the cluster now. The caller must store the record durably,
     /// and then call adopt().
@@ -98,7 +97,7 @@ private:
     bool empty_;
     std::optional<founding_record> record_;
     std::map<node_id, disk_id> empty_disks_;
-    thin::map<node_id, std::set<node_id>> other_lists_;
+    std::map<node_id, std::set<node_id>> other_lists_;
 };
 
 }  // namespace lockstep

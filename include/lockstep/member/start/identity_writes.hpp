@@ -5,12 +5,12 @@
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/result.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/runtime.hpp>
 
 #include <chrono>
+#include <deque>
 #include <functional>
 #include <utility>
 
@@ -72,7 +72,7 @@ private:
     Runtime& rt_;
     unique_function<void()> waits_;
     writer write_;
-    thin::deque<item> queue_;
+    std::deque<item> queue_;
     bool is_waiting_ = false;
     lifetime alive_;
 };

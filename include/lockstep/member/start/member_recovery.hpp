@@ -3,7 +3,6 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/node_names.hpp>
@@ -15,6 +14,7 @@
 #include <lockstep/member/start/start_checks.hpp>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -201,8 +201,8 @@ private:
         return {{options_.id, identity().disk, record().cluster, options_.log_format}, end, std::move(known)};
     }
 
-    thin::map<log_index, raft::configuration> former_configurations() const {
-        thin::map<log_index, raft::configuration> all;
+    std::map<log_index, raft::configuration> former_configurations() const {
+        std::map<log_index, raft::configuration> all;
         all[log_index{}] = founding_configuration(record());
         for (const auto* c : {&with_.configuration, &with_.files.members})
             if (*c) all[(*c)->index] = (*c)->value;

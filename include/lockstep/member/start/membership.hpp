@@ -3,7 +3,6 @@
 #pragma once
 
 #include <lockstep/base/assert.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/log_storage.hpp>
@@ -396,7 +395,7 @@ private:
     roster known_;
     std::optional<formation> formation_;  ///< set by open()
     std::map<node_id, disk_id> disks_;
-    thin::map<node_id, std::uint8_t> log_formats_;
+    std::map<node_id, std::uint8_t> log_formats_;
     std::set<node_id> foreign_;  ///< nodes that belong to another cluster
     bool adopting_ = false;
     bool worked_ = false;

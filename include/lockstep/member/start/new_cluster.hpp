@@ -4,13 +4,13 @@
 #include <lockstep/base/byte_reader.hpp>
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/ids.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/raft/configuration.hpp>
 
 #include <algorithm>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -33,7 +33,7 @@ inline bool founds_anew(const node_identity& stored, std::string_view name) {
 /// The configuration in which `self` is the only member. `former` are the configurations that its state holds.
 /// Their ids stay used up, and they supply the address if `self` has none.
 inline raft::configuration sole_configuration(const peer_address& self, disk_id disk,
-                                              const thin::map<log_index, raft::configuration>& former) {
+                                              const std::map<log_index, raft::configuration>& former) {
     raft::configuration c;
     c.keyed = !self.key.empty();
     c.voters.emplace(self.node, disk);

@@ -4,11 +4,11 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/ids.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/unique_function.hpp>
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -30,7 +30,7 @@ public:
         wait wanted{until_end_of, std::move(done)};
         if (is_over(wanted)) complete(wanted);
         else if (waits_.size() >= waits_max) wanted.done(errc::would_block, {});
-        else waits_.emplace(ticket, std::move(wanted));
+        else waits_.try_emplace(ticket, std::move(wanted));
     }
     void give_up(std::uint64_t ticket, error_code why) {
         if (const auto ended = waits_.extract(ticket)) ended.mapped().done(why, {});
@@ -62,7 +62,7 @@ private:
 
     const Member& member_;
     const Machine& machine_;
-    thin::map<std::uint64_t, wait> waits_;  ///< by ticket
+    std::map<std::uint64_t, wait> waits_;  ///< by ticket
 };
 
 }  // namespace lockstep

@@ -3,14 +3,14 @@
 #pragma once
 
 #include <lockstep/base/errc.hpp>
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/node/report/status_events.hpp>
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -34,7 +34,7 @@ public:
         look();
         if (cursor != end()) done({}, since(cursor));
         else if (readers_.size() >= readers_max) done(errc::would_block, {});
-        else readers_.emplace(ticket, std::move(done));
+        else readers_.try_emplace(ticket, std::move(done));
     }
     void give_up(std::uint64_t ticket, error_code why) {
         if (const auto ended = readers_.extract(ticket)) ended.mapped()(why, {});
@@ -90,8 +90,8 @@ private:
     Runtime& rt_;
     std::uint64_t first_ = 0;  ///< the cursor before the oldest event; 0 until somebody asks
     cluster_status seen_;
-    thin::deque<cluster_event> events_;
-    thin::map<std::uint64_t, events_handler> readers_;  ///< by ticket; all have the cursor end()
+    std::deque<cluster_event> events_;
+    std::map<std::uint64_t, events_handler> readers_;  ///< by ticket; all have the cursor end()
     unique_function<void()> listener_;
 };
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <lockstep/base/errc.hpp>
-#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/machine/command_calls.hpp>
 #include <lockstep/machine/read_calls.hpp>
@@ -10,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <utility>
 
 namespace lockstep {
@@ -68,8 +68,8 @@ private:
     }
 
     cluster_metrics counted_;
-    thin::deque<command_slot> slots_;  ///< at most one more than cluster_options::proposals_max
-    thin::deque<command_slot*> free_slots_;
+    std::deque<command_slot> slots_;  ///< at most one more than cluster_options::proposals_max
+    std::deque<command_slot*> free_slots_;
     time_point batch_begin_{};
     time_point batch_end_{};
 };

@@ -7,7 +7,6 @@
 
 #include <lockstep/base/byte_reader.hpp>
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/node/state/member_state.hpp>
 
@@ -63,7 +62,7 @@ public:
     [[nodiscard]] shown_function begin(const cluster_id& cluster, log_position committed) {
         cluster_ = cluster;
         at_start_ = applied_ = committed;
-        return [state = state_, cluster, noted = thin::make_shared<log_index>(committed.index)](log_position at) {
+        return [state = state_, cluster, noted = std::make_shared<log_index>(committed.index)](log_position at) {
             if (at.index <= *noted) return;
             if (state->overwrite(shown_file_name, encode_applied_note(cluster, at))) *noted = at.index;
         };

@@ -8,7 +8,6 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
@@ -39,7 +38,7 @@ public:
     /// `check` makes the node's own checks before anything is written. It runs outside the event loop.
     void begin(const std::string& join, std::function<start_result()> check, unique_function<void()> enrolled) {
         enrolled_ = std::move(enrolled);
-        files_ = thin::make_shared<files_type>(fs_, member_.options().directory);
+        files_ = std::make_shared<files_type>(fs_, member_.options().directory);
         join_ = join;
         work(
             [check = std::move(check)](files_type& files) {

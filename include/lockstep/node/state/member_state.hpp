@@ -2,10 +2,10 @@
 // state_directory.hpp is the counterpart for folder_node. Blocking: runs outside the event loop.
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/member/start/new_cluster.hpp>
 #include <lockstep/node/state/identity_store.hpp>
 
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -30,7 +30,7 @@ public:
         if (!is_of_machine && fs.status_at(*place, machine_file_name))
             return {{errc::newer_format, path + ": belongs to a `cluster`, whose log `replicated` cannot apply"}};
 
-        const auto state = thin::make_shared<member_state>(fs, path, std::move(*place), std::move(*lock));
+        const auto state = std::make_shared<member_state>(fs, path, std::move(*place), std::move(*lock));
         if (auto why = state->identify(request); why.code) return {std::move(why)};
         if (auto why = state->check(request); why.code) return {std::move(why)};
         const copied_state what = state->adopt_copy(options.state_moved, request.fresh);

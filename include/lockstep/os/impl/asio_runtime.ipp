@@ -1,7 +1,5 @@
 #pragma once
 
-#include <lockstep/base/thin_deque.hpp>
-#include <lockstep/base/thin_map.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/os/signal_free_thread.hpp>
 
@@ -10,6 +8,8 @@
 #include <algorithm>
 #include <chrono>
 #include <ctime>
+#include <deque>
+#include <map>
 
 #include <pthread.h>
 #include <unistd.h>
@@ -74,7 +74,7 @@ LOCKSTEP_DECL void lane_worker::halt() {
 LOCKSTEP_DECL void lane_worker::join() {
     if (thread_.joinable()) thread_.join();
     // Destroying a job may add another one. Move the queue first, so that it does not change while it is cleared.
-    const thin::deque<work> dropped = std::move(queue_);
+    const std::deque<work> dropped = std::move(queue_);
     queue_.clear();
 }
 
@@ -115,7 +115,7 @@ LOCKSTEP_DECL void asio_runtime::stop() {
     timer_.cancel();
     // Destroying a task may cancel other timers.
     due_.clear();
-    const thin::map<timer_key, task> dropped = std::move(timers_);
+    const std::map<timer_key, task> dropped = std::move(timers_);
     timers_.clear();
     context_.stop();
 }

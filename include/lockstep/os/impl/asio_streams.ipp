@@ -1,6 +1,5 @@
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/os/asio_streams.hpp>
 
 #include <boost/asio/buffer.hpp>
@@ -10,6 +9,7 @@
 #include <algorithm>
 #include <charconv>
 #include <limits>
+#include <memory>
 #include <utility>
 
 #include <fcntl.h>
@@ -70,7 +70,7 @@ LOCKSTEP_DECL void tune_socket(int socket, duration unacknowledged_max) noexcept
 // --- streams ---
 
 LOCKSTEP_DECL asio_stream::asio_stream(boost::asio::ip::tcp::socket socket)
-    : state_(thin::make_shared<state>(std::move(socket))) {}
+    : state_(std::make_shared<state>(std::move(socket))) {}
 
 LOCKSTEP_DECL asio_stream::~asio_stream() { close(); }
 
@@ -156,7 +156,7 @@ LOCKSTEP_LAZY_DECL result<> asio_streams::listen(const std::string& address,
     LOCKSTEP_ASSERT(listener_ == nullptr);
     const auto where = split_address(address);
     if (!where) return where.error();
-    auto l = thin::make_shared<listener>(runtime_.context(), options_);
+    auto l = std::make_shared<listener>(runtime_.context(), options_);
     if (const auto endpoint = detail::numeric_endpoint(*where)) {
         LOCKSTEP_TRY(listen_at(l->acceptor, {*endpoint}));
     } else {
@@ -179,7 +179,7 @@ LOCKSTEP_LAZY_DECL void asio_streams::accept_next(std::shared_ptr<listener> l) {
         if (l->stopped) return;
         if (!error) {
             tune_socket(socket.native_handle(), l->options.unacknowledged_max);
-            l->accepted(thin::make_shared<stream>(std::move(socket)));
+            l->accepted(std::make_shared<stream>(std::move(socket)));
             if (!l->stopped) accept_next(std::move(l));
         } else if (error == boost::asio::error::connection_aborted) {
             accept_next(std::move(l));
@@ -225,7 +225,7 @@ struct asio_streams::attempt {
 LOCKSTEP_LAZY_DECL void asio_streams::connect(const std::string& address,
                                               unique_function<void(result<std::shared_ptr<stream>>)> connected) {
     using boost::asio::ip::tcp;
-    auto a = thin::make_shared<attempt>(runtime_.context(), alive_);
+    auto a = std::make_shared<attempt>(runtime_.context(), alive_);
     a->unacknowledged_max = options_.unacknowledged_max;
     a->connected = std::move(connected);
     const auto where = split_address(address);
@@ -264,7 +264,7 @@ LOCKSTEP_DECL void asio_streams::finish(const std::shared_ptr<attempt>& a,
     if (!*a->alive) return;
     if (!socket) return connected(socket.error());
     tune_socket(socket->native_handle(), a->unacknowledged_max);
-    connected(thin::make_shared<stream>(std::move(*socket)));
+    connected(std::make_shared<stream>(std::move(*socket)));
 }
 
 }  // namespace lockstep

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/os/descriptor.hpp>
 #include <lockstep/os/linux_kernel_events.hpp>
 
@@ -8,6 +7,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -83,7 +83,7 @@ LOCKSTEP_LAZY_DECL result<> linux_kernel_events::start(unique_function<void()> r
         return refused;
     }
     descriptor_.emplace(std::move(descriptor));
-    owner_ = thin::make_shared<owner>(owner{std::move(ready)});
+    owner_ = std::make_shared<owner>(owner{std::move(ready)});
     const int list = ::open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
     if (list >= 0) {
         mounts_.emplace(context_);

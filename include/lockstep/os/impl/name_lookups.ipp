@@ -1,7 +1,5 @@
 #pragma once
 
-#include <lockstep/base/thin_map.hpp>
-#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/os/connect_to_any.hpp>
 #include <lockstep/os/name_lookups.hpp>
 #include <lockstep/os/signal_free_thread.hpp>
@@ -9,6 +7,8 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 
+#include <map>
+#include <memory>
 #include <mutex>
 #include <set>
 #include <system_error>
@@ -32,10 +32,10 @@ struct name_lookups::state {
         std::string host;
         handler done;
     };
-    thin::map<std::uint64_t, caller> callers;  ///< by ticket
+    std::map<std::uint64_t, caller> callers;  ///< by ticket
     std::uint64_t last_ticket = 0;
     std::set<std::string> pending;  ///< names whose results are not delivered yet
-    thin::map<std::string, host_addresses> unclaimed;
+    std::map<std::string, host_addresses> unclaimed;
 };
 
 /// The threads' way to the event loop.
@@ -45,8 +45,8 @@ struct name_lookups::mailbox {
 };
 
 LOCKSTEP_DECL name_lookups::name_lookups(boost::asio::io_context& loop, resolver resolve)
-    : loop_(loop), resolve_(std::move(resolve)), state_(thin::make_shared<state>()),
-      mailbox_(thin::make_shared<mailbox>()) {
+    : loop_(loop), resolve_(std::move(resolve)), state_(std::make_shared<state>()),
+      mailbox_(std::make_shared<mailbox>()) {
     mailbox_->loop = &loop;
 }
 
@@ -57,7 +57,7 @@ LOCKSTEP_DECL name_lookups::~name_lookups() {
 
 LOCKSTEP_LAZY_DECL std::uint64_t name_lookups::look_up(const std::string& host, handler done) {
     const std::uint64_t ticket = ++state_->last_ticket;
-    state_->callers.emplace(ticket, state::caller{host, std::move(done)});
+    state_->callers.try_emplace(ticket, state::caller{host, std::move(done)});
     if (!state_->pending.insert(host).second) return ticket;
     result<host_addresses> found = error_code(errc::would_block);
     if (const auto kept = state_->unclaimed.extract(host)) found = std::move(kept.mapped());
@@ -89,7 +89,7 @@ LOCKSTEP_DECL void name_lookups::deliver(const std::weak_ptr<state>& to, const s
         s->pending.erase(host);
         for (const auto& [ticket, waits] : s->callers)
             if (waits.host == host) tickets.push_back(ticket);
-        if (tickets.empty() && found && s->unclaimed.size() < threads_max) s->unclaimed.emplace(host, *found);
+        if (tickets.empty() && found && s->unclaimed.size() < threads_max) s->unclaimed.try_emplace(host, *found);
     }
     // A callback may cancel others, or destroy the name_lookups.
     for (const std::uint64_t ticket : tickets) {

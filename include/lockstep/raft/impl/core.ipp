@@ -1,12 +1,12 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
-#include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/raft/core.hpp>
 #include <lockstep/raft/message_sanity.hpp>
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 namespace lockstep::raft {
 
@@ -41,7 +41,7 @@ LOCKSTEP_DECL core::core(const options& o, const initial_state& initial, time_po
 
 LOCKSTEP_DECL void core::step(const input_value& in, time_point now) {
     now_ = std::max(now_, now);
-    thin::visit([this](const auto& value) { on(value); }, in);
+    std::visit([this](const auto& value) { on(value); }, in);
     check_order();
 }
 
@@ -55,7 +55,7 @@ LOCKSTEP_DECL void core::on(const message& m) {
     if (m.to != self_ || m.term.value >= detail::number_max) return;
     if (!admits(m)) return;
     if (detail::is_termless(m.body) ? m.term.value != 0 : !check_term(m)) return;
-    thin::visit([&](const auto& body) { handle(m, body); }, m.body);
+    std::visit([&](const auto& body) { handle(m, body); }, m.body);
 }
 
 /// A node follows any leader and answers any candidate, because its own configuration may be outdated (Ongaro 4.1).

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/raft/log_view.hpp>
 
 #include <algorithm>
@@ -65,7 +64,7 @@ LOCKSTEP_DECL void log_view::drop(log_index to) {
         window_bytes_ -= weight(window_.front());
         window_.pop_front();
     }
-    thin::erase_if(block_, [&](const entry& e) { return e.index <= to; });
+    std::erase_if(block_, [&](const entry& e) { return e.index <= to; });
     const auto behind = std::upper_bound(runs_.begin(), runs_.end(), to + 1,
                                          [](log_index i, const term_run& run) { return i < run.first; });
     if (to == last_) runs_.clear();
@@ -121,7 +120,7 @@ LOCKSTEP_DECL std::vector<entry> log_view::slice(log_index from, log_index to, s
 }
 
 LOCKSTEP_DECL bool log_view::keep_block(std::vector<entry> block) {
-    thin::erase_if(block, [&](const entry& e) { return e.index <= base_.index; });
+    std::erase_if(block, [&](const entry& e) { return e.index <= base_.index; });
     if (block.empty()) return false;
     for (std::size_t i = 0; i < block.size(); ++i) {
         if (block[i].index != block.front().index + i) return false;

@@ -25,7 +25,7 @@ inline bool has_majority(const raft::voter_set& voters, const progress_map& prog
 /// The voters of the set that are absent, or have not stored the present configuration. A node answers even if its
 /// disk is dead, so only a stored entry shows that it can store the next one.
 inline std::vector<node_id> unproven(const raft::voter_set& voters, progress_map progress) {
-    thin::erase_if(progress, [](const auto& member) { return !member.second.stored; });
+    std::erase_if(progress, [](const auto& member) { return !member.second.stored; });
     return absent(voters, progress);
 }
 

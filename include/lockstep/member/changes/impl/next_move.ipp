@@ -2,7 +2,6 @@
 
 #include <lockstep/member/changes/next_move.hpp>
 
-#include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/member/changes/impl/answering_voters.hpp>
 #include <lockstep/member/node_names.hpp>
 
@@ -135,7 +134,7 @@ private:
         if (choose(learners, voters).empty()) return;
         if (const auto silent = absent(next_.voters, progress_); !silent.empty())
             return waits_.push_back(nodes_text(silent) + " to answer and vote");
-        thin::erase_if(learners, [this](node_id node) { return !is_ready(node); });
+        std::erase_if(learners, [this](node_id node) { return !is_ready(node); });
         for (const node_id node : choose(learners, voters)) next_.voters.emplace(node, of(node).disk);
     }
 
@@ -144,7 +143,7 @@ private:
     std::vector<node_id> choose(std::vector<node_id> learners, std::size_t voters) const {
         for (const auto& member : next_.members)
             if (next_.voters.contains(member.first) || awaits_promotion(member.first))
-                thin::erase_if(learners, [&](node_id node) { return !are_linked(node, member.first); });
+                std::erase_if(learners, [&](node_id node) { return !are_linked(node, member.first); });
         for (const std::size_t size : automatic_voter_counts)
             for (std::size_t first = 0; voters < size && first < learners.size(); ++first) {
                 std::vector<node_id> group = linked_group(std::span(learners).subspan(first), size - voters);
@@ -167,7 +166,7 @@ private:
 
     std::string audit_text(const std::vector<node_id>& unaudited) const {
         std::vector<node_id> full = unaudited;
-        thin::erase_if(
+        std::erase_if(
             full, [this](node_id node) { return of(node).report.index == log_index{} || of(node).report.has_room; });
         return nodes_text(unaudited) + " to hold every content" +
                (full.empty() ? "" : "; there is no room for contents or their spares on " + nodes_text(full));
