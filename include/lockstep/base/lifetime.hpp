@@ -17,8 +17,8 @@ public:
     /// Wraps `f` in a callback that calls `f` only if the lifetime has not ended.
     template <class F>
     auto guard(F f) const {
-        return [token = std::weak_ptr<const int>(token_), f = static_cast<F&&>(f)](auto&&... args) mutable {
-            if (!token.expired()) f(static_cast<decltype(args)>(args)...);
+        return [token = std::weak_ptr<const int>(token_), f = std::move(f)](auto&&... args) mutable {
+            if (!token.expired()) f(std::forward<decltype(args)>(args)...);
         };
     }
     void end() noexcept { token_.reset(); }

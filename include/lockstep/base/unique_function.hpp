@@ -11,123 +11,103 @@
 #include <utility>
 
 namespace lockstep {
-namespace detail {
-
-/// The part of unique_function that does not depend on the signature: it moves and destroys the target.
-struct function_target {
-    /// Moves the target to `to`, unless that is null. Then destroys the target at `from`.
-    using vacater = void (*)(void* from, void* to) noexcept;
-    struct operations {
-        vacater move;     ///< null if copying the bytes will do
-        vacater destroy;  ///< null if nothing needs to be done
-    };
-
-    function_target() = default;
-    function_target(function_target&& other) noexcept { take(other); }
-    function_target& operator=(function_target&& other) noexcept {
-        if (!kind) {
-            take(other);
-            return *this;
-        }
-        // The destructor of the old target may access this function, so assign the new target first.
-        const function_target old(std::move(*this));
-        take(other);
-        return *this;
-    }
-    ~function_target() {
-        if (kind && kind->destroy) kind->destroy(place, nullptr);
-    }
-
-    /// Precondition: there is no target yet.
-    void take(function_target& other) noexcept {
-        kind = std::exchange(other.kind, nullptr);
-        if (!kind) return;
-        if (kind->move) kind->move(other.place, place);
-        else std::memcpy(place, other.place, sizeof place);
-    }
-
-    const operations* kind = nullptr;
-    alignas(void*) mutable std::byte place[4 * sizeof(void*)] = {};
-};
-
-template <class From, class To>
-concept returnable_as = std::is_void_v<To> || std::is_same_v<From, To> || std::is_convertible_v<From, To>;
-
-template <class F, class R, class... Args>
-concept callable_as = requires(F& f, Args&&... args) {
-    { f(static_cast<Args&&>(args)...) } -> returnable_as<R>;
-};
-
-}  // namespace detail
 
 template <class Signature>
 class unique_function;
 
+/// Like std::function, but it is only moved, so its target need not be copyable. It is empty after a move from it.
+///
 /// Small targets are stored in the object itself, without allocation. If a call may move or destroy the function
 /// object, move it into a local variable before calling it.
-///
-/// A node has hundreds of types of target. Casts and built-ins stand for std::move, std::launder and the type traits,
-/// which would be instantiated for each.
 template <class R, class... Args>
 class unique_function<R(Args...)> {
 public:
     /// Larger targets are allocated on the heap. The inline buffer has room for a pointer, a shared_ptr and a number.
-    static constexpr std::size_t inline_bytes_max = sizeof(detail::function_target::place);
+    static constexpr std::size_t inline_bytes_max = 4 * sizeof(void*);
 
     unique_function() = default;
     unique_function(std::nullptr_t) {}
+    /// Throws what the allocation or the move of `f` throws.
     template <class F>
-    requires(!std::is_same_v<F, unique_function> && detail::callable_as<F, R, Args...>) unique_function(F f) {
-        constexpr bool moves_safely = noexcept(F(static_cast<F&&>(f)));
-        constexpr bool is_inline = sizeof(F) <= inline_bytes_max && alignof(F) <= alignof(void*) && moves_safely;
-        void* const place = target_.place;
-        if constexpr (is_inline) ::new (place) F(static_cast<F&&>(f));
-        else ::new (place) F*(new F(static_cast<F&&>(f)));
-
-        if constexpr (!is_inline) target_.kind = &allocated<F>;
-        else if constexpr (__is_trivially_copyable(F)) target_.kind = &plain_bytes<F>;
-        else target_.kind = &in_place<F>;
+    requires(!std::is_same_v<F, unique_function> && std::is_invocable_r_v<R, F&, Args...>) unique_function(F f) {
+        void* const place = place_;
+        if constexpr (!fits_in_place<F>()) {
+            ::new (place) F*(new F(std::move(f)));
+            operations_ = &on_heap<F>::table;
+        } else {
+            ::new (place) F(std::move(f));
+            if constexpr (std::is_trivially_copyable_v<F>) operations_ = &in_place<F>::trivial_table;
+            else operations_ = &in_place<F>::table;
+        }
+    }
+    unique_function(unique_function&& other) noexcept { take(other); }
+    unique_function& operator=(unique_function&& other) noexcept {
+        // The destructor of the old target may access this function, so assign the new target first.
+        unique_function old;
+        old.take(*this);
+        take(other);
+        return *this;
+    }
+    ~unique_function() {
+        if (operations_ && operations_->destroy) operations_->destroy(place_);
     }
 
-    explicit operator bool() const noexcept { return target_.kind != nullptr; }
-    /// Precondition: not empty.
+    explicit operator bool() const noexcept { return operations_ != nullptr; }
+    /// Calls the target as a non-const object. Precondition: not empty.
     R operator()(Args... args) const {
-        LOCKSTEP_ASSERT(target_.kind != nullptr);
-        return static_cast<const operations*>(target_.kind)->call(target_.place, static_cast<Args&&>(args)...);
+        LOCKSTEP_ASSERT(operations_ != nullptr);
+        return operations_->call(place_, std::forward<Args>(args)...);
     }
 
 private:
-    struct operations : detail::function_target::operations {
+    struct operations {
         R (*call)(void* place, Args&&... args);
+        void (*relocate)(void* from, void* to) noexcept;  ///< null if copying the bytes will do
+        void (*destroy)(void* place) noexcept;            ///< null if nothing needs to be done
     };
 
     template <class F>
-    static R call_in_place(void* place, Args&&... args) {
-        return static_cast<R>((*__builtin_launder(static_cast<F*>(place)))(static_cast<Args&&>(args)...));
-    }
-    template <class F>
-    static R call_allocated(void* place, Args&&... args) {
-        return static_cast<R>((**__builtin_launder(static_cast<F**>(place)))(static_cast<Args&&>(args)...));
-    }
-    template <class F>
-    static void vacate(void* from, void* to) noexcept {
-        F* const target = __builtin_launder(static_cast<F*>(from));
-        if (to) ::new (to) F(static_cast<F&&>(*target));
-        target->~F();
-    }
-    template <class F>
-    static void delete_allocated(void* place, void*) noexcept {
-        delete *__builtin_launder(static_cast<F**>(place));
+    static constexpr bool fits_in_place() {
+        return sizeof(F) <= inline_bytes_max && alignof(F) <= alignof(void*) && std::is_nothrow_move_constructible_v<F>;
     }
 
+    /// The buffer holds the target.
     template <class F>
-    static constexpr operations plain_bytes{{nullptr, nullptr}, &call_in_place<F>};
-    template <class F>
-    static constexpr operations in_place{{&vacate<F>, &vacate<F>}, &call_in_place<F>};
-    template <class F>
-    static constexpr operations allocated{{nullptr, &delete_allocated<F>}, &call_allocated<F>};
+    struct in_place {
+        static F& target(void* place) noexcept { return *std::launder(static_cast<F*>(place)); }
+        static R call(void* place, Args&&... args) {
+            return static_cast<R>(target(place)(std::forward<Args>(args)...));
+        }
+        static void destroy(void* place) noexcept { target(place).~F(); }
+        static void relocate(void* from, void* to) noexcept {
+            ::new (to) F(std::move(target(from)));
+            destroy(from);
+        }
+        static constexpr operations table{call, relocate, destroy};
+        static constexpr operations trivial_table{call, nullptr, nullptr};
+    };
 
-    detail::function_target target_;
+    /// The buffer holds an owning pointer to the target.
+    template <class F>
+    struct on_heap {
+        static F* target(void* place) noexcept { return *std::launder(static_cast<F**>(place)); }
+        static R call(void* place, Args&&... args) {
+            return static_cast<R>((*target(place))(std::forward<Args>(args)...));
+        }
+        static void destroy(void* place) noexcept { delete target(place); }
+        static constexpr operations table{call, nullptr, destroy};
+    };
+
+    /// Precondition: this function is empty.
+    void take(unique_function& other) noexcept {
+        operations_ = std::exchange(other.operations_, nullptr);
+        if (!operations_) return;
+        if (operations_->relocate) operations_->relocate(other.place_, place_);
+        else std::memcpy(place_, other.place_, sizeof place_);
+    }
+
+    const operations* operations_ = nullptr;
+    alignas(void*) mutable std::byte place_[inline_bytes_max] = {};
 };
 
 }  // namespace lockstep
