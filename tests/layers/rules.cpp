@@ -155,7 +155,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"raft", {{"base"}, {}}},
         {"content", {{"base"}, {}}},
         {"folder", {{"base", "content"}, {}}},
-        {"codec", {{"base", "raft", "content", "folder"}, {}}},
+        {"codec", {{"base", "raft", "content", "folder"}, {"cereal/"}}},
         {"storage", {{"base", "concepts", "content"}, {}}},
         {"transport", {{"base", "concepts"}, {}}},
         {"watch", {{"base", "concepts"}, {}}},

@@ -1,7 +1,5 @@
-// Archives over contiguous memory: little-endian fields of fixed width. Sizes are checked before memory is
+// cereal archives over contiguous memory: little-endian fields of fixed width. Sizes are checked before memory is
 // allocated. Only for use in codec/impl; the public functions of this layer return results.
-//
-// As in cereal, `ar(a, b)` passes each field to its serialize(), or else to its save() or load().
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -9,6 +7,8 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/result.hpp>
 #include <lockstep/base/sha256.hpp>
+
+#include <cereal/cereal.hpp>
 
 #include <algorithm>
 #include <concepts>
@@ -35,25 +35,10 @@ inline constexpr std::size_t members_max = 64;               ///< members of a c
 inline constexpr std::size_t chunks_max = 256;               ///< chunks per query
 inline constexpr std::size_t text_bytes_max = 64u << 10;
 
-template <class Field, class Archive>
-concept has_serialize = requires(Archive& ar, Field& field) {
-    serialize(ar, field);
-};
-
-class output_archive {
+class output_archive : public cereal::OutputArchive<output_archive, cereal::AllowEmptyClassElision> {
 public:
-    explicit output_archive(byte_buffer& to) : to_(to) {}
+    explicit output_archive(byte_buffer& to) : OutputArchive(this), to_(to) {}
 
-    template <class... Fields>
-    void operator()(const Fields&... fields) {
-        (write(fields), ...);
-    }
-    template <class Field>
-    void write(const Field& field) {
-        // One serialize() both writes and reads, so it takes a mutable field. It changes none that it writes.
-        if constexpr (has_serialize<Field, output_archive>) serialize(*this, const_cast<Field&>(field));
-        else save(*this, field);
-    }
     template <std::unsigned_integral T>
     void number(T value) {
         append_le(to_, value);
@@ -64,19 +49,10 @@ private:
     byte_buffer& to_;
 };
 
-class input_archive {
+class input_archive : public cereal::InputArchive<input_archive, cereal::AllowEmptyClassElision> {
 public:
-    explicit input_archive(shared_bytes from) : from_(std::move(from)) {}
+    explicit input_archive(shared_bytes from) : InputArchive(this), from_(std::move(from)) {}
 
-    template <class... Fields>
-    void operator()(Fields&&... fields) {
-        (read(fields), ...);
-    }
-    template <class Field>
-    void read(Field& field) {
-        if constexpr (has_serialize<Field, input_archive>) serialize(*this, field);
-        else load(*this, field);
-    }
     template <std::unsigned_integral T>
     T number() {
         return load_le<T>(take(sizeof(T)).data());
@@ -116,14 +92,14 @@ requires(!std::is_same_v<T, bool>) void save(output_archive& ar, const T& value)
 template <std::unsigned_integral T>
 requires(!std::is_same_v<T, bool>) void load(input_archive& ar, T& value) { value = ar.number<T>(); }
 
-void save(output_archive& ar, std::same_as<bool> auto value) { ar.number(static_cast<std::uint8_t>(value)); }
+inline void save(output_archive& ar, const bool& value) { ar.number(static_cast<std::uint8_t>(value)); }
 inline void load(input_archive& ar, bool& value) {
     const auto byte = ar.number<std::uint8_t>();
     if (byte > 1) throw malformed{};
     value = byte == 1;
 }
 
-void save(output_archive& ar, std::same_as<std::int64_t> auto value) { ar.number(static_cast<std::uint64_t>(value)); }
+inline void save(output_archive& ar, const std::int64_t& value) { ar.number(static_cast<std::uint64_t>(value)); }
 inline void load(input_archive& ar, std::int64_t& value) {
     value = static_cast<std::int64_t>(ar.number<std::uint64_t>());
 }
@@ -210,7 +186,7 @@ inline void load(codec::input_archive& ar, shared_bytes& bytes) {
 
 namespace lockstep::codec {
 
-/// Wrappers for strings and vectors. They check the size before they allocate memory.
+/// Wrappers for strings and vectors. cereal's own functions would allocate memory before checking the size.
 struct text_field {
     std::string& value;
 };

@@ -125,12 +125,12 @@ inline std::uint8_t version_of(const envelope_body& body) {
 template <class Variant>
 void save_variant(output_archive& ar, const Variant& v) {
     ar.number(static_cast<std::uint8_t>(v.index()));
-    std::visit([&](const auto& message) { ar.write(message); }, v);
+    std::visit([&](const auto& message) { ar(message); }, v);
 }
 
 template <class Variant, std::size_t... I>
 void load_alternative(input_archive& ar, Variant& v, std::size_t index, std::index_sequence<I...>) {
-    const bool known = ((I == index ? (ar.read(v.template emplace<I>()), true) : false) || ...);
+    const bool known = ((I == index ? (ar(v.template emplace<I>()), true) : false) || ...);
     if (!known) throw malformed{};
 }
 template <class Variant>
