@@ -7,6 +7,7 @@
 #endif
 
 #include <lockstep/base/impl/assert.ipp>
+#include <lockstep/base/impl/hmac.ipp>
 #include <lockstep/base/impl/sha256.ipp>
 #include <lockstep/codec/impl/command.ipp>
 #include <lockstep/codec/impl/configuration_at.ipp>

@@ -25,3 +25,8 @@ TEST_CASE("codes that differ in any byte are not the same") {
         CHECK_FALSE(is_same_code({}, other));
     }
 }
+
+TEST_CASE("an empty key and an empty message have a code") {
+    CHECK(lockstep::hmac_sha256({}, {}).to_string() ==
+          "b613679a0814d9ec772f95d778c35fc5ff1697c493715653c6c712144292c5ad");
+}

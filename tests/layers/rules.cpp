@@ -267,8 +267,8 @@ std::vector<std::string> check_includes(std::string_view path, std::string_view 
             if (include.starts_with("lockstep/base/thin_")) complain(include, "deprecated: use the standard library");
             if (other == area && !folder_may_include(path, include)) complain(include, "this folder may not");
         } else if (include.starts_with("openssl/")) {
-            if (path != "include/lockstep/base/impl/sha256.ipp" && !path.starts_with("include/lockstep/os/impl/tls_"))
-                complain(include, "only base/impl/sha256.ipp and os/impl/tls_* may");
+            if (!path.starts_with("include/lockstep/base/impl/") && !path.starts_with("include/lockstep/os/impl/tls_"))
+                complain(include, "only base/impl/ and os/impl/tls_* may");
         } else if (const auto root = foreign_root_of(include); !root.empty()) {
             // Users compile the headers and the .ipp files, and need no range-v3 for that.
             const bool ranges_in_a_program = root == "range/v3" && path.ends_with(".cpp");

@@ -1,10 +1,11 @@
 // Checks the token that a request for contents or history must have on a port.
 #pragma once
 
+#include <lockstep/base/hmac.hpp>
+
 #include <boost/beast/core/string.hpp>
 
 #include <algorithm>
-#include <cstddef>
 #include <string_view>
 
 namespace lockstep::detail {
@@ -15,10 +16,7 @@ inline bool has_token(std::string_view authorization, std::string_view token) {
     constexpr std::string_view scheme = "Bearer ";
     if (token.empty() || !boost::beast::iequals(authorization.substr(0, scheme.size()), scheme)) return false;
     authorization.remove_prefix(std::min(authorization.find_first_not_of(' ', scheme.size()), authorization.size()));
-    if (authorization.size() != token.size()) return false;
-    volatile int difference = 0;  // volatile: the compiler may not leave the loop early
-    for (std::size_t i = 0; i < token.size(); ++i) difference = difference | (authorization[i] ^ token[i]);
-    return difference == 0;
+    return is_same_secret(as_bytes(authorization), as_bytes(token));
 }
 
 }  // namespace lockstep::detail

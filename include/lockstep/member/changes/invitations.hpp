@@ -2,6 +2,7 @@
 // disk admits nobody. No I/O.
 #pragma once
 
+#include <lockstep/base/hmac.hpp>
 #include <lockstep/base/keys.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
@@ -124,10 +125,7 @@ private:
 
     /// Takes the same time wherever the secrets differ.
     static bool is_same(const invitation_secret& a, const invitation_secret& b) noexcept {
-        volatile unsigned difference = 0;
-        for (std::size_t i = 0; i < a.bytes.size(); ++i)
-            difference = difference | static_cast<unsigned>(a.bytes[i] ^ b.bytes[i]);
-        return difference == 0;
+        return detail::is_same_secret(std::as_bytes(std::span(a.bytes)), std::as_bytes(std::span(b.bytes)));
     }
 
     std::vector<given> given_;
