@@ -151,20 +151,24 @@ target_compile_options(lockstep_quickest_build INTERFACE $<$<CONFIG:Release>:-Og
 target_compile_definitions(lockstep_quickest_build INTERFACE XXH_NO_INLINE_HINTS=1)
 
 # The implementation files of the library and of Boost are compiled once for all targets below, in one source for each
-# layer. The simulator needs only lockstep_portable. lockstep_compiled adds the layers of the real system.
+# layer. The simulator needs lockstep_portable and lockstep_json. lockstep_compiled adds the real system.
 add_library(lockstep_portable STATIC)
 target_compile_definitions(lockstep_portable PUBLIC LOCKSTEP_SEPARATE_COMPILATION LOCKSTEP_SEPARATE_DISK_JOBS)
 target_link_libraries(lockstep_portable PUBLIC lockstep::lockstep PRIVATE lockstep_warnings)
 
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/json.cpp @ONLY CONTENT "#include <boost/json/src.hpp>\n")
+add_library(lockstep_json STATIC ${PROJECT_BINARY_DIR}/generated/json.cpp)
+target_link_libraries(lockstep_json PRIVATE lockstep::lockstep lockstep_quick_build)
+
 set(asio_source ${PROJECT_BINARY_DIR}/generated/asio.cpp)
-set(http_source ${PROJECT_BINARY_DIR}/generated/beast_and_json.cpp)
+set(http_source ${PROJECT_BINARY_DIR}/generated/beast.cpp)
 file(CONFIGURE OUTPUT ${asio_source} @ONLY CONTENT "#include <boost/asio/impl/src.hpp>\n")
-file(CONFIGURE OUTPUT ${http_source} @ONLY CONTENT "#include <boost/beast/src.hpp>\n#include <boost/json/src.hpp>\n")
+file(CONFIGURE OUTPUT ${http_source} @ONLY CONTENT "#include <boost/beast/src.hpp>\n")
 set_source_files_properties(${http_source}
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS $<$<CONFIG:Release>:-O1>)
 add_library(lockstep_compiled STATIC ${asio_source} ${http_source})
 target_compile_definitions(lockstep_compiled PUBLIC BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION)
-target_link_libraries(lockstep_compiled PUBLIC lockstep_portable PRIVATE lockstep_warnings)
+target_link_libraries(lockstep_compiled PUBLIC lockstep_portable lockstep_json PRIVATE lockstep_warnings)
 set_target_properties(lockstep_portable lockstep_compiled PROPERTIES ${lockstep_joined})
 
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lockstep_source})

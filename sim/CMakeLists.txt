@@ -66,7 +66,7 @@ set_source_files_properties(commands/explore.cpp ${version_source} ${view_source
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_dependencies(lockstep_sim_program lockstep_sim_version)
 target_link_libraries(lockstep_sim_program
-    PUBLIC lockstep_sim_nodes PRIVATE CLI11::CLI11 range-v3::range-v3 lockstep_warnings lockstep_quick_build)
+    PUBLIC lockstep_sim_nodes PRIVATE lockstep_json CLI11::CLI11 range-v3::range-v3 lockstep_warnings lockstep_quick_build)
 
 add_executable(lockstep-sim ${main_source} ${operator_new_source})
 set_target_properties(lockstep-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})

@@ -21,10 +21,8 @@
 #include <sim/impl/scenario_parser.ipp>
 #include <sim/network/impl/sim_network.ipp>
 #include <sim/network/impl/sim_transport.ipp>
-#include <sim/trace/impl/exports.ipp>
 #include <sim/trace/impl/messages.ipp>
 #include <sim/trace/impl/trace_file.ipp>
-#include <sim/trace/impl/trace_reader.ipp>
 #include <sim/user_machine/impl/machine_runs.ipp>
 #include <sim/workload/impl/choose_edit.ipp>
 #include <sim/workload/impl/feed_client.ipp>

@@ -3,9 +3,9 @@
 
 #include <sim/commands/clean_text.hpp>
 #include <sim/commands/commands.hpp>
+#include <sim/commands/exports.hpp>
 #include <sim/commands/view_page.hpp>
 #include <sim/scenario.hpp>
-#include <sim/trace/exports.hpp>
 
 #include <CLI/CLI.hpp>
 

@@ -1,7 +1,7 @@
 // Makes the page that shows a trace in a browser.
 #pragma once
 
-#include <sim/trace/trace_reader.hpp>
+#include <sim/commands/trace_reader.hpp>
 
 #include <iosfwd>
 

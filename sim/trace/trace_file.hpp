@@ -1,5 +1,5 @@
 // Writes the last events of a run as a trace file, with one JSON object per line (docs/formats/trace.md).
-// trace_reader.hpp reads it back for the viewer and the exports.
+// commands/trace_reader.hpp reads it back for the viewer and the exports.
 #pragma once
 
 #include <sim/checker.hpp>

@@ -1,9 +1,9 @@
 // Tests writing, parsing and exporting trace files.
 #include <tests/catch.hpp>
 
-#include <sim/trace/exports.hpp>
+#include <sim/commands/exports.hpp>
+#include <sim/commands/trace_reader.hpp>
 #include <sim/trace/trace_file.hpp>
-#include <sim/trace/trace_reader.hpp>
 
 #include <map>
 #include <regex>

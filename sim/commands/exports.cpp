@@ -1,6 +1,4 @@
-#pragma once
-
-#include <sim/trace/exports.hpp>
+#include <sim/commands/exports.hpp>
 #include <sim/trace/trace_event.hpp>
 #include <sim/trace/trace_file.hpp>
 
@@ -78,7 +76,7 @@ inline bool is_shown_as_note(const event_line& e) {
 
 }  // namespace detail
 
-LOCKSTEP_DECL std::string to_shiviz(const parsed_trace& t) {
+std::string to_shiviz(const parsed_trace& t) {
     std::string out;
     detail::clock_counter clocks(t);
     for (const event_line& e : t.events) {
@@ -97,7 +95,7 @@ LOCKSTEP_DECL std::string to_shiviz(const parsed_trace& t) {
     return out;
 }
 
-LOCKSTEP_DECL std::string to_mermaid(const parsed_trace& t, const diagram_window& w) {
+std::string to_mermaid(const parsed_trace& t, const diagram_window& w) {
     std::set<std::string> lost;  // ids of the send events of lost messages
     std::set<std::string> lanes;
     for (const event_line& e : t.events) {

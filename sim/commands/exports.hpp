@@ -1,9 +1,7 @@
 // Traces for other tools: a log for ShiViz, and a sequence diagram for Mermaid.
 #pragma once
 
-#include <sim/trace/trace_reader.hpp>
-
-#include <lockstep/base/config.hpp>
+#include <sim/commands/trace_reader.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -18,7 +16,7 @@ inline constexpr std::string_view shiviz_expression = R"((?<event>.*)\n(?<host>\
 
 /// Writes two lines per event: its description, then its host and vector clock. Clocks count only exported events,
 /// because ShiViz allows no gaps. The world is a separate host. Message losses are omitted.
-LOCKSTEP_DECL std::string to_shiviz(const parsed_trace& t);
+std::string to_shiviz(const parsed_trace& t);
 
 /// The part of a trace that a sequence diagram shows.
 struct diagram_window {
@@ -27,10 +25,6 @@ struct diagram_window {
     std::size_t lines_max = 120;  ///< a longer diagram keeps only its last lines
 };
 /// Omits heartbeats. A message appears at its arrival time, or at its send time if it was lost.
-LOCKSTEP_DECL std::string to_mermaid(const parsed_trace& t, const diagram_window& w);
+std::string to_mermaid(const parsed_trace& t, const diagram_window& w);
 
 }  // namespace lockstep::sim
-
-#ifndef LOCKSTEP_SEPARATE_COMPILATION
-#include <sim/trace/impl/exports.ipp>
-#endif

@@ -1,8 +1,6 @@
 // Parses trace files (docs/formats/trace.md) for the viewer and the exports. Unknown fields are preserved.
 #pragma once
 
-#include <lockstep/base/config.hpp>
-
 #include <cstdint>
 #include <map>
 #include <string>
@@ -32,10 +30,6 @@ struct parsed_trace {
 /// A line longer than this is refused.
 inline constexpr std::size_t trace_line_max = std::size_t{1} << 20;
 
-LOCKSTEP_DECL parsed_trace parse_trace(std::string_view text);
+parsed_trace parse_trace(std::string_view text);
 
 }  // namespace lockstep::sim
-
-#ifndef LOCKSTEP_SEPARATE_COMPILATION
-#include <sim/trace/impl/trace_reader.ipp>
-#endif
