@@ -175,7 +175,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lockstep_source
 file(STRINGS ${lockstep_source} bodies REGEX "^#include <lockstep/")
 set(layers "")
 foreach(body IN LISTS bodies)
-    string(REGEX REPLACE "^#include <lockstep/([a-z]+)/.*" "\\1" layer ${body})
+    string(REGEX REPLACE "^#include <lockstep/([a-z_]+)/.*" "\\1" layer ${body})
     list(APPEND layers ${layer})
     string(APPEND bodies_of_${layer} "${body}\n")
 endforeach()

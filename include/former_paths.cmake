@@ -56,6 +56,19 @@ moved_headers(member member/start formation identity_writes logged_configuration
     membership new_cluster start_checks)
 moved_headers(member member/commands command_origin outbox proposal_receipts session_table undecided_commands)
 moved_headers(member/impl member/changes/impl answering_voters)
+moved_headers(codec folder_codec command tree_snapshot)
+moved_headers(transfer folder_transfer blocked_leader committed_contents content_audit log_contents named_manifest
+    newer_entries payload_gate tree_roots tree_store)
+moved_headers(snapshot folder_snapshot applied_state local_copies replicated_tree tree_history tree_snapshots
+    tree_spares)
+moved_headers(embed folder_embed folder_directories folder_option_checks hosted_folder hosted_locks make_folder
+    real_folder)
+moved_headers(node cluster cluster_events cluster_metrics cluster_options cluster_status machine_node)
+moved_headers(node/parts cluster/parts leadership_waits machine_opening machine_options)
+moved_headers(node/report cluster/report cluster_event_feed machine_members machine_meter status_events)
+moved_headers(node/state cluster/state applied_notes copied_state enrolment enrolment_files founding_guard
+    identity_store machine_directory member_files member_state node_start rescued_state state_files verdict_file)
+moved_headers(mirror/local concepts subdirectory)
 
 merged_headers(mirror/folder_mirror mirror/disk_turns mirror/large_files mirror/large/large_files)
 merged_headers(mirror/write/folder_writer mirror/batch_contents mirror/write/batch_contents)

@@ -8,8 +8,8 @@
 #include <sim/user_machine/machine_flaw.hpp>
 #include <sim/workload/sim_user.hpp>
 
+#include <lockstep/cluster/replicated_options.hpp>
 #include <lockstep/node/options.hpp>
-#include <lockstep/node/replicated_options.hpp>
 #include <lockstep/transport/options.hpp>
 
 #include <algorithm>

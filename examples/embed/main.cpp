@@ -1,8 +1,8 @@
 // Replicates a counter over three nodes, which share one process and one event loop here. On three machines, each would
 // run one `member` with the addresses of the others. Prints the count of each node at the end.
 // This is the lower layer. Most programs use `cluster`, as examples/kv does.
+#include <lockstep/cluster/replicated.hpp>
 #include <lockstep/default_policies.hpp>
-#include <lockstep/node/replicated.hpp>
 
 #include <filesystem>
 #include <iostream>

@@ -1,8 +1,8 @@
 // A directory that is kept identical on every node of a cluster, as one object: docs/shared_folder.md.
 #pragma once
 
-#include <lockstep/embed/hosted_folder.hpp>
 #include <lockstep/embed/node_handle.hpp>
+#include <lockstep/folder_embed/hosted_folder.hpp>
 #include <lockstep/os/platform.hpp>
 
 #include <cstdint>
@@ -149,7 +149,7 @@ private:
 #else
 #define LOCKSTEP_HAS_SHARED_FOLDER  // see standard_policies.hpp
 #if !defined(LOCKSTEP_COMPILED) || defined(LOCKSTEP_HAS_POLICIES)
-#include <lockstep/embed/make_folder.hpp>
+#include <lockstep/folder_embed/make_folder.hpp>
 #include <lockstep/standard_policies.hpp>
 #endif
 #endif

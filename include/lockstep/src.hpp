@@ -9,13 +9,11 @@
 #include <lockstep/base/impl/assert.ipp>
 #include <lockstep/base/impl/hmac.ipp>
 #include <lockstep/base/impl/sha256.ipp>
-#include <lockstep/codec/impl/command.ipp>
 #include <lockstep/codec/impl/configuration_at.ipp>
 #include <lockstep/codec/impl/envelope.ipp>
 #include <lockstep/codec/impl/member_messages.ipp>
 #include <lockstep/codec/impl/node_messages.ipp>
 #include <lockstep/codec/impl/state.ipp>
-#include <lockstep/codec/impl/tree_snapshot.ipp>
 #include <lockstep/content/impl/manifest.ipp>
 #include <lockstep/embed/impl/delivery.ipp>
 #include <lockstep/embed/impl/node_host.ipp>
@@ -24,6 +22,8 @@
 #include <lockstep/folder/impl/ignore_rules.ipp>
 #include <lockstep/folder/impl/tree.ipp>
 #include <lockstep/folder/impl/tree_builder.ipp>
+#include <lockstep/folder_codec/impl/command.ipp>
+#include <lockstep/folder_codec/impl/tree_snapshot.ipp>
 #include <lockstep/history/impl/archive.ipp>
 #include <lockstep/history/impl/record_format.ipp>
 #include <lockstep/history/impl/recorder.ipp>

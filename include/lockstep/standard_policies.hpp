@@ -24,5 +24,5 @@ struct standard_policies : default_policies<handler_observer> {};
 #include <lockstep/embed/make_cluster.hpp>
 #endif
 #ifdef LOCKSTEP_HAS_SHARED_FOLDER
-#include <lockstep/embed/make_folder.hpp>
+#include <lockstep/folder_embed/make_folder.hpp>
 #endif

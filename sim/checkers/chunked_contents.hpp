@@ -3,8 +3,8 @@
 
 #include <sim/checkers/needed_chunks.hpp>
 
-#include <lockstep/codec/command.hpp>
 #include <lockstep/folder/apply.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <map>

@@ -8,7 +8,7 @@
 #include <sim/checkers/needed_chunks.hpp>
 #include <sim/world.hpp>
 
-#include <lockstep/codec/command.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <algorithm>

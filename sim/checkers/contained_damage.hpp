@@ -5,7 +5,7 @@
 
 #include <sim/workload/rotting_files.hpp>
 
-#include <lockstep/codec/command.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
 #include <lockstep/raft/entry.hpp>
 

@@ -10,8 +10,8 @@
 #include <sim/checkers/needed_chunks.hpp>
 #include <sim/world.hpp>
 
-#include <lockstep/codec/command.hpp>
 #include <lockstep/folder/apply.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/raft/configuration.hpp>
 #include <lockstep/raft/entry.hpp>
 

@@ -14,11 +14,11 @@
 #include <sim/machine/machine.hpp>
 #include <sim/tunables.hpp>
 
-#include <lockstep/codec/command.hpp>
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/codec/state.hpp>
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/folder/tree.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/mirror/local/local_tree.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/raft/core.hpp>

@@ -6,7 +6,7 @@
 #include <sim/disk/sim_disk.hpp>
 #include <sim/workload/edit_history.hpp>
 
-#include <lockstep/codec/command.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <functional>

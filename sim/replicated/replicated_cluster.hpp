@@ -17,7 +17,7 @@
 #include <sim/replicated/linearizability_checker.hpp>
 #include <sim/replicated/taken.hpp>
 
-#include <lockstep/node/replicated.hpp>
+#include <lockstep/cluster/replicated.hpp>
 
 #include <algorithm>
 #include <array>

@@ -12,7 +12,7 @@
 #include <sim/machine/machine.hpp>
 #include <sim/user_machine/machine_history.hpp>
 
-#include <lockstep/node/cluster_options.hpp>
+#include <lockstep/cluster/cluster_options.hpp>
 
 #include <algorithm>
 #include <cstdint>

@@ -4,7 +4,7 @@
 #include <sim/machine/sim_policies.hpp>
 #include <sim/scenario.hpp>
 
-#include <lockstep/node/machine_node.hpp>
+#include <lockstep/cluster/machine_node.hpp>
 
 #include <functional>
 #include <utility>

@@ -1,6 +1,6 @@
 // The rules for locks, their encodings, and the two sides of their time.
-#include <lockstep/codec/command.hpp>
-#include <lockstep/codec/tree_snapshot.hpp>
+#include <lockstep/folder_codec/command.hpp>
+#include <lockstep/folder_codec/tree_snapshot.hpp>
 #include <lockstep/node/locks/lock_expiry.hpp>
 #include <lockstep/node/locks/lock_lease.hpp>
 

@@ -7,11 +7,12 @@ file(GLOB_RECURSE all_files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.hp
 set(directories $<TARGET_PROPERTY:lockstep,INTERFACE_INCLUDE_DIRECTORIES>)
 separate_arguments(compiler_arguments UNIX_COMMAND "${CMAKE_CXX_COMPILER_ARG1}")   # as in CXX="ccache g++"
 set(rules "")
-foreach(area base concepts raft content folder codec storage transport watch member transfer history spares snapshot machine mirror node)
+foreach(area base concepts content storage transport watch raft codec member transfer snapshot machine cluster
+        folder folder_codec folder_transfer history spares folder_snapshot mirror node only_raft)
     file(GLOB headers CONFIGURE_DEPENDS
         RELATIVE ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/include/lockstep/${area}/*.hpp)
-    if(NOT headers)
-        continue()
+    if(area STREQUAL "only_raft")
+        set(headers lockstep/cluster.hpp lockstep/tls_policies.hpp lockstep/cluster/replicated.hpp)
     endif()
     list(TRANSFORM headers REPLACE "(.+)" "#include <\\1>\n")
     string(JOIN "" lines ${headers})

@@ -55,6 +55,26 @@ TEST_CASE("every include points down", "[layers]") {
     for (const auto& path : all_sources()) CHECK(joined(check_includes(path, read(source_dir / path))) == "");
 }
 
+TEST_CASE("the Raft library includes nothing of the directory, and the base nothing of either", "[layers]") {
+    for (const auto& path : sources_under("include")) CHECK(joined(check_wing(path, read(source_dir / path))) == "");
+
+    CHECK(check_wing("include/lockstep/cluster.hpp", "#include <lockstep/folder/tree.hpp>").size() == 1);
+    CHECK(check_wing("include/lockstep/codec/a.hpp", "#include <lockstep/folder_codec/command.hpp>").size() == 1);
+    CHECK(check_wing("include/lockstep/storage/a.hpp", "#include <lockstep/raft/core.hpp>").size() == 1);
+}
+
+TEST_CASE("a program with only a cluster reads no header of the directory", "[layers]") {
+    std::size_t headers = 0;
+    for (const std::string& file : parse_dependencies(read(dependency_dir / "only_raft.d"))) {
+        const auto at = file.rfind("include/lockstep/");
+        if (at == file.npos) continue;
+        INFO(file);
+        CHECK(wing_of(file.substr(at)) != wing::directory);
+        ++headers;
+    }
+    CHECK(headers > 100);
+}
+
 TEST_CASE("simulated code uses no real clock, randomness, threads or nondeterministic order", "[layers]") {
     for (const auto& path : all_sources()) CHECK(joined(check_names(path, read(source_dir / path))) == "");
 }
@@ -62,7 +82,7 @@ TEST_CASE("simulated code uses no real clock, randomness, threads or nondetermin
 TEST_CASE("transitive includes obey the layer table", "[layers]") {
     std::size_t areas = 0;
     for (const auto& item : fs::directory_iterator(dependency_dir)) {
-        if (item.path().extension() != ".d") continue;
+        if (item.path().extension() != ".d" || item.path().stem() == "only_raft") continue;
         const auto files = parse_dependencies(read(item.path()));
         CHECK(files.size() > 10);
         CHECK(joined(check_reached(item.path().stem().string(), files)) == "");
@@ -79,7 +99,7 @@ TEST_CASE("src.hpp or tls_src.hpp includes every .ipp file", "[layers]") {
             if (path.ends_with(".ipp")) bodies.push_back(path.substr(std::string(prefix).size()));
         if (bodies.empty()) continue;
         for (const auto& body : bodies) {
-            if (body.starts_with("lockstep/embed/impl/standard_")) {  // the nodes are sources of lockstep::compiled
+            if (body.find("embed/impl/standard_") != body.npos) {  // the nodes are sources of lockstep::compiled
                 CHECK(read(source_dir / "include/compiled.cmake").find(body) != std::string::npos);
                 continue;
             }

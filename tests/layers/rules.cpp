@@ -48,16 +48,20 @@ std::string foreign_root_of(std::string_view include) {
     return {};
 }
 
-/// The folders of member/ and node/, and what each may include from the rest of its layer: values, and other folders.
+/// The folders of member/, cluster/ and node/, and what each may include from the rest of its layer: values, and other
+/// folders.
 const std::map<std::string, names>& folder_table() {
     static const names member_values = {"member_options.", "member_change.", "start_result.",
                                         "node_names.",     "newer_format.",  "roster."};
-    static const names node_values = {"options.",          "cluster_options.", "status.",         "folder_changes.",
-                                      "path_explanation.", "cluster_status.",  "cluster_events.", "cluster_metrics."};
+    static const names cluster_values = {"cluster_options.", "cluster_status.", "cluster_events.", "cluster_metrics."};
+    static const names node_values = {"options.", "status.", "folder_changes.", "path_explanation."};
     static const std::map<std::string, names> table = {
         {"member/commands/", {}},
         {"member/start/", member_values},
         {"member/changes/", with(member_values, {"start/"})},
+        {"cluster/state/", cluster_values},
+        {"cluster/report/", cluster_values},
+        {"cluster/parts/", cluster_values},
         {"node/locks/", {}},
         {"node/state/", node_values},
         {"node/report/", node_values},
@@ -132,11 +136,37 @@ std::string area_of(std::string_view path) {
     path.remove_prefix(root.size());
     if (path == "version.hpp") return "base";  // it includes nothing
     // These assemble the nodes of the top-level policies.
-    if (path.starts_with("embed/impl/standard_")) return {};
+    if (path.find("embed/impl/standard_") != path.npos) return {};
     auto slash = path.find('/');
     // Each directory of mirror/ is an area of its own.
     if (path.starts_with("mirror/") && path.rfind('/') != slash) slash = path.find('/', slash + 1);
     return slash == std::string_view::npos ? std::string() : std::string(path.substr(0, slash));
+}
+
+wing wing_of(std::string_view path) {
+    static const names base = {
+        "base/",      "concepts/", "content/",    "storage/", "transport/",           "watch/",
+        "os/",        "testing/",  "version.hpp", "fwd.hpp",  "default_policies.hpp", "default_tls_policies.hpp",
+        "tls_src.hpp"};
+    static const names library = {"raft/",           "codec/",   "member/", "transfer/",   "snapshot/",
+                                  "machine/",        "cluster/", "embed/",  "cluster.hpp", "standard_policies.hpp",
+                                  "tls_policies.hpp"};
+    constexpr std::string_view root = "include/lockstep/";
+    if (!path.starts_with(root)) return wing::directory;
+    path.remove_prefix(root.size());
+    if (starts_with_any(path, base)) return wing::base;
+    return starts_with_any(path, library) ? wing::library : wing::directory;
+}
+
+std::vector<std::string> check_wing(std::string_view path, std::string_view text) {
+    std::vector<std::string> complaints;
+    for (const auto& include : includes_of(text)) {
+        // This one is read only after shared_folder.hpp. A test of the compiler's own list of files confirms that.
+        if (path.ends_with("/standard_policies.hpp") && include.ends_with("/make_folder.hpp")) continue;
+        if (include.starts_with("lockstep/") && wing_of("include/" + include) > wing_of(path))
+            complaints.push_back(std::string(path) + ": includes <" + include + ">, which is built on its wing");
+    }
+    return complaints;
 }
 
 const std::map<std::string, area_rule, std::less<>>& layer_table() {
@@ -146,27 +176,43 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
     static const names barrier = with(edits, {"mirror/barrier"});
     static const names mirror =
         with(barrier, {"mirror/scan", "mirror/write", "mirror/displaced", "mirror/large", "mirror/recovery"});
-    static const names below_node = with(mirror, {"raft", "storage", "transport", "watch", "member", "transfer",
-                                                  "history", "snapshot", "machine", "mirror", "rendezvous", "spares"});
+    static const names below_cluster = {"base",  "concepts", "content",  "storage",  "transport", "raft",
+                                        "codec", "member",   "transfer", "snapshot", "machine"};
+    static const names below_node =
+        with(with(mirror, below_cluster), {"watch", "cluster", "folder_codec", "folder_transfer", "history", "spares",
+                                           "folder_snapshot", "mirror", "rendezvous"});
     static const names simulated = with(below_node, {"node", "testing", ""});
     static const std::map<std::string, area_rule, std::less<>> table = {
+        // The base.
         {"base", {{}, {"boost/intrusive", "boost/smart_ptr", "boost/system", "xxhash.h"}}},
         {"concepts", {{"base"}, {}}},
-        {"raft", {{"base"}, {}}},
         {"content", {{"base"}, {}}},
-        {"folder", {{"base", "content"}, {}}},
-        {"codec", {{"base", "raft", "content", "folder"}, {"cereal/"}}},
         {"storage", {{"base", "concepts", "content"}, {}}},
         {"transport", {{"base", "concepts"}, {}}},
         {"watch", {{"base", "concepts"}, {}}},
+        {"os", {{"base", "concepts"}, {"boost/asio", "boost/system"}, false}},
+        {"testing", {{"base", "concepts"}, {}, false}},
+        // The Raft library.
+        {"raft", {{"base"}, {}}},
+        {"codec", {{"base", "raft", "content"}, {"cereal/"}}},
         {"member", {{"base", "concepts", "raft", "codec"}, {}}},
-        {"rendezvous", {{"base", "concepts", "raft", "codec", "transport", "member"}, {}}},
-        {"transfer", {with(below_mirror, {"raft", "storage", "member"}), {}}},
-        {"history", {with(below_mirror, {"raft", "storage", "member", "transfer"}), {}}},
-        {"spares", {with(local, {"raft", "storage", "mirror/large"}), {}}},
-        {"snapshot", {with(local, {"raft", "storage", "member", "transfer", "history", "spares"}), {}}},
+        {"transfer", {{"base", "concepts", "content", "storage", "raft", "codec", "member"}, {}}},
+        {"snapshot", {{"base", "concepts", "content", "storage", "raft", "codec", "member", "transfer"}, {}}},
         {"machine",
          {{"base", "concepts", "raft", "content", "codec", "storage", "member", "transfer", "snapshot"}, {"cereal/"}}},
+        {"cluster", {below_cluster, {}}},
+        {"embed", {with(below_cluster, {"cluster", "os"}), {"boost/asio"}, false}},
+        // The directory.
+        {"folder", {{"base", "content"}, {}}},
+        {"folder_codec", {{"base", "codec", "folder"}, {}}},
+        {"rendezvous", {{"base", "concepts", "raft", "codec", "transport", "member"}, {}}},
+        {"folder_transfer", {with(below_mirror, {"raft", "member", "transfer", "folder_codec"}), {}}},
+        {"history", {with(below_mirror, {"raft", "storage", "member", "transfer", "folder_codec"}), {}}},
+        {"spares", {with(local, {"raft", "storage", "mirror/large"}), {}}},
+        {"folder_snapshot",
+         {with(local, {"raft", "storage", "member", "transfer", "snapshot", "folder_codec", "folder_transfer",
+                       "history", "spares"}),
+          {}}},
         {"mirror/local", {below_mirror, {}}},
         {"mirror/recovery", {local, {}}},
         {"mirror/large", {local, {}}},
@@ -177,13 +223,12 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"mirror/write", {with(barrier, {"mirror/displaced", "mirror/large"}), {}}},
         {"mirror", {mirror, {}}},
         {"node", {below_node, {}}},
-        {"os", {{"base", "concepts"}, {"boost/asio", "boost/system"}, false}},
-        {"embed", {with(below_node, {"node", "os"}), {"boost/asio"}, false}},
+        {"folder_embed", {with(below_node, {"node", "os", "embed"}), {"boost/asio"}, false}},
         {"http", {{"base", "concepts", "folder", "history", "member", "node", "os"}, {"boost/"}, false}},
-        {"testing", {{"base", "concepts"}, {}, false}},
+        // These use both wings.
         {"sim", {simulated, {"boost/preprocessor", "cereal/"}}},
         {"commands", {with(simulated, {"sim"}), {"CLI/", "boost/json", "boost/locale"}, false}},
-        {"", {with(simulated, {"os", "embed", "http"}), {"boost/system", "boost/asio"}, false}},
+        {"", {with(simulated, {"os", "embed", "folder_embed", "http"}), {"boost/system", "boost/asio"}, false}},
     };
     return table;
 }

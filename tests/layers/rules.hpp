@@ -2,6 +2,7 @@
 // the files and passes in their paths and texts.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -23,6 +24,13 @@ struct area_rule {
 /// program (sim/main.cpp, sim/commands/) is "commands", and that of a header directly in include/lockstep is "".
 /// Each directory of mirror/ is an area, such as "mirror/scan".
 std::string area_of(std::string_view path);
+
+/// Each is built on those before it.
+enum class wing : std::uint8_t { base, library, directory };
+/// The simulator and src.hpp count as the directory, since they may include everything.
+wing wing_of(std::string_view path);
+/// Returns a message for each #include of a later wing.
+std::vector<std::string> check_wing(std::string_view path, std::string_view text);
 
 /// The table of docs/architecture.md, by area.
 const std::map<std::string, area_rule, std::less<>>& layer_table();

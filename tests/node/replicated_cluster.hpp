@@ -1,7 +1,7 @@
 // Members of a custom state machine with the real transport, log and files, in virtual time.
 #pragma once
 
-#include <lockstep/node/replicated.hpp>
+#include <lockstep/cluster/replicated.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/storage/wal.hpp>
 #include <lockstep/testing/archetypes/state_machine.hpp>

@@ -1,8 +1,8 @@
 // Log entries that refer to large contents. A number identifies each content.
 #pragma once
 
-#include <lockstep/codec/command.hpp>
 #include <lockstep/content/manifest.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <string>

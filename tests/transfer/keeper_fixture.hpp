@@ -1,11 +1,11 @@
 // Adds a log, trees and a directory to a content exchange. Stands in for a member and its applied state.
 #pragma once
 
+#include <lockstep/folder_snapshot/tree_snapshots.hpp>
+#include <lockstep/folder_transfer/tree_roots.hpp>
 #include <lockstep/snapshot/catch_up.hpp>
 #include <lockstep/snapshot/compaction.hpp>
-#include <lockstep/snapshot/tree_snapshots.hpp>
 #include <lockstep/transfer/collection.hpp>
-#include <lockstep/transfer/tree_roots.hpp>
 
 #include <tests/folder/origin.hpp>
 #include <tests/transfer/exchange_fixture.hpp>

@@ -1,14 +1,14 @@
 // A machine_node behind virtual calls.
 #pragma once
 
+#include <lockstep/cluster/cluster_events.hpp>
+#include <lockstep/cluster/cluster_metrics.hpp>
+#include <lockstep/cluster/cluster_options.hpp>
+#include <lockstep/cluster/cluster_status.hpp>
 #include <lockstep/embed/call.hpp>
 #include <lockstep/embed/hosted_node.hpp>
 #include <lockstep/machine/any_machine.hpp>
 #include <lockstep/machine/calls.hpp>
-#include <lockstep/node/cluster_events.hpp>
-#include <lockstep/node/cluster_metrics.hpp>
-#include <lockstep/node/cluster_options.hpp>
-#include <lockstep/node/cluster_status.hpp>
 
 #include <cstdint>
 

@@ -1,9 +1,9 @@
 // Makes the node of a `cluster` from its policies.
 #pragma once
 
+#include <lockstep/cluster/machine_node.hpp>
 #include <lockstep/embed/fitting_policies.hpp>
 #include <lockstep/embed/hosted_cluster.hpp>
-#include <lockstep/node/machine_node.hpp>
 
 #include <boost/asio/error.hpp>
 

@@ -2,8 +2,8 @@
 // on the event loop.
 #pragma once
 
-#include <lockstep/codec/command.hpp>
 #include <lockstep/folder/path.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/history/recorder.hpp>
 #include <lockstep/member/node_names.hpp>
 

@@ -73,7 +73,7 @@ public:
     static bool is_address(std::string_view text) { return is_member_address<typename P::byte_streams>(text); }
     bool listens() const noexcept { return !options_.listen.empty(); }
 
-    // --- before the start, for a node that has no id yet (node/state/enrolment.hpp) ----------------------------------------
+    // --- before the start, for a node that has no id yet (cluster/state/enrolment.hpp) ----------------------------------------
 
     std::string own_address() const { return reachable_address(options_); }
     const member_options& options() const noexcept { return options_; }

@@ -54,7 +54,7 @@ public:
     virtual void on_applied(std::function<void(const raft::entry&, const folder::tree&)> hook) = 0;
 };
 
-/// Defined in embed/real_folder.hpp. `rt` must outlive the node. Once the node has started, call rt.stop() before you
+/// Defined in folder_embed/real_folder.hpp. `rt` must outlive the node. Once the node has started, call rt.stop() before you
 /// destroy it, since background jobs use its members.
 template <class Policies>
 std::unique_ptr<any_folder_node> make_folder_node(asio_runtime& rt, node_options options,

@@ -4,6 +4,8 @@
 //   watcher ──► hints ──► folder_mirror ──► folder_session ──► member
 #pragma once
 
+#include <lockstep/cluster/state/node_start.hpp>
+#include <lockstep/folder_snapshot/replicated_tree.hpp>
 #include <lockstep/member/former_members.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/mirror/barrier/barriers.hpp>
@@ -30,10 +32,8 @@
 #include <lockstep/node/report/unsent_files.hpp>
 #include <lockstep/node/state/control_keeper.hpp>
 #include <lockstep/node/state/identity_renewal.hpp>
-#include <lockstep/node/state/node_start.hpp>
 #include <lockstep/node/state/state_directory.hpp>
 #include <lockstep/node/state/state_guard.hpp>
-#include <lockstep/snapshot/replicated_tree.hpp>
 
 #include <functional>
 #include <memory>

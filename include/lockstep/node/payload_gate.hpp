@@ -1,1 +1,1 @@
-#include <lockstep/transfer/payload_gate.hpp>  // the header has moved
+#include <lockstep/folder_transfer/payload_gate.hpp>  // the header has moved

@@ -1,1 +1,1 @@
-#include <lockstep/transfer/tree_store.hpp>  // the header has moved
+#include <lockstep/folder_transfer/tree_store.hpp>  // the header has moved

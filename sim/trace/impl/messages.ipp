@@ -2,8 +2,8 @@
 
 #include <sim/trace/messages.hpp>
 
-#include <lockstep/codec/command.hpp>
 #include <lockstep/codec/envelope.hpp>
+#include <lockstep/folder_codec/command.hpp>
 
 #include <type_traits>
 #include <variant>

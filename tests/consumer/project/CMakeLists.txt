@@ -61,7 +61,7 @@ foreach(library lockstep sim)
     endforeach()
 endforeach()
 get_target_property(former lockstep::lockstep HEADER_SET_former)
-list(TRANSFORM former REPLACE "^.*/(lockstep/(sync|mirror|member|node)/.*)$" "#include <\\1>\n")
+list(TRANSFORM former REPLACE "^.*/(lockstep/.*)$" "#include <\\1>\n")
 string(JOIN "" lines "${lines}" ${former})
 
 add_executable(consumer one.cpp two.cpp)

@@ -1,8 +1,8 @@
 // Declarations shared by both translation units.
 #pragma once
 
-#include <lockstep/codec/command.hpp>
 #include <lockstep/folder/apply.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/raft/core.hpp>
 
 #ifdef LOCKSTEP_SEPARATE_COMPILATION

@@ -4,8 +4,8 @@
 #include <sim/checkers/ignored_files.hpp>
 #include <sim/workload/private_names.hpp>
 
-#include <lockstep/codec/command.hpp>
-#include <lockstep/node/state/state_files.hpp>
+#include <lockstep/cluster/state/state_files.hpp>
+#include <lockstep/folder_codec/command.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

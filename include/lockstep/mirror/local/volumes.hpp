@@ -3,9 +3,9 @@
 // the root's volume by "". Blocking.
 #pragma once
 
+#include <lockstep/concepts/subdirectory.hpp>
 #include <lockstep/mirror/local/local_tree.hpp>
 #include <lockstep/mirror/local/root.hpp>
-#include <lockstep/mirror/local/subdirectory.hpp>
 #include <lockstep/mirror/local/volume_identity.hpp>
 
 #include <string>

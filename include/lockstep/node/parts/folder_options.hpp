@@ -1,11 +1,11 @@
 // Translates the options of a node into those of its parts.
 #pragma once
 
+#include <lockstep/folder_snapshot/replicated_tree.hpp>
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/rendezvous/settings.hpp>
-#include <lockstep/snapshot/replicated_tree.hpp>
 
 #include <string>
 

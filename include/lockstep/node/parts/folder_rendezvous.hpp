@@ -7,9 +7,9 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/cluster/state/enrolment_files.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/node/parts/rendezvous_options.hpp>
-#include <lockstep/node/state/enrolment_files.hpp>
 #include <lockstep/node/state/state_locks.hpp>
 #include <lockstep/node/status.hpp>
 #include <lockstep/rendezvous/address_finder.hpp>

@@ -5,12 +5,12 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/member_kind.hpp>
 #include <lockstep/base/probe.hpp>
-#include <lockstep/codec/command.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/folder/tree.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/member/commands/outbox.hpp>
 #include <lockstep/node/parts/commit_timer.hpp>
 

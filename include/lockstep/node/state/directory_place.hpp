@@ -2,8 +2,8 @@
 // `.lockstep/place` stores its own birth time and Btrfs subvolume. No copy preserves both. Blocking.
 #pragma once
 
+#include <lockstep/cluster/state/copied_state.hpp>
 #include <lockstep/concepts/file_system.hpp>
-#include <lockstep/node/state/copied_state.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
 #include <charconv>

@@ -2,8 +2,8 @@
 // after `chown -R`. Blocking.
 #pragma once
 
+#include <lockstep/concepts/subdirectory.hpp>
 #include <lockstep/mirror/local/root.hpp>
-#include <lockstep/mirror/local/subdirectory.hpp>
 
 #include <string>
 

@@ -3,8 +3,8 @@
 // Blocking.
 #pragma once
 
+#include <lockstep/cluster/state/copied_state.hpp>
 #include <lockstep/concepts/file_system.hpp>
-#include <lockstep/node/state/copied_state.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
 #include <cstdint>

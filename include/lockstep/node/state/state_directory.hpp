@@ -3,6 +3,8 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/cluster/state/identity_store.hpp>
+#include <lockstep/cluster/state/rescued_state.hpp>
 #include <lockstep/mirror/edits/proposed_edits.hpp>
 #include <lockstep/mirror/local/file_system_probe.hpp>
 #include <lockstep/mirror/local/journal_records.hpp>
@@ -14,9 +16,7 @@
 #include <lockstep/node/options.hpp>
 #include <lockstep/node/state/control_files.hpp>
 #include <lockstep/node/state/directory_place.hpp>
-#include <lockstep/node/state/identity_store.hpp>
 #include <lockstep/node/state/known_root.hpp>
-#include <lockstep/node/state/rescued_state.hpp>
 #include <lockstep/node/state/state_locks.hpp>
 #include <lockstep/storage/durable_file.hpp>
 #include <lockstep/storage/journal.hpp>

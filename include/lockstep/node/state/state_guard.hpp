@@ -4,8 +4,8 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/cluster/state/rescued_state.hpp>
 #include <lockstep/concepts/runtime.hpp>
-#include <lockstep/node/state/rescued_state.hpp>
 #include <lockstep/node/state/state_directory.hpp>
 
 #include <memory>

@@ -2,12 +2,12 @@
 // directory, which is the same one by default. Uses none that belongs to another user. Blocking.
 #pragma once
 
+#include <lockstep/cluster/state/member_files.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/mirror/local/root.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/node/state/foreign_control.hpp>
 #include <lockstep/node/state/known_root.hpp>
-#include <lockstep/node/state/member_files.hpp>
 #include <lockstep/node/state/private_files.hpp>
 
 #include <memory>

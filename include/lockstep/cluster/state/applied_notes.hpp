@@ -1,0 +1,112 @@
+// Notes how far a machine_node has applied its log, so that its next start can replay that far without a leader.
+// Format: docs/formats/machines.md.
+//
+// A note is only a hint: losing one loses no command. So it is overwritten in place, and errors are ignored.
+// Each of the two files has one writer. Commands never wait for the periodic note, and reads never queue behind it.
+#pragma once
+
+#include <lockstep/base/byte_reader.hpp>
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/concepts/runtime.hpp>
+#include <lockstep/cluster/state/member_state.hpp>
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <utility>
+
+namespace lockstep {
+
+inline constexpr std::string_view applied_file_name = "applied";
+inline constexpr std::string_view shown_file_name = "shown";
+
+inline byte_buffer encode_applied_note(const cluster_id& cluster, log_position at) {
+    byte_buffer bytes;
+    append_le(bytes, at.index.value);
+    append_le(bytes, at.term.value);
+    append_bytes(bytes, std::as_bytes(std::span(cluster.bytes)));
+    return bytes;
+}
+
+/// The later position of the notes that are intact and belong to `cluster`. Position 0 if there is none. Blocking.
+template <file_system FileSystem>
+log_position read_applied_notes(FileSystem& fs, typename FileSystem::directory& state, const cluster_id& cluster) {
+    log_position last;
+    for (const std::string_view name : {applied_file_name, shown_file_name}) {
+        const auto bytes = storage::read_file(fs, state, name);
+        if (!bytes) continue;
+        byte_reader in(*bytes);
+        const log_position at{log_index(in.number<std::uint64_t>()), term(in.number<std::uint64_t>())};
+        if (at.index > last.index && equal(*bytes, encode_applied_note(cluster, at))) last = at;
+    }
+    return last;
+}
+
+/// Runs on the event loop of `rt`, which must outlive it.
+template <runtime Runtime, file_system FileSystem>
+class applied_notes {
+public:
+    /// Called on the machine's lane, before a caller sees the state at this position. Blocking.
+    using shown_function = std::function<void(log_position)>;
+
+    explicit applied_notes(Runtime& rt) : rt_(rt) {}
+
+    /// `noted` comes from read_applied_notes().
+    void open(std::shared_ptr<member_state<FileSystem>> state, log_position noted) {
+        state_ = std::move(state);
+        at_start_ = noted;
+    }
+    /// Call once the consensus core runs, with the last entry that it knows as committed.
+    [[nodiscard]] shown_function begin(const cluster_id& cluster, log_position committed) {
+        cluster_ = cluster;
+        at_start_ = applied_ = committed;
+        return [state = state_, cluster, noted = std::make_shared<log_index>(committed.index)](log_position at) {
+            if (at.index <= *noted) return;
+            if (state->overwrite(shown_file_name, encode_applied_note(cluster, at))) *noted = at.index;
+        };
+    }
+    /// An earlier run may have shown the state up to this index.
+    log_index replay_end() const noexcept { return at_start_.index; }
+
+    void advance(log_position applied) {
+        if (applied.index <= applied_.index) return;
+        applied_ = applied;
+        if (!is_write_due_) write_soon();
+    }
+
+    void stop() noexcept { alive_.end(); }
+    /// Writes and syncs the last note. Blocking. Precondition: stop() was called, and no background job runs.
+    void finish() {
+        if (applied_.index == log_index{}) return;
+        (void)state_->overwrite(applied_file_name, encode_applied_note(cluster_, applied_), /*syncs=*/true);
+    }
+
+private:
+    static constexpr duration write_interval = std::chrono::milliseconds(150);
+
+    void write_soon() {
+        is_write_due_ = true;
+        rt_.schedule(rt_.now() + write_interval, alive_.guard([this] { write(); }));
+    }
+    void write() {
+        auto job = [state = state_, note = encode_applied_note(cluster_, applied_)] {
+            (void)state->overwrite(applied_file_name, note);
+        };
+        rt_.offload(lane::files, std::move(job), alive_.guard([this, written = applied_] {
+            is_write_due_ = false;
+            if (applied_ != written) write_soon();
+        }));
+    }
+
+    Runtime& rt_;
+    std::shared_ptr<member_state<FileSystem>> state_;
+    cluster_id cluster_;
+    log_position at_start_;
+    log_position applied_;  ///< a replay does not lower it
+    bool is_write_due_ = false;
+    lifetime alive_;
+};
+
+}  // namespace lockstep

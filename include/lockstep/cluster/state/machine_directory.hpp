@@ -1,0 +1,58 @@
+// Opens the directory of a machine_node. It is the state directory of a `replicated`, with a chunk store, a snapshot and
+// the file `machine`, which tells the two apart. Blocking: runs outside the event loop.
+#pragma once
+
+#include <lockstep/machine/spool_file.hpp>
+#include <lockstep/machine/store_directory.hpp>
+#include <lockstep/cluster/cluster_options.hpp>
+#include <lockstep/cluster/state/applied_notes.hpp>
+#include <lockstep/cluster/state/member_state.hpp>
+#include <lockstep/cluster/state/state_files.hpp>
+#include <lockstep/storage/make_directories.hpp>
+
+#include <string>
+#include <utility>
+
+namespace lockstep {
+
+template <file_system FileSystem>
+struct machine_directory : member_state<FileSystem>::opened {
+    log_position applied{};  ///< by an earlier run, as far as it was noted
+};
+
+/// `takes_bytes`: the machine can apply the log of a `replicated`.
+template <file_system FileSystem>
+machine_directory<FileSystem> open_machine_directory(FileSystem& fs, const cluster_options& options, bool takes_bytes,
+                                                     state_request request) {
+    const std::string& path = options.directory;
+    const auto failed = [&](const error_code& why, std::string_view name = {}) {
+        const std::string file = name.empty() ? path : path + "/" + std::string(name);
+        return machine_directory<FileSystem>{{{why, file + ": " + why.message(), start_option::directory}}};
+    };
+    auto directory = storage::make_directories(fs, path);
+    if (!directory) return failed(directory.error());
+    const auto has = [&](std::string_view name) { return fs.status_at(*directory, name).has_value(); };
+    request.check = [&, check = request.check](const node_identity& stored) -> start_result {
+        // machine_opening decides whether this is the backup of a machine on disk.
+        if (!stored.founding && !options.found_anew.empty() && has(store_directory_name)) return {};
+        if (!stored.founding || has(machine_file_name)) return check(stored);
+        if (has(chunks_directory_name)) return {errc::wrong_cluster, path + " holds the state of a shared folder"};
+        if (takes_bytes) return check(stored);
+        return {errc::unsupported, path + " was written by `replicated`: the machine's command must be shared_bytes"};
+    };
+    machine_directory<FileSystem> out{member_state<FileSystem>::open(fs, options, request, /*is_of_machine=*/true)};
+    if (out.failure.code) {
+        if (out.failure.option == start_option::none) out.failure.option = start_option::directory;
+        return out;
+    }
+    if (!has(machine_file_name))
+        if (auto written = storage::replace_file_durably(fs, *directory, machine_file_name, {}); !written)
+            return failed(written.error(), machine_file_name);
+    if (has(spool_file_name)) (void)fs.remove_file(*directory, spool_file_name);
+    if (const auto& founding = out.state->identity().founding)
+        out.applied = read_applied_notes(fs, *directory, founding->cluster);
+    if (const auto why = out.state->read_snapshot(out.snapshot); why.code) return failed(why.code, snapshot_file_name);
+    return out;
+}
+
+}  // namespace lockstep

@@ -1,0 +1,145 @@
+#pragma once
+
+#include <lockstep/folder_codec/command.hpp>
+
+#include <lockstep/codec/archive.hpp>
+
+namespace lockstep {
+
+namespace folder {
+template <class Archive>
+void serialize(Archive& ar, placement& p) {
+    ar(p.parent, codec::text_field{p.name});
+}
+
+template <class Archive>
+void serialize(Archive& ar, command& c) {
+    ar(c.session, c.sequence, codec::bounded_enum<operation>{c.what, operation::purge}, c.entry, c.where,
+       codec::text_field{c.path}, c.content_base, c.placement_base,
+       codec::bounded_enum<entry_type>{c.type, entry_type::symlink}, c.mode, c.mtime_ns, c.hash, c.size, c.content);
+}
+}  // namespace folder
+
+namespace codec {
+inline constexpr std::uint8_t inline_command_version = 1;
+inline constexpr std::uint8_t chunked_command_version = 2;
+inline constexpr std::uint8_t flagged_command_version = 3;
+inline constexpr std::uint8_t stamped_command_version = 4;
+inline constexpr std::uint8_t lock_command_version = 5;
+
+/// Version 3 has these flags before the fields of version 1. Version 4 also has the stamp after them.
+enum command_flags : std::uint8_t { is_chunked = 1, sets_mode = 2, sets_mtime = 4 };
+inline constexpr unsigned sets_all = sets_mode | sets_mtime;
+
+struct flagged_command {
+    std::uint8_t flags = 0;
+    folder::command command;
+};
+template <class Archive>
+void serialize(Archive& ar, flagged_command& c) {
+    ar(c.flags, c.command);
+}
+
+inline std::uint8_t flags_of(const folder::command& c) {
+    return static_cast<std::uint8_t>((c.chunked ? is_chunked : 0) | (c.sets_mode ? sets_mode : 0) |
+                                     (c.sets_mtime ? sets_mtime : 0));
+}
+
+struct stamped_command {
+    std::uint8_t flags = 0;
+    folder::command command;
+};
+template <class Archive>
+void serialize(Archive& ar, stamped_command& c) {
+    ar(c.flags, c.command, c.command.stamp_ms);
+}
+
+/// Version 5 is only for commands about locks, and has only their fields.
+struct command_about_lock {
+    folder::command command;
+};
+template <class Archive>
+void serialize(Archive& ar, command_about_lock& about) {
+    using folder::operation;
+    folder::command& c = about.command;
+    ar(c.session, c.sequence, bounded_enum<operation>{c.what, operation::unlock}, c.entry, text_field{c.path});
+    if (c.what == operation::lock) ar(c.ttl_ms, c.queues);
+    if (c.what == operation::unlock) ar(c.content_base);
+}
+
+/// The lowest version up to `newest` that holds as much of the command as possible.
+inline std::uint8_t version_for(const folder::command& c, std::uint8_t newest) noexcept {
+    if (folder::is_about_lock(c.what)) return lock_command_version;
+    if (c.what == folder::operation::purge || (newest >= stamped_command_version && c.stamp_ms != 0))
+        return stamped_command_version;
+    if (newest >= flagged_command_version && !(c.sets_mode && c.sets_mtime)) return flagged_command_version;
+    return c.chunked ? chunked_command_version : inline_command_version;
+}
+
+template <class Flagged>
+result<folder::command> decode_flagged_command(const shared_bytes& bytes) {
+    auto decoded = decode_all<Flagged>(bytes, stamped_command_version);
+    if (!decoded) return decoded.error();
+    const unsigned flags = decoded->flags;
+    if (flags > (is_chunked | sets_all)) return make_error_code(errc::corrupt);
+    decoded->command.chunked = (flags & is_chunked) != 0;
+    decoded->command.sets_mode = (flags & sets_mode) != 0;
+    decoded->command.sets_mtime = (flags & sets_mtime) != 0;
+    return std::move(decoded->command);
+}
+
+inline result<folder::command> decode_fields(const shared_bytes& bytes, std::uint8_t version) {
+    if (version == lock_command_version) {
+        auto about = decode_all<command_about_lock>(bytes, lock_command_version);
+        if (!about) return about.error();
+        return std::move(about->command);
+    }
+    if (version == stamped_command_version) return decode_flagged_command<stamped_command>(bytes);
+    if (version == flagged_command_version) return decode_flagged_command<flagged_command>(bytes);
+    auto command = decode_all<folder::command>(bytes, chunked_command_version);
+    if (command) command->chunked = version == chunked_command_version;
+    return command;
+}
+}  // namespace codec
+
+LOCKSTEP_DECL shared_bytes encode_command(const folder::command& command) {
+    return encode_command_for(newest_command_version, command);
+}
+
+LOCKSTEP_DECL shared_bytes encode_command_for(std::uint8_t newest, const folder::command& command) {
+    byte_buffer bytes;
+    bytes.reserve(256 + command.path.size() + command.where.name.size() + command.content.size());
+    const std::uint8_t version = codec::version_for(command, newest);
+    append_le(bytes, version);
+    if (version == codec::lock_command_version) {
+        codec::encode_to(bytes, codec::command_about_lock{command});
+        return shared_bytes(std::move(bytes));
+    }
+    if (version >= codec::flagged_command_version) append_le(bytes, codec::flags_of(command));
+    codec::encode_to(bytes, command);
+    if (version == codec::stamped_command_version) append_le(bytes, static_cast<std::uint64_t>(command.stamp_ms));
+    return shared_bytes(std::move(bytes));
+}
+
+LOCKSTEP_DECL result<folder::command> decode_command(const shared_bytes& bytes) {
+    const std::uint8_t version = version_of_command(bytes.view());
+    auto command = codec::decode_fields(bytes, version);
+    if (!command) return command;
+    // A command has one encoding: that of the lowest version that holds it.
+    if (static_cast<int>(command->type) == 0 || codec::version_for(*command, newest_command_version) != version)
+        return make_error_code(errc::corrupt);
+    return command;
+}
+
+LOCKSTEP_DECL std::uint8_t version_of_command(byte_view bytes) noexcept {
+    return bytes.empty() ? std::uint8_t{0} : std::to_integer<std::uint8_t>(bytes.front());
+}
+
+LOCKSTEP_DECL bool is_chunked_command(byte_view bytes) noexcept {
+    const std::uint8_t version = version_of_command(bytes);
+    if (version < codec::flagged_command_version) return version == codec::chunked_command_version;
+    if (version == codec::lock_command_version) return false;
+    return bytes.size() > 1 && (std::to_integer<unsigned>(bytes[1]) & codec::is_chunked) != 0;
+}
+
+}  // namespace lockstep

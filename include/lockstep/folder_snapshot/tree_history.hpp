@@ -1,0 +1,217 @@
+// Connects the history to the committed tree, the log, the chunk store and the other members.
+#pragma once
+
+#include <lockstep/base/member_kind.hpp>
+#include <lockstep/codec/node_messages.hpp>
+#include <lockstep/concepts/log_storage.hpp>
+#include <lockstep/concepts/transport.hpp>
+#include <lockstep/history/service.hpp>
+#include <lockstep/raft/entry.hpp>
+#include <lockstep/spares/service.hpp>
+#include <lockstep/transfer/holdings_server.hpp>
+#include <lockstep/folder_transfer/tree_store.hpp>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+struct tree_history_callbacks {
+    unique_function<history::arrivals()> arrived;
+    unique_function<std::vector<history::kept_file>()> kept_files;
+    unique_function<bool(log_index)> is_writing;
+    unique_function<std::vector<std::string>(log_index)> purge_obstacles;
+};
+
+/// `Member` is a lockstep::member, `State` an applied_state and `Keeper` its snapshot_keeper. Runs on the event loop.
+template <class Member, class State, runtime Runtime, file_system FileSystem, class Keeper>
+class tree_history final : history::host {
+public:
+    /// The id of a synced_query that asks up to which index a node has carried out the purges.
+    static constexpr std::uint64_t purged_query = ~std::uint64_t{1};
+
+    tree_history(Member& member, State& state, Runtime& rt, FileSystem& fs, Keeper& keeper, spares::service& spared,
+                 const history::options& limits, const std::string& directory, tree_history_callbacks callbacks)
+        : member_(member), state_(state), rt_(rt), fs_(fs), keeper_(keeper), spares_(spared),
+          callbacks_(std::move(callbacks)),
+          service_(*this, std::make_unique<history::files_on<FileSystem>>(fs, member.options().directory), limits,
+                   directory) {}
+    tree_history(const tree_history&) = delete;
+    tree_history& operator=(const tree_history&) = delete;
+    ~tree_history() = default;
+
+    history::service& service() noexcept { return service_; }
+    const history::service& service() const noexcept { return service_; }
+    void close() {
+        alive_.end();
+        service_.close();
+    }
+
+    /// Syncs the records, and copies the small contents from the log to the store. `done` may run inside the call.
+    void save(unique_function<void()> done) {
+        if (!service_.recording().is_open()) return done();
+        service_.recording().save([this, to = service_.recording().newest(), then = std::move(done)]() mutable {
+            const auto free = keeper_.chunks().status().free_bytes;
+            const bool has_room = !free || *free / 4 > keeper_.log_bytes();
+            if (!has_room || !service_.retaining().keeps_contents()) return then();
+            keeper_.snapshots().logged().keep_all(to, std::move(then));
+        });
+    }
+
+    /// Like save(), before another node's snapshot is installed.
+    void prepare_for(const tree_snapshot& coming, unique_function<void()> done) {
+        if (!service_.recording().is_open()) return done();
+        save([this, coming, then = std::move(done)]() mutable {
+            service_.recording().prepare_for(coming.at.index, coming.tree, std::move(then));
+        });
+    }
+
+    /// Returns false if the message is not about purges.
+    bool handle(node_id from, const synced_query& q) {
+        if (q.id == purged_query)
+            member_.send(from, synced_report{q.id, service_.purged(), service_.left_by_purge(q.index)},
+                         channel::urgent);
+        return q.id == purged_query;
+    }
+    bool handle(node_id from, const synced_report& r) {
+        if (r.id == purged_query) service_.peer_purged(from, r.synced, r.unwritable);
+        return r.id == purged_query;
+    }
+    void handle(node_id from, const holdings_query& q) { holdings_.handle(from, q); }
+
+private:
+    /// The history leaves room for two segments of the log, without which the node would stop.
+    static constexpr std::uint64_t room_for_log = 32 << 20;
+    static constexpr bool erases =
+        erases_records<std::remove_reference_t<decltype(std::declval<Member&>().log_storage())>>;
+
+    time_point now() const override { return rt_.now(); }
+    std::int64_t wall_ms() const override { return fs_.clock_ns() / 1'000'000; }
+    std::uint64_t random() override { return rt_.random(); }
+    void post(task f) override { rt_.post(std::move(f)); }
+    void schedule(time_point at, task f) override { rt_.schedule(at, std::move(f)); }
+    void offload(lane on, task job, task done) override { rt_.offload(on, std::move(job), std::move(done)); }
+    void turn_soon() override { member_.turn_soon(); }
+    void observe(report r) override { member_.observe(r.severity, std::move(r.text)); }
+
+    const folder::tree& committed() const override { return state_.committed(); }
+    log_index applied() const override { return state_.applied().index; }
+    log_index snapshot() const override { return state_.newest_snapshot().at.index; }
+    log_index log_base() const override { return member_.log_base(); }
+
+    void read_logged(log_index index, unique_function<void(std::optional<shared_bytes>)> done) override {
+        if (!member_.core()) return rt_.post(alive_.guard([then = std::move(done)] { then(std::nullopt); }));
+        member_.read_log(index, index, 0, [then = std::move(done)](const std::vector<raft::entry>& entries) {
+            if (entries.empty() || entries.front().kind != raft::entry_kind::command) return then(std::nullopt);
+            const auto command = decode_command(entries.front().data);
+            then(command ? std::optional(command->content) : std::nullopt);
+        });
+    }
+    void cut_log(log_index index) override {
+        if (keeper_.is_cutting_log()) return;
+        keeper_.cut_log(index, [this] { member_.turn_soon(); });
+        member_.turn_soon();
+    }
+    void begin_log_segment(unique_function<void(bool)> done) override {
+        if constexpr (erases)
+            member_.log_storage().begin_segment([then = std::move(done)](const storage_error& e) { then(!e.code); });
+        else rt_.post([then = std::move(done)] { then(true); });
+    }
+    bool has_older_log_segments() const override {
+        if constexpr (erases) return member_.log_storage().has_older_segments();
+        else return false;
+    }
+
+    std::uint64_t store_bytes() const override { return keeper_.chunks().bytes() + spares_.old_bytes(); }
+    std::uint64_t bytes_of(const content_hash& chunk) const override { return keeper_.chunks().bytes_of(chunk); }
+    void peek(const std::vector<content_hash>& chunks, chunks_handler done) override {
+        auto job = [&fs = fs_, where = keeper_.chunks().peek(chunks)] {
+            typename Keeper::store_type::reader from(fs, where);
+            std::vector<std::optional<shared_bytes>> read(where.items.size());
+            for (std::size_t i = 0; i < read.size(); ++i)
+                if (auto bytes = from.read(i)) read[i] = std::move(*bytes);
+            return read;
+        };
+        lockstep::offload(rt_, lane::reads, std::move(job), alive_.guard(std::move(done)));
+    }
+    void collect_soon() override { keeper_.collector().hurry(); }
+    void scrub(scrubbed_handler done) override {
+        spares_.apply_budget([this, then = std::move(done)]() mutable { keeper_.collector().scrub(std::move(then)); });
+    }
+    void forget_requests() override { keeper_.exchange().forget_unconfirmed_requests(); }
+    bool lacks_room() const override {
+        const auto free = keeper_.chunks().status().free_bytes;
+        return keeper_.collector().lacks_room() || (free && *free < room_for_log);
+    }
+
+    history::arrivals arrived() const override { return callbacks_.arrived(); }
+    std::vector<history::kept_file> kept_files() const override { return callbacks_.kept_files(); }
+    bool is_writing(log_index index) const override { return callbacks_.is_writing(index); }
+    std::vector<std::string> purge_obstacles(log_index index) const override {
+        return callbacks_.purge_obstacles(index);
+    }
+
+    node_id self() const override { return member_.id(); }
+    std::set<node_id> peers() const override { return without_witness(member_.members().peers()); }
+    std::set<node_id> reachable() const override { return without_witness(member_.reachable()); }
+    std::set<node_id> without_witness(std::set<node_id> nodes) const {
+        for (const node_id witness : member_.peers_of(member_kind::witness)) nodes.erase(witness);
+        return nodes;
+    }
+    std::string why_no_purge() const override {
+        if (member_.kind() != member_kind::data) return refusal_of(member_.kind());
+        if (!member_.core()) return "this node waits for " + member_.waiting_for();
+        std::set<node_id> older = member_.peers();
+        std::erase_if(older, [this](node_id peer) { return member_.members().reads_configurations(peer); });
+        if (member_.options().log_format < members_log_format) older.insert(member_.id());
+        return older.empty() ? std::string() : "a purge needs " + nodes_text(older) + " to be upgraded and connected";
+    }
+    void catch_up(unique_function<void(bool)> done) override {
+        auto answer = [this, then = std::move(done)](bool ok, log_index) mutable {
+            rt_.post([ok, give = std::move(then)] { give(ok); });
+        };
+        if (member_.leader() == no_node) answer(false, {});
+        else member_.read_barrier(std::move(answer));
+    }
+    void propose(shared_bytes command) override { member_.propose({std::move(command)}); }
+    void ask_purged(node_id peer, log_index index) override {
+        member_.send(peer, synced_query{purged_query, index}, channel::urgent);
+    }
+
+    bool may_be_thin(std::uint64_t size) const override { return spares_.concerns(size); }
+    bool lacks_spare(const content_hash& manifest) const override {
+        return !spares_.is_ready() || spares_.is_thin(manifest);
+    }
+    std::uint64_t old_bytes_of(const content_hash& chunk) const override {
+        return spares_.covers(chunk) ? 0 : std::max(bytes_of(chunk), spares_.bytes_of(chunk));
+    }
+    std::uint64_t retired_bytes() const override { return spares_.old_bytes(); }
+    std::uint64_t retired_bytes_max() const override { return spares_.old_bytes_max(); }
+    std::set<node_id> data_peers() const override { return member_.peers(); }
+    bool is_connected(node_id peer) const override { return member_.is_connected(peer); }
+    void find_holdings(const holdings_query& query, unique_function<void(holdings_answer)> done) override {
+        holdings_.find(query, std::move(done));
+    }
+    void ask_holdings(node_id peer, const holdings_query& query) override {
+        member_.send(peer, query, channel::urgent);
+    }
+    std::uint64_t gather(std::vector<content::chunk_ref> chunks, node_id source, all_chunks_handler done) override {
+        return keeper_.exchange().gather(std::move(chunks), source, std::move(done));
+    }
+    void cancel_gather(std::uint64_t ticket) override { keeper_.exchange().cancel(ticket); }
+
+    Member& member_;
+    State& state_;
+    Runtime& rt_;
+    FileSystem& fs_;
+    Keeper& keeper_;
+    spares::service& spares_;
+    tree_history_callbacks callbacks_;
+    holdings_server<Member, typename Keeper::exchange_type> holdings_{member_, keeper_.exchange()};
+    history::service service_;
+    lifetime alive_;
+};
+
+}  // namespace lockstep
