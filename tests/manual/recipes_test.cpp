@@ -197,6 +197,13 @@ TEST_CASE("the recipe for timers frees a lock, but not before its holder counts 
     CHECK(s.run(try_lock(*node, "door")));
 }
 
+TEST_CASE("the recipe for timers waits until a lock has expired") {
+    site s{1};
+    const auto node = s.start<locks>(s.options_of(1));
+    CHECK(s.run(take_and_await_expiry(*node, "door")));
+    CHECK(node->async_apply("door", use_future).get());
+}
+
 TEST_CASE("the recipe for events follows the leader, and its metrics count the commands") {
     site s;
     const auto nodes = s.start_three();
