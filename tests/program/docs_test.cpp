@@ -1,8 +1,14 @@
-// The C++ examples in docs/ are compiled: the one below, and those in examples/.
+// The C++ examples in docs/ are compiled: the one below, and those in examples/. The declarations of the reference
+// are compared with the headers.
 #include <lockstep/raft/core.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/program/process.hpp>
+
+#include <map>
+#include <sstream>
+#include <string>
+#include <string_view>
 
 namespace raft = lockstep::raft;
 
@@ -65,7 +71,57 @@ std::vector<std::string> shown_parts(const std::string& file) {
     return parts;
 }
 
+/// The code without its comments and white space.
+std::string condensed(const std::string& code) {
+    std::string kept;
+    std::istringstream lines(code);
+    for (std::string line; std::getline(lines, line);) kept += line.substr(0, line.find("//"));
+    std::erase(kept, ' ');
+    return kept;
+}
+
+/// The code blocks of the reference, joined by the header that each block names.
+std::map<std::string, std::string> declarations_by_header() {
+    constexpr std::string_view opening = "```cpp ";
+    std::map<std::string, std::string> blocks;
+    std::string header;
+    std::istringstream page(program_test::text_of(LOCKSTEP_SOURCE_DIR "/docs/reference.md"));
+    for (std::string line; std::getline(page, line);) {
+        if (line.starts_with(opening)) header = line.substr(opening.size());
+        else if (line == "```") header.clear();
+        else if (!header.empty()) blocks[header] += line + "\n";
+    }
+    return blocks;
+}
+
 }  // namespace
+
+TEST_CASE("each declaration in the reference is in its header") {
+    for (const auto& [header, shown] : declarations_by_header()) {
+        const std::string source = condensed(program_test::text_of(LOCKSTEP_SOURCE_DIR "/" + header));
+        std::istringstream declarations(condensed(shown));
+        for (std::string declaration; std::getline(declarations, declaration, ';');) {
+            const auto precedes = [&](char next) { return source.find(declaration + next) != std::string::npos; };
+            INFO(header << " lacks " << declaration);
+            CHECK((precedes(';') || precedes('{') || precedes(':')));
+        }
+    }
+}
+
+TEST_CASE("the reference declares each asynchronous call of the nodes") {
+    const auto blocks = declarations_by_header();
+    const std::string start = condensed("auto async_");
+    for (const std::string name : {"cluster.hpp", "shared_folder.hpp", "embed/node_handle.hpp"}) {
+        const std::string header = "include/lockstep/" + name;
+        const std::string source = condensed(program_test::text_of(LOCKSTEP_SOURCE_DIR "/" + header));
+        const std::string shown = condensed(blocks.at(header));
+        for (std::size_t at = source.find(start); at != std::string::npos; at = source.find(start, at + 1)) {
+            const std::string call = source.substr(at, source.find('{', at) - at);
+            INFO("docs/reference.md lacks " << call);
+            CHECK(shown.find(call) != std::string::npos);
+        }
+    }
+}
 
 TEST_CASE("the examples in the docs match the compiled sources") {
     struct example {
