@@ -46,6 +46,8 @@ concept simulated_program = requires(const Program& p) {
 template <simulated_program Program>
 class cluster {
 public:
+    static constexpr const char* root_path = "/data";  ///< on each machine; durable and empty before the run
+
     /// run() may be called only once on each cluster.
     cluster(scenario what, run_hooks hooks)
         : what_(std::move(what)), hooks_(std::move(hooks)), w_(what_.seed), links_(w_, links_of(what_.tuned)),
@@ -133,9 +135,21 @@ public:
         }
         return no_node;
     }
+    /// Whether the majority currently has to settle without this node.
+    bool is_left_out(node_id id) const { return left_out_.contains(id); }
+    bool are_some_left_out() const noexcept { return !left_out_.empty(); }
+    /// Whether the cluster has to settle with this node now.
+    bool takes_part(node_id id) const { return census_.is_present(id) && !is_left_out(id); }
+    /// Lists, as text, the nodes that `from` cannot reach.
+    std::string out_of_reach(node_id from) const {
+        std::string text;
+        for (const auto& m : machines_)
+            if (m->id() != from && !links_.open(from, m->id()))
+                text += " cannot reach " + std::to_string(m->id().value);
+        return text;
+    }
 
 protected:
-    static constexpr const char* root_path = "/data";  ///< on each machine; durable and empty before the run
     static std::string address_of(std::uint64_t id) { return machine_address(id); }
 
     // --- implemented by derived clusters ---
@@ -181,19 +195,6 @@ protected:
     void add_onlooker(onlooker& w) { consensus_.seen().add(w); }
     void overlook(const shared_bytes& forged) { consensus_.seen().overlook(forged); }
 
-    /// Whether the majority currently has to settle without this node.
-    bool is_left_out(node_id id) const { return left_out_.contains(id); }
-    bool are_some_left_out() const noexcept { return !left_out_.empty(); }
-    /// Whether the cluster has to settle with this node now.
-    bool takes_part(node_id id) const { return census_.is_present(id) && !is_left_out(id); }
-    /// Lists, as text, the nodes that `from` cannot reach.
-    std::string out_of_reach(node_id from) const {
-        std::string text;
-        for (const auto& m : machines_)
-            if (m->id() != from && !links_.open(from, m->id()))
-                text += " cannot reach " + std::to_string(m->id().value);
-        return text;
-    }
     /// Records that the running process has a rolled back state, and cannot know it yet.
     void runs_rolled_back(node_id id) { consensus_.runs_rolled_back(id); }
     /// Records that a node changed a path visible to users.

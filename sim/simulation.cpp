@@ -11,7 +11,6 @@
 #include <sim/checkers/past_states.hpp>
 #include <sim/checkers/stood_somewhere.hpp>
 #include <sim/checkers/stored_contents.hpp>
-#include <sim/checkers/taken_names.hpp>
 #include <sim/checkers/timely_edits.hpp>
 #include <sim/checkers/trees_equal.hpp>
 #include <sim/cluster.hpp>
@@ -20,6 +19,7 @@
 #include <sim/faults/started_copies.hpp>
 #include <sim/faults/upgrade_plan.hpp>
 #include <sim/faults/wrong_options.hpp>
+#include <sim/folder_liveness.hpp>
 #include <sim/folder_program.hpp>
 #include <sim/folder_status.hpp>
 #include <sim/members/administrator.hpp>
@@ -67,7 +67,12 @@ public:
         log_files_ = std::make_unique<log_file_checker>(disks, root_path);
         trees_ = std::make_unique<trees_equal>(std::move(disks), root_path,
                                                what.tuned.coarse_disks == 0 ? 1 : what.tuned.stamp_grain.count());
-        trees_->committed_path = [this](node_id id, const std::string& path) { return committed_path(id, path); };
+        trees_->committed_path = [this](node_id id, const std::string& path) {
+            return liveness_->committed_path(id, path);
+        };
+        liveness_.emplace(*this, what_,
+                          detail::folder_liveness::parts{site_, faults_->atlas(), users_, locks_, admin_, copies_,
+                                                         *trees_, damage_, contents_});
         for (const auto& u : users_)
             if (u->log) log_files_->add(*u->log);
         faults_->set_directory(directories_);
@@ -253,7 +258,7 @@ private:
         }
     }
     void end_workload() override {
-        workload_ended_ = w_.now();
+        liveness_->workload_ended();
         admin_.calm();
         locks_.calm();
         past_.stop();
@@ -263,15 +268,10 @@ private:
             if (u->feed) u->feed->stay_home();
     }
 
-    static std::string last_file_of(node_id id) { return "last of " + std::to_string(id.value); }
-    void ask_once_more() override {
-        for (std::size_t i = 0; i < machines().size(); ++i) {
-            const node_id id = machines()[i]->id();
-            planned_edit last{{}, id, ~std::uint64_t{0}, 0, {}};
-            last.what = {edit_verb::write, last_file_of(id), {}, 100};
-            if (takes_part(id) && has_files(id)) users_[i]->user.start({last});
-        }
-    }
+    void ask_once_more() override { liveness_->save_last_files(); }
+    bool needs_left_out() override { return liveness_->needs_left_out(); }
+    std::string stuck() override { return liveness_->stuck(); }
+    std::string standings() override { return liveness_->standings(); }
 
     node_options options_of(node_id id) const {
         node_options o = what_.tuned.node;
@@ -335,7 +335,7 @@ private:
 
     bool is_meant_to_stop(machine& m, const std::string& why) override {
         const bool lacks_content = why.find(error_code(errc::no_content).message()) != why.npos;
-        if (!lacks_content || !contents_.proposes_destroyed(m.id(), data_nodes()))
+        if (!lacks_content || !contents_.proposes_destroyed(m.id(), liveness_->data_nodes()))
             return admin_.is_told_of_removal(m.id(), why);
         begin_anew(m);
         return true;
@@ -415,52 +415,11 @@ private:
         return p && has_files(id) && p->core() && !p->node.failed() ? &p->node.history() : nullptr;
     }
 
-    std::vector<node_id> data_nodes() const {
-        std::vector<node_id> nodes;
-        for (const auto& m : machines())
-            if (takes_part(m->id()) && members().has_data(m->id())) nodes.push_back(m->id());
-        return nodes;
-    }
-
-    /// A destroyed content holds up all edits only while its entry is undecided, and those of its author before that.
-    bool needs_left_out() override {
-        const std::vector<node_id> nodes = data_nodes();
-        if (contents_.wait_for_destroyed_entry(nodes)) return true;
-        std::vector<node_id> authors = nodes;
-        std::erase_if(authors, [&](node_id id) { return contents_.proposes_destroyed(id, nodes); });
-        if (authors == nodes && contents_.destroyed_versions(nodes).empty()) return false;
-        for (const node_id id : nodes)
-            for (const node_id author : authors)
-                if (!machines()[id.value - 1]->disk().find(std::string(root_path) + "/" + last_file_of(author)))
-                    return false;
-        return true;
-    }
-
-    /// Follows the manual: a user saves a file anew once `status` lists it, if users have destroyed it on all nodes.
-    void replace_destroyed_versions(const node_type& node) {
-        if (are_some_left_out() || w_.now() < std::max(workload_ended_, replaced_at_) + replace_after) return;
-        replaced_at_ = w_.now();
-        const node_status s = node.status();
-        for (const std::string& path : contents_.destroyed_versions(data_nodes()))
-            if (std::ranges::count(s.unwritable.first, path, &skipped_path::path) != 0)
-                users_[s.id.value - 1]->user.start({{{}, s.id, --last_edit_, 0, {edit_verb::write, path, {}, 100}}});
-    }
-
     contained_damage::node_view view_of(node_id id) const {
         const sim_disk* const disk = &machines()[id.value - 1]->disk();
         const node_type* const node = running(id);
         if (!node || !node->sync() || node->sync()->tracker().session().node != id) return {disk};
         return {disk, &node->sync()->tracker(), &node->committed()};
-    }
-
-    /// A damaged file that nothing reads would differ for ever, so a user touches it. Returns false if there is none.
-    bool touch_unnoticed_damage(node_id id) {
-        const std::string name = view_of(id).tracker ? damage_.unnoticed_on(id) : std::string();
-        if (name.empty()) return false;
-        damage_.excuse(id);
-        if (touched_.emplace(id, name).second)
-            users_[id.value - 1]->user.start({{{}, id, --last_edit_, 0, {edit_verb::touch, name, {}}}});
-        return true;
     }
 
     std::optional<std::uint64_t> count_files(const expectation& e) const override {
@@ -470,131 +429,11 @@ private:
                                                  : node.status().unwritable.first.size();
     }
 
-    /// Returns the state that the node's status must show once it has settled.
-    std::string state_wanted(node_id id) const {
-        const bool is_listed_voter = members().committed().is_voter(id);
-        return is_listed_voter && faults_->atlas().is_wiped(id) && !record().votes_anew(id) ? "following" : "ready";
-    }
-
-    /// An edit of a large file does not count as a proposal while its chunks are still being sent.
-    static bool is_sent(const transfer_status& t) { return t.what == "sending"; }
-    std::string difference() const {
-        std::set<node_id> present;
-        for (const auto& m : machines())
-            if (takes_part(m->id()) && has_files(m->id())) present.insert(m->id());
-        std::string what = trees_->difference(present);
-        return what.empty() ? trees_->temporary_name(present) : what;
-    }
-
     standing standing_of(node_id id) override {
         const folder_program* p = program_of(id);
         if (!p || !p->core()) return {};
         const node_status s = p->node.status();
         return {p->core(), s.synced.value, s.conflicts};
-    }
-
-    std::string standings() override {
-        std::string text;
-        if (record().committed_configuration().index != log_index{} || !site_.last_refusal.empty())
-            text = members_in_words(members()) + "last refusal: " + site_.last_refusal + "; ";
-        for (auto& m : machines()) {
-            if (!m->in_service()) continue;
-            node_type* node = node_of(*m);
-            text += "node " + std::to_string(m->id().value) + " ";
-            if (is_left_out(m->id())) text += "left out ";
-            if (!node) {
-                text += "down; ";
-                continue;
-            }
-            const node_status s = node->status();
-            text += status_in_words(s, out_of_reach(m->id()));
-            if (node->sync() && s.synced != s.commit) text += " (" + node->sync()->explain() + ")";
-            const std::size_t i = static_cast<std::size_t>(m->id().value - 1);
-            if (!users_[i]->user.idle()) text += ", its user is not done";
-            if (!users_[i]->racer.idle()) text += ", its racing user is not done";
-            if (!users_[i]->asker.idle()) text += ", no barrier passed";
-            if (const auto wanted = state_wanted(m->id()); s.state != wanted) text += ", expected state " + wanted;
-            text += "; ";
-        }
-        return text + contents_.wrong_spares() + difference();
-    }
-
-    /// Returns an empty string once every edit has been detected, decided and written on all nodes.
-    std::string stuck() override {
-        if (leader() == no_node) return "no leader";
-        if (copies_.is_running()) return "a copy goes on beside its original";
-        for (auto& m : machines())
-            if (const auto& user = users_[m->id().value - 1]->privately; user && takes_part(m->id()) && node_of(*m))
-                user->release_withheld(node_of(*m)->status());
-        if (const node_type* const node = running(leader())) replace_destroyed_versions(*node);
-        if (std::string why = admin_.stuck(); !why.empty() && !are_some_left_out()) return why;
-        std::vector<node_status> all;
-        std::string state;
-        for (auto& m : machines()) {
-            if (!takes_part(m->id())) continue;
-            node_type* node = node_of(*m);
-            if (!node) return "a node is down";
-            all.push_back(node->status());
-            unwritable_[m->id()] = all.back().unwritable;
-            if (lacks_names_only(all.back())) all.back().synced = all.back().commit, all.back().to_write = 0;
-            if (state.empty() && all.back().state != state_wanted(m->id())) state = all.back().state;
-        }
-        if (!state.empty()) return "a node is " + state;
-        const auto some = [&](auto is) { return std::ranges::any_of(all, is); };
-        if (std::string why = why_not_in_step(all); !why.empty()) return why;
-        const bool has_idle_voter = some([this](const node_status& s) { return state_wanted(s.id) != "ready"; });
-        if (!are_some_left_out() && !has_idle_voter && some(std::mem_fn(&node_status::on_one_disk)))
-            return "edits stay on one disk";
-        // A node notices a recent write to a kept file only at its next check of that file.
-        if (some([](const node_status& s) { return s.kept_files != 0; }) && w_.now() - workload_ended_ < kept_look_max)
-            return "kept files await their next check";
-        if (some([](const node_status& s) { return s.proposals != 0; })) return "proposals are not decided";
-        if (some([](const node_status& s) { return std::ranges::any_of(s.transfers, is_sent); }))
-            return "a transfer is in progress";
-        for (std::size_t i = 0; i < machines().size(); ++i) {
-            const node_id id = machines()[i]->id();
-            if (!takes_part(id) || !has_files(id)) continue;
-            if (!users_[i]->user.idle()) return "a user is not done";
-            if (!locks_.is_done(id)) return "a waiter for the lock has not had its turn";
-            if (!users_[i]->racer.idle()) return "a racing user is not done";
-            // The nodes have settled with the rule. Without it, their directories must become equal.
-            if (users_[i]->privately && !users_[i]->privately->remove_rules()) return "ignore rules remain";
-            // A lone node has no other disk to differ from, and may poll.
-            if (users_[i]->privately && running(id)->committed().resolve(folder::ignore_file_name))
-                return "ignore rules are still committed";
-            if (!users_[i]->asker.idle() && !faults_->atlas().is_wiped(id)) return "no barrier passes";
-        }
-        if (some([](const node_status& s) { return !s.locks.empty(); })) return "a lock is held";
-        if (some([&](const node_status& s) { return looks_on(s); })) return "a node is still scanning";
-        for (const node_id id : data_nodes())
-            if (touch_unnoticed_damage(id)) return "a file is damaged";
-        if (!difference().empty()) return "trees differ";
-        if (!are_some_left_out() && !contents_.wrong_spares().empty()) return "the spares are not the newest that fit";
-        for (auto& m : machines()) {
-            const auto& feed = users_[m->id().value - 1]->feed;
-            if (!feed || !takes_part(m->id()) || m->id().value <= what_.tuned.disks_without_case) continue;
-            if (!feed->listing().equals(m->disk(), root_path)) return "a listing from the feed differs from the disk";
-        }
-        return {};
-    }
-
-    /// Whether the node's disk is behind only by names that differ from others in case. The trees are then compared by
-    /// committed_path().
-    bool lacks_names_only(const node_status& s) const {
-        return s.id.value <= what_.tuned.disks_without_case && sim::lacks_names_only(s);
-    }
-    std::string committed_path(node_id id, const std::string& path) const {
-        const node_type* node =
-            id.value <= what_.tuned.disks_without_case ? node_of(*machines()[id.value - 1]) : nullptr;
-        return node && unwritable_.contains(id) ? sim::committed_path(*node, unwritable_.at(id), path) : path;
-    }
-
-    /// Whether the node is still busy scanning. A polling node rescans forever, so it counts as busy only if it has had
-    /// pending hints for longer than `look_max`.
-    bool looks_on(const node_status& s) {
-        time_point& looked = looked_.try_emplace(s.id, w_.now()).first->second;
-        if (s.hints == 0) looked = w_.now();
-        return s.polling ? w_.now() - looked > look_max : s.hints != 0;
     }
 
     void add_to(run_result& r) override {
@@ -627,21 +466,10 @@ private:
         r.content_looks = contents_.majority_looks() + whole_.looks();
     }
 
-    static constexpr duration replace_after = std::chrono::seconds(20);
-    static constexpr duration look_max = std::chrono::seconds(10);
-    static constexpr duration kept_look_max = std::chrono::seconds(35);  ///< kept_files::pause_max plus a margin
-
-    time_point workload_ended_;
-    time_point replaced_at_;
-    std::uint64_t last_edit_ = ~std::uint64_t{0};  ///< counts down, away from the numbers of the scenario's edits
-
     upgrade_plan upgrades_{w_, what_};
-    std::map<node_id, time_point> looked_;       ///< when each node was last seen without pending hints
-    std::map<node_id, named_paths> unwritable_;  ///< of each node's last status
     edit_history history_;
     stood_somewhere whole_{w_, history_, [this](node_id id) { return faults_->atlas().is_damaged(id); }};
     contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};
-    std::set<std::pair<node_id, std::string>> touched_;  ///< by touch_unnoticed_damage()
     folder_checkers<node_type> folders_;
     std::unique_ptr<trees_equal> trees_;
     std::unique_ptr<log_file_checker> log_files_;
@@ -681,6 +509,7 @@ private:
     administrator admin_{site_, *faults_, what_};
     rollback_guard rollbacks_{site_, faults_->atlas(), restores_};
     started_copies copies_{site_, network_};
+    std::optional<detail::folder_liveness> liveness_;
     std::uint64_t installed_ = 0;
     std::uint64_t denials_named_ = 0;
     std::uint64_t roots_missed_ = 0;

@@ -60,7 +60,7 @@ public:
     std::string unnoticed_on(node_id id) const {
         const node_view node = view_(id);
         const inode_ptr top = node.disk->find(root_);
-        if (!top) return {};
+        if (!top || !node.tracker) return {};
         for (const auto& [name, inode] : top->entries) {
             if (!name.starts_with(rot_prefix) || !history_.is_decayed(edit_history::key(inode->content))) continue;
             const sync::known_record known = node.tracker->local().find_path(name);
