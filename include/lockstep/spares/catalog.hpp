@@ -2,28 +2,17 @@
 // and the names on the disk. Does no I/O.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/mirror/local/staging.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
 #include <lockstep/spares/host.hpp>
+#include <lockstep/spares/role.hpp>
 #include <lockstep/spares/thin_index.hpp>
 
 #include <map>
 #include <set>
 
 namespace lockstep::spares {
-
-enum class role : std::uint8_t {
-    // Private copies, which only content_files deletes:
-    draft,
-    retired,  ///< still in staging
-    shelved,
-    clone,
-    // Sources that a user may change:
-    displaced,  ///< replaced, but perhaps open
-    lent,       ///< a user's file whose content is not proposed yet
-    leaving,    ///< the file has left the local tree, and the next sweep shows whether it was retired
-};
-constexpr bool is_private(role r) noexcept { return r <= role::clone; }
 
 /// A file with a content that the local tree does not describe.
 struct extra_file {
@@ -97,6 +86,7 @@ public:
         return c.entries.empty() && c.extras.empty() && !has_record(c.hash);
     }
     void forget(known_content& c) {
+        LOCKSTEP_ASSERT(is_unused(c));
         unlist(c);
         if (find_by_hash(c.hash) == &c) by_hash_.erase(c.hash);
         contents_.erase(content_hash(c.manifest));
@@ -129,8 +119,11 @@ public:
     }
     void remove_entry(const folder::entry& e) {
         known_content& c = contents_.at(e.manifest);
-        c.entries.erase(std::ranges::find(c.entries, e.id));
+        const auto listed = std::ranges::find(c.entries, e.id);
+        LOCKSTEP_ASSERT(listed != c.entries.end());
+        c.entries.erase(listed);
         c.closed_files -= is_closed(e) ? 1 : 0;
+        LOCKSTEP_ASSERT(c.closed_files <= c.entries.size());
         if (c.entries.empty()) {
             by_age_.erase({c.version, c.manifest});
             c.is_packed = c.is_released = false;

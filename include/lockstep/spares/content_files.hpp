@@ -1,8 +1,9 @@
-// Decides the fate of private copies that are plain files: of each retired file, and of all in a collection. A file is
-// deleted only when each needed chunk has another place. Files are judged one at a time, so no two rely on each other.
+// Applies file_rules.hpp to the private copies that are plain files: to each retired file, and to all in a collection.
+// Files are judged one at a time, so no two rely on each other.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/spares/file_rules.hpp>
 #include <lockstep/spares/inventory.hpp>
 #include <lockstep/spares/reads.hpp>
 #include <map>
@@ -92,7 +93,7 @@ private:
             const extra_file& file = at->second;
             const known_content& c = *known_.find(file.manifest);
             if (!is_private(file.what) || serves_the_tree(file, c)) continue;
-            if (context_.mirror.works() && is_candidate(c)) return judge(run.last, /*collects=*/true);
+            if (context_.mirror.works() && c.list != 0 && !is_in_use(c)) return judge(run.last, /*collects=*/true);
             run.left_garbage = run.left_garbage || (c.entries.empty() && !run.needs(c.manifest));
         }
         // The rest of a file that was retired meanwhile may have gone into packs that the collection did not see.
@@ -104,12 +105,14 @@ private:
         std::exchange(collection_, std::nullopt)->done(left);
     }
 
-    bool is_candidate(const known_content& c) const { return c.list != 0 && c.used_at < began_at_; }
+    bool is_in_use(const known_content& c) const { return c.used_at >= began_at_; }
 
     bool serves_the_tree(const extra_file& file, const known_content& c) const {
-        if (c.entries.empty() || file.is_damaged) return false;
-        if (file.what == role::clone) return !c.is_packed || context_.limits.budget != all_spares;
-        return file.what == role::draft && !known_.has_record(c.hash);
+        if (c.entries.empty()) return false;
+        return detail::serves_the_tree({.what = file.what,
+                                        .is_damaged = file.is_damaged,
+                                        .is_written = known_.has_record(c.hash),
+                                        .stays_packed = c.is_packed && context_.limits.budget == all_spares});
     }
 
     /// Files that stand in for another, by their manifests and places, with the stat result that a user's file must have.
@@ -130,6 +133,7 @@ private:
 
     /// Looks first whether the file exists, and whether a user can still write to it through another link.
     void judge(const place& at, bool collects = false) {
+        LOCKSTEP_ASSERT(!is_working_);
         is_working_ = true;
         auto job = [at](files& disk) { return status_of(disk, at); };
         context_.run(lane::files, std::move(job), [this, at, collects](const result<file_status>& status) {
@@ -147,25 +151,51 @@ private:
         std::set<content_hash> confirmed{};  ///< the manifests of stand-ins that were found on the disk
     };
 
-    void decide(judgement j) {
+    detail::file_facts facts_of(const judgement& j, const known_content& c) const {
+        detail::file_facts facts{.allows_thin_files = context_.is_active,
+                                 .is_listed = c.list != 0,
+                                 .is_in_tree = !c.entries.empty(),
+                                 .is_shared = j.is_shared,
+                                 .has_packed = j.has_packed};
+        if (!j.collects) return facts;
+        facts.judged_at = collection_->scrubs ? detail::occasion::scrub : detail::occasion::collection;
+        facts.is_in_use = is_in_use(c);
+        facts.is_live = collection_->needs(c.manifest);
+        return facts;
+    }
+
+    void decide(const judgement& j) {
+        LOCKSTEP_ASSERT(is_working_ && (!j.collects || collection_));
         const extra_file* const file = known_.find_extra(j.at);
         if (!file || !is_private(file->what)) return end();
         const known_content& c = *known_.find(file->manifest);
-        if (!context_.is_active) return remove(j, c);
-        if (j.collects ? !is_candidate(c) : c.list == 0) return keep(j, c, /*has_garbage=*/c.entries.empty());
-        const chunk_list all = without_runs(known_.index.chunks(c.list));
-        chunk_list sole;
+        detail::file_facts facts = facts_of(j, c);
+        const chunk_list all =
+            detail::depends_on_chunks(facts) ? without_runs(known_.index.chunks(c.list)) : chunk_list();
+        std::vector<detail::chunk_facts> chunks;
         stand_ins others;
-        bool has_garbage = false;
         for (const content::chunk_ref& chunk : all) {
-            const bool is_needed = !j.collects || !c.entries.empty() || collection_->needs(chunk.hash);
-            if (!is_needed) has_garbage = has_garbage || !collection_->needs(c.manifest);
-            else if (!is_elsewhere(chunk.hash, j.at, others)) sole.push_back(chunk);
+            detail::chunk_facts found{.chunk = chunk, .is_live = j.collects && collection_->needs(chunk.hash)};
+            // A search in the packs protects the chunk from the running collection, so garbage is not looked up.
+            if (detail::is_needed(facts, found)) found.is_elsewhere = is_elsewhere(chunk.hash, j.at, others);
+            chunks.push_back(found);
         }
         std::erase_if(others, [&](const auto& other) { return j.confirmed.contains(other.first); });
-        if (sole.empty()) return others.empty() ? remove(j, c, all) : confirm(j, others);
-        const bool must_go = j.collects && (j.is_shared || (collection_->scrubs && has_garbage));
-        if (j.has_packed || (!must_go && size_of(sole) > size_of(all) / 2)) return keep(j, c, has_garbage);
+        facts.are_others_confirmed = others.empty();
+
+        detail::file_verdict verdict = detail::verdict_on(facts, chunks);
+        switch (verdict.next) {
+            case detail::file_step::keep: return keep(j, c, verdict.has_garbage);
+            case detail::file_step::pack: return pack(j, std::move(verdict.sole));
+            case detail::file_step::confirm: return confirm(j, others);
+            case detail::file_step::remove:
+                LOCKSTEP_ASSERT(verdict.sole.empty() && others.empty());
+                return remove(j, c, all);
+        }
+    }
+
+    void pack(judgement j, chunk_list sole) {
+        LOCKSTEP_ASSERT(!j.has_packed && !sole.empty());
         sometimes(probe::content_file_packed);
         j.has_packed = true;
         packer_.pack(std::move(sole), [this, j](error_code) { decide(j); });
@@ -228,7 +258,7 @@ private:
         return !purges.empty() && c.version < purges.back().index;
     }
 
-    void remove(const judgement& j, const known_content& c, const chunk_list& chunks = {}) {
+    void remove(const judgement& j, const known_content& c, const chunk_list& chunks) {
         const sync::retired_file old{j.at.volume, j.at.name, c.hash, c.manifest, c.size};
         known_.remove_extra(j.at);
         context_.vanishing.insert(j.at);

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/spares/context.hpp>
+#include <lockstep/spares/file_rules.hpp>
 
 #include <deque>
 
@@ -86,10 +87,12 @@ public:
         const time_point now = context_.now();
         for (auto at = drafts_.begin(); at != drafts_.end();) {
             draft& d = at++->second;
-            if (!d.is_wanted && !d.is_writing && now - d.wanted_at >= idle) remove(d);
+            if (detail::may_go({.is_wanted = d.is_wanted, .is_writing = d.is_writing, .idle_for = now - d.wanted_at},
+                               idle))
+                remove(d);
         }
         std::erase_if(strays_, [&](const auto& stray) {
-            if (now - stray.second < idle) return false;
+            if (!detail::may_go({.idle_for = now - stray.second}, idle)) return false;
             context_.run(
                 lane::large, [at = stray.first](files& disk) { return disk.remove(at, /*is_durable=*/false); },
                 [](const result<>&) {});
@@ -198,6 +201,7 @@ private:
     /// Runs `job(draft_file&)`, and then `done(draft&, result)` if it succeeded and the draft still exists.
     template <class Job, class Done>
     void run(draft& d, Job job, Done done) {
+        LOCKSTEP_ASSERT(!d.is_writing);
         if (!d.file) d.file = context_.disk->new_draft(d.at);
         d.is_writing = true;
         context_.run(
@@ -232,6 +236,7 @@ private:
     }
 
     static void advance(draft& d, std::size_t chunks) {
+        LOCKSTEP_ASSERT(d.written + chunks <= d.chunks.size());
         d.bytes += size_of(std::span(d.chunks).subspan(d.written, chunks));
         d.written += chunks;
     }
@@ -249,6 +254,7 @@ private:
     }
 
     void finish(draft& d) {
+        LOCKSTEP_ASSERT(!d.manifest.empty() && d.written == d.chunks.size());
         const place to = place_of(d.manifest, d.at.volume);
         if (context_.vanishing.contains(to)) return;
         if (context_.known.find_extra(to) && !catalog::has_failed(context_.known.add(d.manifest), to)) {

@@ -7,7 +7,7 @@
 
 #include <lockstep/base/byte_reader.hpp>
 #include <lockstep/spares/context.hpp>
-#include <lockstep/spares/held_versions.hpp>
+#include <lockstep/spares/spare_rules.hpp>
 
 #include <deque>
 
@@ -30,7 +30,8 @@ public:
 
     /// Calls `done` once the position is recorded, perhaps inside the call.
     void record(log_position at, unique_function<void()> done) {
-        if (want(at)) return done();
+        if (is_written(at)) return done();
+        want(at);
         waiting_.push_back(std::move(done));
     }
     /// The same for an applied entry.
@@ -38,22 +39,26 @@ public:
         if (const auto of_term = context_.node.term_at(index)) return record({index, *of_term}, std::move(done));
         done();
     }
-    /// Whether an applied entry is recorded. If not, it will be soon.
-    bool is_recorded(log_index index) {
+    /// Precondition: the entry is applied.
+    bool is_recorded(log_index index) const {
         const auto of_term = context_.node.term_at(index);
-        return !of_term || want({index, *of_term});
+        return !of_term || is_written({index, *of_term});
+    }
+    /// Records an applied entry, unless it is recorded already.
+    void record_soon(log_index index) {
+        if (const auto of_term = context_.node.term_at(index)) want({index, *of_term});
     }
 
-    /// Whether every voter, and two nodes at least, have had this version. If not, asks them.
-    bool is_settled(log_index version) {
-        if (version <= wanted_.settled && is_of_present_members()) return true;
-        if (version > awaited_) {
-            awaited_ = version;
-            ask_again_now();
-        }
-        return is_of_present_members() && least_of_voters([version](const held_versions& h) {
-                                              return h.has(version) ? version : log_index{};
-                                          }) == version;
+    /// Whether every voter, and two nodes at least, have had this version.
+    bool is_settled(log_index version) const {
+        if (!is_of_present_members()) return false;
+        return version <= wanted_.settled || detail::is_settled(context_.node.newest_members(), held_, version);
+    }
+    /// Asks the members until all versions up to this one are settled.
+    void settle_soon(log_index version) {
+        if (version <= awaited_ || (version <= wanted_.settled && is_of_present_members())) return;
+        awaited_ = version;
+        ask_again_now();
     }
     void ask_again_now() noexcept {
         pause_ = pause_min;
@@ -133,35 +138,21 @@ private:
         return in.finished() ? n : note{};
     }
 
-    /// Returns whether the position is recorded already.
-    bool want(log_position at) {
+    bool is_written(log_position at) const {
         const auto& has = written_.committed;
-        if (has.contains(at.term) ? has.at(at.term) >= at.index
-                                  : has.size() == terms_max && at.term < has.begin()->first)
-            return true;
+        if (has.contains(at.term)) return has.at(at.term) >= at.index;
+        return has.size() == terms_max && at.term < has.begin()->first;
+    }
+
+    void want(log_position at) {
+        if (is_written(at)) return;
         for (const log_position p : {at, context_.node.applied()})
             wanted_.committed[p.term] = std::max(wanted_.committed[p.term], p.index);
         while (wanted_.committed.size() > terms_max) wanted_.committed.erase(wanted_.committed.begin());
         context_.node.turn_soon();
-        return false;
     }
 
     bool is_of_present_members() const { return context_.node.committed_members().index == wanted_.members; }
-
-    /// The highest index that `of(held_versions)` reaches for every voter with data, and for two members at least.
-    template <class F>
-    log_index least_of_voters(F of) {
-        const raft::configuration& members = context_.node.newest_members();
-        log_index least(~std::uint64_t{0}), first, second;
-        for (const auto& [id, member] : members.members) {
-            if (member.kind != member_kind::data) continue;
-            const log_index index = of(held_[id]);
-            if (members.is_voter(id)) least = std::min(least, index);
-            second = std::max(second, std::min(first, index));
-            first = std::max(first, index);
-        }
-        return std::min(least, second);
-    }
 
     void settle() {
         if (ask_at_ <= context_.now()) {
@@ -172,7 +163,7 @@ private:
                 else context_.node.ask_synced(id);
             }
         }
-        const log_index settled = least_of_voters([](const held_versions& h) { return h.complete_up_to(); });
+        const log_index settled = detail::settled_up_to(context_.node.newest_members(), held_);
         if (settled <= wanted_.settled) return;
         wanted_.settled = settled;
         context_.known.fresh.has_changed = true;
@@ -204,7 +195,7 @@ private:
     std::deque<unique_function<void()>> waiting_;
     time_point write_at_{};  ///< `never` during a write
 
-    std::map<node_id, held_versions> held_;
+    detail::held_by_members held_;
     log_index complete_;  ///< of this node
     log_index awaited_;
     time_point ask_at_{};

@@ -7,6 +7,7 @@
 #include <lockstep/spares/file_check.hpp>
 #include <lockstep/spares/progress_note.hpp>
 #include <lockstep/spares/reads.hpp>
+#include <lockstep/spares/spare_rules.hpp>
 
 namespace lockstep::spares {
 
@@ -144,13 +145,13 @@ private:
     }
 
     void consider(known_content& c, survey& s) {
+        LOCKSTEP_ASSERT(!c.entries.empty() && !(c.is_packed && c.is_released));
         const bool must_keep = s.sums.budget == all_spares || c.closed_files != 0;
         const bool is_cloned = !must_keep && (known_.has_clone(c) || can_clone(c));
         const bool is_wanted = must_keep || (!is_cloned && s.choice.takes(c.size));
         if (is_wanted) c.is_released = false;
         if (context_.is_active) {
-            if (!c.is_packed && c.list != 0 && progress_.is_recorded(c.version) && progress_.is_settled(c.version))
-                c.is_spread = true;
+            if (!c.is_packed && c.list != 0) note_spread(c);
             if (const auto f = failed_.find(c.manifest); f != failed_.end()) {
                 s.sums.lacks_room = s.sums.lacks_room || (must_keep && f->second.why == errc::no_space);
                 s.sums.look_again_at = std::min(s.sums.look_again_at, f->second.again_at);
@@ -168,6 +169,12 @@ private:
         s.exceeds_budget = s.exceeds_budget || (!is_wanted && !is_cloned);
         s.sums.thin_files += c.entries.size();
         s.sums.thin_bytes += c.size * c.entries.size();
+    }
+
+    void note_spread(known_content& c) {
+        if (!progress_.is_recorded(c.version)) return progress_.record_soon(c.version);
+        progress_.settle_soon(c.version);
+        if (progress_.is_settled(c.version)) c.is_spread = true;
     }
 
     bool can_clone(const known_content& c) const {
@@ -194,14 +201,23 @@ private:
         else if (s.copies.size() < jobs_max) s.copies.push_back({action::pack, c.manifest, c.version});
     }
 
-    /// A majority is too early: users could then destroy a version on all nodes that have it, with one node away.
-    bool may_release(const known_content& c) {
-        return context_.mirror.works() && !c.entries.empty() && c.closed_files == 0 &&
-               progress_.is_settled(c.version) && progress_.is_recorded(c.version) && known_.is_in_directory(c);
+    /// Starts the work that the spare waits for under the budget `most`. Returns whether the spare may go now.
+    bool prepare_release(const known_content& c, std::uint64_t most) {
+        const detail::spare_stage stage = detail::stage_of({.keeps_all = most == all_spares,
+                                                            .mirror_works = context_.mirror.works(),
+                                                            .is_in_tree = !c.entries.empty(),
+                                                            .has_closed_file = c.closed_files != 0,
+                                                            .is_settled = progress_.is_settled(c.version),
+                                                            .is_recorded = progress_.is_recorded(c.version),
+                                                            .is_in_directory = known_.is_in_directory(c)});
+        if (stage != detail::spare_stage::stays) progress_.settle_soon(c.version);
+        if (stage == detail::spare_stage::awaits_record) progress_.record_soon(c.version);
+        return stage == detail::spare_stage::may_go;
     }
 
     void plan_release(known_content& c, survey& s) {
-        if (!may_release(c)) {
+        const bool may_go = prepare_release(c, s.sums.budget);
+        if (!may_go) {
             s.sums.waits = true;
             if (!context_.mirror.works())
                 s.sums.look_again_at = std::min(s.sums.look_again_at, context_.now() + retry_after / 25);
@@ -226,6 +242,7 @@ private:
     }
 
     void begin(const job& j) {
+        LOCKSTEP_ASSERT(!is_working_);
         if (!content_of(j) || failed_.contains(j.manifest)) return;
         is_working_ = true;
         context_.node.list(j.manifest, context_.later([this, j](const std::optional<chunk_list>& chunks) {
@@ -274,7 +291,9 @@ private:
             [this, j](const result<>& synced) {
                 end(j, synced.error());
                 known_content* const c = content_of(j);
-                if (!synced || !c || budget() == all_spares || !may_release(*c)) return;
+                if (!synced || !c) return;
+                const bool may_go = prepare_release(*c, budget());
+                if (!may_go) return;
                 sometimes(probe::spare_dropped);
                 c->is_released = c->is_spread = true;
                 c->is_packed = false;
