@@ -4,10 +4,8 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
-#include <lockstep/member/newer_format.hpp>
 #include <lockstep/folder_snapshot/applied_state.hpp>
 #include <lockstep/folder_snapshot/local_copies.hpp>
-#include <lockstep/snapshot/snapshot_keeper.hpp>
 #include <lockstep/folder_snapshot/tree_history.hpp>
 #include <lockstep/folder_snapshot/tree_snapshots.hpp>
 #include <lockstep/folder_snapshot/tree_spares.hpp>
@@ -17,6 +15,8 @@
 #include <lockstep/folder_transfer/newer_entries.hpp>
 #include <lockstep/folder_transfer/payload_gate.hpp>
 #include <lockstep/folder_transfer/tree_roots.hpp>
+#include <lockstep/member/newer_format.hpp>
+#include <lockstep/snapshot/snapshot_keeper.hpp>
 
 #include <string>
 #include <utility>
@@ -175,6 +175,8 @@ public:
 
     /// Drives chunk transfers. Call from the member's `turn` callback, even before the cluster has formed.
     void turn_exchange() { exchange().turn(); }
+    /// See tree_history::turn().
+    void turn_history(bool is_directory_full) { history_.turn(is_directory_full); }
     /// Drives snapshots and garbage collection. Call from the member's `turn` callback once the consensus core runs.
     void turn(time_point now) {
         if (exchange().is_full() && member_.is_leader() && yield_again_at_ <= now) {

@@ -5,11 +5,11 @@
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/folder_transfer/tree_store.hpp>
 #include <lockstep/history/service.hpp>
 #include <lockstep/raft/entry.hpp>
 #include <lockstep/spares/service.hpp>
 #include <lockstep/transfer/holdings_server.hpp>
-#include <lockstep/folder_transfer/tree_store.hpp>
 
 #include <memory>
 #include <string>
@@ -21,7 +21,9 @@ namespace lockstep {
 struct tree_history_callbacks {
     unique_function<history::arrivals()> arrived;
     unique_function<std::vector<history::kept_file>()> kept_files;
+    /// Whether the directory lacks edits up to the index, and gets them without a person's help.
     unique_function<bool(log_index)> is_writing;
+    /// Why the directory may keep contents after the purge at the index, for a person.
     unique_function<std::vector<std::string>(log_index)> purge_obstacles;
 };
 
@@ -49,6 +51,15 @@ public:
         service_.close();
     }
 
+    /// `is_directory_full`: the replicated directory lacks room. Precondition: the consensus core runs.
+    void turn(bool is_directory_full) {
+        turn_eraser();
+        if (!service_.purging().empty()) turn_purges();
+        const history::arrivals arrived = service_.has_followers() ? callbacks_.arrived() : history::arrivals{};
+        const bool is_collection_due = service_.turn(is_directory_full, arrived);
+        if (is_collection_due) keeper_.collector().hurry();
+    }
+
     /// Syncs the records, and copies the small contents from the log to the store. `done` may run inside the call.
     void save(unique_function<void()> done) {
         if (!service_.recording().is_open()) return done();
@@ -71,12 +82,11 @@ public:
     /// Returns false if the message is not about purges.
     bool handle(node_id from, const synced_query& q) {
         if (q.id == purged_query)
-            member_.send(from, synced_report{q.id, service_.purged(), service_.left_by_purge(q.index)},
-                         channel::urgent);
+            member_.send(from, synced_report{q.id, service_.purged(), left_by_purge(q.index)}, channel::urgent);
         return q.id == purged_query;
     }
     bool handle(node_id from, const synced_report& r) {
-        if (r.id == purged_query) service_.peer_purged(from, r.synced, r.unwritable);
+        if (r.id == purged_query) service_.purging().purged(from, r.synced, r.unwritable);
         return r.id == purged_query;
     }
     void handle(node_id from, const holdings_query& q) { holdings_.handle(from, q); }
@@ -86,6 +96,79 @@ private:
     static constexpr std::uint64_t room_for_log = 32 << 20;
     static constexpr bool erases =
         erases_records<std::remove_reference_t<decltype(std::declval<Member&>().log_storage())>>;
+
+    // --- purges and trims ---
+
+    void turn_purges() {
+        const time_point began = now();
+        const std::set<node_id> reachable = without_witness(member_.reachable());
+        while (const auto due = service_.purging().advance(began, reachable)) {
+            if (due->proposal) member_.propose({*due->proposal});
+            for (const node_id peer : due->asked)
+                member_.send(peer, synced_query{purged_query, due->index}, channel::urgent);
+        }
+    }
+
+    void turn_eraser() {
+        using step = history::eraser::step;
+        const step next = service_.erasing().turn({.now = now(),
+                                                   .applied = applied(),
+                                                   .log_base = log_base(),
+                                                   .has_older_log_segments = has_older_log_segments(),
+                                                   .due_purge = due_purge()});
+        switch (next) {
+            case step::none: return;
+            case step::turn_again: return turn_soon();
+            case step::begin_log_segment: return begin_log_segment();
+            case step::cut_log: return cut_log(applied());
+            case step::scrub: return scrub();
+        }
+    }
+
+    /// A purge waits for the directory, since the writer still fetches and retires former contents.
+    log_index due_purge() const {
+        const auto purges = committed().purges();
+        const log_index newest = purges.empty() ? log_index{} : purges.back().index;
+        return newest > service_.purged() && callbacks_.is_writing(newest) ? service_.purged() : newest;
+    }
+
+    bool has_older_log_segments() const {
+        if constexpr (erases) return member_.log_storage().has_older_segments();
+        else return false;
+    }
+
+    void begin_log_segment() {
+        keeper_.exchange().forget_unconfirmed_requests();
+        auto done = alive_.guard([this](const storage_error& e) {
+            service_.erasing().segment_begun(now(), !e.code);
+            turn_soon();
+        });
+        if constexpr (erases) member_.log_storage().begin_segment(std::move(done));
+        else rt_.post([then = std::move(done)]() mutable { then(storage_error{}); });
+    }
+
+    void scrub() {
+        spares_.apply_budget([this] {
+            keeper_.collector().scrub(alive_.guard(
+                [this](const std::optional<storage::collection_report>& collected) { scrubbed(collected); }));
+        });
+        turn_soon();
+    }
+
+    void scrubbed(const std::optional<storage::collection_report>& collected) {
+        auto outcome = service_.erasing().scrubbed(now(), collected, service_.retaining().needs_purged());
+        if (outcome.is_held_up) keeper_.exchange().forget_unconfirmed_requests();
+        turn_soon();
+        for (auto& done : outcome.trims) rt_.post(alive_.guard(std::move(done)));
+        if (outcome.has_purged) service_.erased(callbacks_.purge_obstacles(service_.purged()));
+    }
+
+    std::string left_by_purge(log_index index) const {
+        if (index == log_index{} || index > service_.purged()) return {};
+        return service_.left_by_purge(callbacks_.purge_obstacles(index));
+    }
+
+    // --- history::host ---
 
     time_point now() const override { return rt_.now(); }
     std::int64_t wall_ms() const override { return fs_.clock_ns() / 1'000'000; }
@@ -114,17 +197,10 @@ private:
         keeper_.cut_log(index, [this] { member_.turn_soon(); });
         member_.turn_soon();
     }
-    void begin_log_segment(unique_function<void(bool)> done) override {
-        if constexpr (erases)
-            member_.log_storage().begin_segment([then = std::move(done)](const storage_error& e) { then(!e.code); });
-        else rt_.post([then = std::move(done)] { then(true); });
-    }
-    bool has_older_log_segments() const override {
-        if constexpr (erases) return member_.log_storage().has_older_segments();
-        else return false;
-    }
 
-    std::uint64_t store_bytes() const override { return keeper_.chunks().bytes() + spares_.old_bytes(); }
+    store_usage usage() const override {
+        return {keeper_.chunks().bytes() + spares_.old_bytes(), spares_.old_bytes(), spares_.old_bytes_max()};
+    }
     std::uint64_t bytes_of(const content_hash& chunk) const override { return keeper_.chunks().bytes_of(chunk); }
     void peek(const std::vector<content_hash>& chunks, chunks_handler done) override {
         auto job = [&fs = fs_, where = keeper_.chunks().peek(chunks)] {
@@ -136,26 +212,15 @@ private:
         };
         lockstep::offload(rt_, lane::reads, std::move(job), alive_.guard(std::move(done)));
     }
-    void collect_soon() override { keeper_.collector().hurry(); }
-    void scrub(scrubbed_handler done) override {
-        spares_.apply_budget([this, then = std::move(done)]() mutable { keeper_.collector().scrub(std::move(then)); });
-    }
-    void forget_requests() override { keeper_.exchange().forget_unconfirmed_requests(); }
     bool lacks_room() const override {
         const auto free = keeper_.chunks().status().free_bytes;
         return keeper_.collector().lacks_room() || (free && *free < room_for_log);
     }
 
-    history::arrivals arrived() const override { return callbacks_.arrived(); }
     std::vector<history::kept_file> kept_files() const override { return callbacks_.kept_files(); }
-    bool is_writing(log_index index) const override { return callbacks_.is_writing(index); }
-    std::vector<std::string> purge_obstacles(log_index index) const override {
-        return callbacks_.purge_obstacles(index);
-    }
 
     node_id self() const override { return member_.id(); }
     std::set<node_id> peers() const override { return without_witness(member_.members().peers()); }
-    std::set<node_id> reachable() const override { return without_witness(member_.reachable()); }
     std::set<node_id> without_witness(std::set<node_id> nodes) const {
         for (const node_id witness : member_.peers_of(member_kind::witness)) nodes.erase(witness);
         return nodes;
@@ -175,10 +240,6 @@ private:
         if (member_.leader() == no_node) answer(false, {});
         else member_.read_barrier(std::move(answer));
     }
-    void propose(shared_bytes command) override { member_.propose({std::move(command)}); }
-    void ask_purged(node_id peer, log_index index) override {
-        member_.send(peer, synced_query{purged_query, index}, channel::urgent);
-    }
 
     bool may_be_thin(std::uint64_t size) const override { return spares_.concerns(size); }
     bool lacks_spare(const content_hash& manifest) const override {
@@ -187,8 +248,6 @@ private:
     std::uint64_t old_bytes_of(const content_hash& chunk) const override {
         return spares_.covers(chunk) ? 0 : std::max(bytes_of(chunk), spares_.bytes_of(chunk));
     }
-    std::uint64_t retired_bytes() const override { return spares_.old_bytes(); }
-    std::uint64_t retired_bytes_max() const override { return spares_.old_bytes_max(); }
     std::set<node_id> data_peers() const override { return member_.peers(); }
     bool is_connected(node_id peer) const override { return member_.is_connected(peer); }
     void find_holdings(const holdings_query& query, unique_function<void(holdings_answer)> done) override {

@@ -1,12 +1,15 @@
-// Takes what the history has dropped off this node's disk, for a purge or a trim. It cuts the log behind a snapshot, for a
-// purge after beginning a new segment. Then it rewrites each pack that holds garbage. Runs on the event loop.
+// Plans how a purge or a trim takes dropped contents off this node's disk. The log is cut behind a snapshot, for a purge
+// after beginning a new segment. Then each pack that holds garbage is rewritten. Does no I/O: its owner runs the steps.
 #pragma once
 
-#include <lockstep/base/lifetime.hpp>
-#include <lockstep/history/host.hpp>
-#include <lockstep/history/retention.hpp>
+#include <lockstep/base/assert.hpp>
+#include <lockstep/base/ids.hpp>
+#include <lockstep/base/time.hpp>
+#include <lockstep/base/unique_function.hpp>
+#include <lockstep/storage/chunk_store_types.hpp>
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -14,26 +17,65 @@ namespace lockstep::history {
 
 class eraser {
 public:
-    /// `erased` is called when the purges up to an index are carried out.
-    eraser(host& node, const retention& kept, unique_function<void(log_index)> erased)
-        : host_(node), kept_(kept), erased_(std::move(erased)) {}
-    void close() { alive_.end(); }
+    struct facts {
+        time_point now;
+        log_index applied;
+        log_index log_base;
+        bool has_older_log_segments = false;  ///< see the concept erases_records
+        log_index due_purge;                  ///< the newest purge that may be carried out now
+    };
+    enum class step : std::uint8_t {
+        none,
+        turn_again,
+        begin_log_segment,  ///< answer with segment_begun()
+        cut_log,            ///< up to the applied index
+        scrub,              ///< answer with scrubbed()
+    };
+    struct scrub_outcome {
+        bool is_held_up = false;  ///< by a purged content that is still needed, as for a peer's request
+        bool has_purged = false;  ///< purged() has changed
+        std::vector<unique_function<void()>> trims{};  ///< the handlers of the trims that are complete
+    };
 
     /// Call at the start, with what an earlier run has carried out.
     void begin(log_index purged) noexcept { purged_ = purged; }
     log_index purged() const noexcept { return purged_; }
 
-    /// Calls `done` after a pass that begins after this call.
-    void trim(unique_function<void()> done) {
-        trims_.push_back(std::move(done));
-        host_.turn_soon();
+    /// scrubbed() returns `done` after a pass that begins after this call.
+    void trim(unique_function<void()> done) { waiting_trims_.push_back(std::move(done)); }
+
+    [[nodiscard]] step turn(const facts& node) {
+        if (is_log_cut(node)) return begin_scrub();
+        if (node.now < next_try_at_ || stage_ == stage::waiting) return step::none;
+        if (stage_ == stage::scrub_again) return begin_scrub();
+        if (stage_ == stage::cutting) {
+            next_try_at_ = node.now + retry_after;
+            return node.log_base < node.applied ? step::cut_log : step::none;
+        }
+        const bool has_work = !waiting_trims_.empty() || !trims_.empty() || node.due_purge > purged_;
+        return has_work ? begin_pass(node) : step::none;
     }
 
-    void turn() {
-        if (host_.now() < next_try_at_ && !is_log_cut()) return;
-        if (stage_ == stage::idle && (!trims_.empty() || due_purge() > purged_)) begin_pass();
-        else if (stage_ == stage::cutting) is_log_cut() ? scrub() : cut_log();
-        else if (stage_ == stage::scrub_again) scrub();
+    void segment_begun(time_point now, bool has_succeeded) {
+        if (has_succeeded) go_on(stage::cutting, now);
+        else go_on(stage::idle, now + retry_failure_after);
+    }
+
+    /// `report` is empty if the collection failed. For `needs_purged`, see retention::needs_purged().
+    [[nodiscard]] scrub_outcome scrubbed(time_point now, const std::optional<storage::collection_report>& report,
+                                         bool needs_purged) {
+        if (!report || (is_purge() && needs_purged)) {
+            go_on(stage::scrub_again, now + retry_failure_after);
+            return {.is_held_up = report.has_value()};
+        }
+        ++scrubs_;
+        if (report->left_garbage && (scrubs_ < scrubs_max || is_purge())) {
+            go_on(stage::scrub_again, now + (scrubs_ < scrubs_max ? retry_after : retry_slowly_after));
+            return {};
+        }
+        go_on(stage::idle, now);
+        const log_index before = std::exchange(purged_, purging_);
+        return {.has_purged = before != purged_, .trims = std::exchange(trims_, {})};
     }
 
 private:
@@ -45,77 +87,41 @@ private:
     /// A chunk that is in use during a collection survives it. A purge tries until none does, a trim this often.
     static constexpr unsigned scrubs_max = 5;
 
-    /// A purge waits for the directory, since the writer still fetches and retires former contents.
-    log_index due_purge() const {
-        const auto purges = host_.committed().purges();
-        const log_index newest = purges.empty() ? log_index{} : purges.back().index;
-        return newest > purged_ && host_.is_writing(newest) ? purged_ : newest;
-    }
     bool is_purge() const noexcept { return purging_ > purged_; }
-    bool is_log_cut() const {
-        return stage_ == stage::cutting && host_.log_base() >= cut_to_ &&
-               !(is_purge() && host_.has_older_log_segments());
+    bool is_log_cut(const facts& node) const {
+        return stage_ == stage::cutting && node.log_base >= cut_to_ && !(is_purge() && node.has_older_log_segments);
     }
-    void go_on(stage next, duration pause) {
+    void go_on(stage next, time_point at) {
+        LOCKSTEP_ASSERT(stage_ == stage::waiting);
         stage_ = next;
-        next_try_at_ = host_.now() + pause;
-        host_.turn_soon();
+        next_try_at_ = at;
     }
 
-    void begin_pass() {
+    step begin_pass(const facts& node) {
         stage_ = stage::waiting;
-        purging_ = due_purge();
-        cut_to_ = host_.applied();
-        trims_covered_ = trims_.size();
+        purging_ = node.due_purge;
+        cut_to_ = node.applied;
+        for (auto& done : std::exchange(waiting_trims_, {})) trims_.push_back(std::move(done));
         scrubs_ = 0;
-        if (!is_purge()) return go_on(stage::cutting, {});
-        host_.forget_requests();
-        host_.begin_log_segment(alive_.guard([this](bool begun) {
-            if (begun) go_on(stage::cutting, {});
-            else go_on(stage::idle, retry_failure_after);
-        }));
+        if (is_purge()) return step::begin_log_segment;
+        go_on(stage::cutting, node.now);
+        return step::turn_again;
     }
 
-    void cut_log() {
-        if (host_.log_base() < host_.applied()) host_.cut_log(host_.applied());
-        next_try_at_ = host_.now() + retry_after;
-    }
-
-    void scrub() {
+    step begin_scrub() {
         stage_ = stage::waiting;
-        host_.scrub(alive_.guard([this](const std::optional<storage::collection_report>& report) {
-            if (!report) return go_on(stage::scrub_again, retry_failure_after);
-            if (is_purge() && kept_.needs_purged()) {
-                host_.forget_requests();
-                return go_on(stage::scrub_again, retry_failure_after);
-            }
-            if (report->left_garbage && ++scrubs_ < scrubs_max) return go_on(stage::scrub_again, retry_after);
-            if (report->left_garbage && is_purge()) return go_on(stage::scrub_again, retry_slowly_after);
-            finish();
-        }));
-        host_.turn_soon();
+        return step::scrub;
     }
 
-    void finish() {
-        go_on(stage::idle, {});
-        for (std::size_t i = 0; i < trims_covered_; ++i) host_.post(alive_.guard(std::move(trims_[i])));
-        trims_.erase(trims_.begin(), trims_.begin() + static_cast<std::ptrdiff_t>(trims_covered_));
-        if (std::exchange(purged_, purging_) != purging_) erased_(purged_);
-    }
-
-    host& host_;
-    const retention& kept_;
-    unique_function<void(log_index)> erased_;
     log_index purged_;
-    std::vector<unique_function<void()>> trims_;
+    std::vector<unique_function<void()>> waiting_trims_;
     stage stage_ = stage::idle;
     time_point next_try_at_{};
     // The running pass:
     log_index purging_;
     log_index cut_to_;
-    std::size_t trims_covered_ = 0;
+    std::vector<unique_function<void()>> trims_;
     unsigned scrubs_ = 0;
-    lifetime alive_;
 };
 
 }  // namespace lockstep::history

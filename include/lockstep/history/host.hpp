@@ -5,8 +5,8 @@
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/content/chunk.hpp>
 #include <lockstep/folder/tree.hpp>
-#include <lockstep/storage/chunk_store_types.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -32,7 +32,12 @@ class host {
 public:
     using chunks_handler = unique_function<void(std::vector<std::optional<shared_bytes>>)>;
     using all_chunks_handler = unique_function<void(std::optional<std::vector<shared_bytes>>)>;
-    using scrubbed_handler = unique_function<void(std::optional<storage::collection_report>)>;
+
+    struct store_usage {
+        std::uint64_t bytes = 0;
+        std::uint64_t retired_bytes = 0;      ///< the part that was in the directory before, and took no new room
+        std::uint64_t retired_bytes_max = 0;  ///< how much of that part its disks can spare
+    };
 
     // --- the runtime ---
     virtual time_point now() const = 0;
@@ -53,41 +58,25 @@ public:
     virtual void read_logged(log_index index, unique_function<void(std::optional<shared_bytes>)> done) = 0;
     /// Saves a snapshot and drops the log up to `index`. Does nothing while another cut is under way.
     virtual void cut_log(log_index index) = 0;
-    /// See the concept erases_records.
-    virtual void begin_log_segment(unique_function<void(bool)> done) = 0;
-    virtual bool has_older_log_segments() const = 0;
 
     // --- the chunk store ---
-    virtual std::uint64_t store_bytes() const = 0;
+    virtual store_usage usage() const = 0;
     /// 0 if the store lacks the chunk.
     virtual std::uint64_t bytes_of(const content_hash& chunk) const = 0;
     /// Neither protects the chunks from a collection, nor fetches missing ones.
     virtual void peek(const std::vector<content_hash>& chunks, chunks_handler done) = 0;
-    virtual void collect_soon() = 0;
-    virtual void scrub(scrubbed_handler done) = 0;
-    /// Lets a collection take the chunks that were fetched for peers' coming proposals, unless a peer still asks.
-    virtual void forget_requests() = 0;
     virtual bool lacks_room() const = 0;
 
     // --- the directory ---
-    virtual arrivals arrived() const = 0;
     virtual std::vector<kept_file> kept_files() const = 0;
-    /// Whether it lacks edits up to `index`, and gets them without a person's help.
-    virtual bool is_writing(log_index index) const = 0;
-    /// Why it may keep contents after the purge at `index`, for a person.
-    virtual std::vector<std::string> purge_obstacles(log_index index) const = 0;
 
     // --- the other members ---
     virtual node_id self() const = 0;
     virtual std::set<node_id> peers() const = 0;
-    virtual std::set<node_id> reachable() const = 0;
     /// See reader::catch_up().
     virtual void catch_up(unique_function<void(bool)> done) = 0;
     /// Why the cluster cannot take a purge; empty if it can.
     virtual std::string why_no_purge() const = 0;
-    virtual void propose(shared_bytes command) = 0;
-    /// The answer comes to service::peer_purged().
-    virtual void ask_purged(node_id peer, log_index index) = 0;
 
     // --- contents that may be stored once ---
     virtual bool may_be_thin(std::uint64_t size) const = 0;
@@ -95,10 +84,6 @@ public:
     virtual bool lacks_spare(const content_hash& manifest) const = 0;
     /// The bytes that keeping a chunk costs. 0 if the node lacks it, or a thin file of the tree has it.
     virtual std::uint64_t old_bytes_of(const content_hash& chunk) const = 0;
-    /// The part of store_bytes() that was in the directory before, and took no new room.
-    virtual std::uint64_t retired_bytes() const = 0;
-    /// How much of that part its disks can spare.
-    virtual std::uint64_t retired_bytes_max() const = 0;
     virtual std::set<node_id> data_peers() const = 0;
     virtual bool is_connected(node_id peer) const = 0;
     virtual void find_holdings(const holdings_query& query, unique_function<void(holdings_answer)> done) = 0;

@@ -10,6 +10,8 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -18,6 +20,13 @@ namespace lockstep::history {
 class purge_calls {
 public:
     static constexpr std::size_t holders_max = 100;
+
+    /// What the node must send for one purge.
+    struct messages {
+        std::optional<shared_bytes> proposal{};
+        log_index index{};          ///< of the committed purge
+        std::set<node_id> asked{};  ///< the peers to ask about `index`; their answers go to purged()
+    };
 
     purge_calls(host& node, recorder& records) : host_(node), records_(records) {}
     void close() { alive_.end(); }
@@ -43,8 +52,26 @@ public:
         }
     }
 
-    void turn() {
-        std::erase_if(calls_, [this](call& c) { return go_on(c); });
+    bool empty() const noexcept { return calls_.empty(); }
+
+    /// Ends the calls that are over, and returns the next messages that are due. In each turn, call it with the same
+    /// `now` until it returns nothing. `reachable` includes this node.
+    [[nodiscard]] std::optional<messages> advance(time_point now, const std::set<node_id>& reachable) {
+        for (auto at = calls_.begin(); at != calls_.end();) {
+            call& c = *at;
+            find_index(c);
+            const std::set<node_id> awaited = awaited_by(c, reachable);
+            if (awaited.empty() || now >= c.deadline) {
+                end(std::move(c), awaited);
+                at = calls_.erase(at);
+            } else if (now >= c.send_at) {
+                c.send_at = now + (c.what.index == log_index{} ? propose_again_after : ask_again_after);
+                return messages_for(c.what, awaited);
+            } else {
+                ++at;
+            }
+        }
+        return std::nullopt;
     }
 
 private:
@@ -76,8 +103,8 @@ private:
         }
     }
 
-    std::set<node_id> awaited_by(const call& c) const {
-        std::set<node_id> awaited = host_.reachable();
+    std::set<node_id> awaited_by(const call& c, const std::set<node_id>& reachable) const {
+        std::set<node_id> awaited = reachable;
         for (const auto& [peer, until] : c.patient_until)
             if (host_.now() < std::min(until, c.deadline) && host_.is_connected(peer)) awaited.insert(peer);
         std::erase_if(awaited, [&](node_id node) { return c.finished.contains(node); });
@@ -93,43 +120,23 @@ private:
         return result;
     }
 
-    /// Returns whether the call has ended.
-    bool go_on(call& c) {
-        find_index(c);
-        const bool is_committed = c.what.index != log_index{};
-        const std::set<node_id> awaited = awaited_by(c);
-        if (awaited.empty()) {
-            find_holders(std::move(c));
-            return true;
-        }
-        if (host_.now() >= c.deadline) {
-            purge_result result = result_of(c, awaited);
-            answer(std::move(c.done), std::move(result));
-            return true;
-        }
-        if (host_.now() < c.send_at) return false;
-        c.send_at = host_.now() + (is_committed ? ask_again_after : propose_again_after);
-        if (!is_committed) propose(c.what);
-        else
-            for (const node_id node : awaited)
-                if (node != host_.self()) host_.ask_purged(node, c.what.index);
-        return false;
-    }
-
-    /// A member may have restarted with an older release since the call.
-    void propose(const folder::purge& what) {
-        if (!host_.why_no_purge().empty()) return;
+    messages messages_for(const folder::purge& what, std::set<node_id> awaited) const {
+        awaited.erase(host_.self());
+        if (what.index != log_index{}) return {.index = what.index, .asked = std::move(awaited)};
+        // A member may have restarted with an older release since the call.
+        if (!host_.why_no_purge().empty()) return {};
         folder::command command;
         command.session = what.request.session;
         command.what = folder::operation::purge;
         command.entry = what.request;
         command.path = what.path;
-        host_.propose(encode_command(command));
+        return {.proposal = encode_command(command)};
     }
 
-    void find_holders(call c) {
-        purge_result result = result_of(c, {});
-        if (!records_.is_open()) return answer(std::move(c.done), std::move(result));
+    /// The answer to a complete purge names the files that still have its contents.
+    void end(call c, const std::set<node_id>& awaited) {
+        purge_result result = result_of(c, awaited);
+        if (!awaited.empty() || !records_.is_open()) return answer(std::move(c.done), std::move(result));
         const auto found = std::make_shared<purged_contents>(std::vector{c.what});
         records_.fill(found, [this, found, result, path = c.what.path, done = std::move(c.done)](bool) mutable {
             auto job = [found, path, tree = host_.committed(), kept = host_.kept_files()](archive&) {

@@ -36,10 +36,10 @@ public:
         };
     }
 
-    void turn() {
+    bool has_followers() const noexcept { return !followers_.empty(); }
+
+    void turn(const arrivals& arrived) {
         std::erase_if(followers_, [](const auto& f) { return !f->done; });
-        if (followers_.empty()) return;
-        const arrivals arrived = host_.arrived();
         for (const auto& f : followers_) {
             if (f->is_reading) continue;
             const bool has_news = f->after < std::min(arrived.index, records_.end().index);

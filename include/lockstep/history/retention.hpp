@@ -26,7 +26,8 @@ public:
     /// records cannot be read now.
     LOCKSTEP_DECL void choose(std::vector<content_hash> needed, chosen_handler done);
     /// Call regularly. `is_directory_full`: the replicated directory lacks room, and is on the history's disk.
-    LOCKSTEP_DECL void turn(bool is_directory_full);
+    /// Returns whether a collection is due.
+    [[nodiscard]] LOCKSTEP_DECL bool turn(bool is_directory_full);
     /// Call with the index up to which this node has carried out the purges.
     void set_purged(log_index index) noexcept { purged_ = index; }
     /// Whether the last collection had to keep a purged content, as for a transfer that is still under way.

@@ -30,11 +30,17 @@ public:
     /// Call once the snapshot is loaded and the log is open. `done` may run inside the call.
     LOCKSTEP_DECL void start(log_index log_end, unique_function<void()> done);
     LOCKSTEP_DECL void close();
-    /// `is_directory_full`: the replicated directory lacks room.
-    LOCKSTEP_DECL void turn(bool is_directory_full);
+    /// `is_directory_full`: the replicated directory lacks room. `arrived` matters only if has_followers().
+    /// Returns whether a collection is due.
+    [[nodiscard]] LOCKSTEP_DECL bool turn(bool is_directory_full, const arrivals& arrived);
+    bool has_followers() const noexcept { return pages_.has_followers(); }
 
+    // The node drives these parts.
     recorder& recording() noexcept { return records_; }
     retention& retaining() noexcept { return retention_; }
+    eraser& erasing() noexcept { return eraser_; }
+    purge_calls& purging() noexcept { return purges_; }
+
     std::vector<std::string> warnings() const { return retention_.doubts(); }
     /// The size of the old chunks that are kept.
     std::uint64_t chunk_bytes() const noexcept { return retention_.chunk_bytes(); }
@@ -42,9 +48,10 @@ public:
 
     /// Up to which index this node has carried out the purges.
     log_index purged() const noexcept { return eraser_.purged(); }
-    /// See purge_result::left. Empty unless this node has carried out a purge at `index`.
-    LOCKSTEP_DECL std::string left_by_purge(log_index index) const;
-    void peer_purged(node_id peer, log_index index, const std::string& left) { purges_.purged(peer, index, left); }
+    /// Call when purged() has changed. `obstacles` tell a person why the directory may keep purged contents.
+    LOCKSTEP_DECL void erased(const std::vector<std::string>& obstacles);
+    /// See purge_result::left. `obstacles` are those of a purge that this node has carried out.
+    LOCKSTEP_DECL std::string left_by_purge(std::vector<std::string> obstacles) const;
     LOCKSTEP_DECL void peer_holds(node_id peer, const holdings_answer& answer);
 
     LOCKSTEP_DECL extent range() const override;
@@ -64,7 +71,6 @@ private:
         const refusal why = is_enabled_ ? refusal::busy : refusal::too_old;
         host_.post(alive_.guard([then = std::move(done), why] { then(Answer{why}); }));
     }
-    LOCKSTEP_DECL void erased(log_index index);
 
     host& host_;
     const bool is_enabled_;

@@ -576,7 +576,7 @@ private:
         budget_.watch_disk(condition_.disk_trouble() == errc::no_space, tree_.spares());
         single_disk_.turn(member_, peer_disks_);
         if (replicates() && contact_.turn(mirror_->has_ignore_rules())) mirror_->in_touch();
-        tree_.history().turn(replicates() && mirror_->disk_trouble() == errc::no_space);
+        tree_.turn_history(replicates() && mirror_->disk_trouble() == errc::no_space);
         // Do not resend commands while fetching a snapshot: the node cannot see whether they are already committed. The
         // duplicates would fill the leader's log and trigger a compaction. This node would then have to start over with
         // the newer snapshot.

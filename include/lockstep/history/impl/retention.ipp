@@ -57,7 +57,7 @@ LOCKSTEP_DECL void retention::choose(std::vector<content_hash> needed, chosen_ha
 }
 
 LOCKSTEP_DECL void retention::weigh_needed(const std::shared_ptr<choice>& c) {
-    c->spare = host_.store_bytes() + records_.range().bytes;
+    c->spare = host_.usage().bytes + records_.range().bytes;
     in_slices(
         0, c->needed.size(), [this](auto next) { host_.post(alive_.guard(std::move(next))); },
         [this, c](std::size_t i) { c->spare -= std::min(c->spare, host_.bytes_of(c->needed[i])); },
@@ -72,16 +72,16 @@ LOCKSTEP_DECL void retention::drop_records(const std::shared_ptr<choice>& c) {
     const bool spares = !limits_.bytes_doubt.empty() && spared_ != log_index{};
     const log_index last_kept = spares ? spared_ : log_index(UINT64_MAX);
     auto job = [c, spare, last_kept, given = spares ? std::nullopt : limits_.bytes_max, snapshot = host_.snapshot(),
-                is_full = gives_way(), retired = host_.retired_bytes(), retired_max = host_.retired_bytes_max(),
-                last_choice = chunk_bytes_.value_or(spare), tree = host_.committed()](archive& a) {
+                is_full = gives_way(), store = host_.usage(), last_choice = chunk_bytes_.value_or(spare),
+                tree = host_.committed()](archive& a) {
         c->needs_purged = c->purged->has_former_among(c->needed, tree);
         std::uint64_t limit = given.value_or(std::max(default_bytes_min, c->found.largest_tree_bytes()));
         const auto free = a.place().free_bytes();
         if (free && (!given || is_full)) {
-            const std::uint64_t room = *free + spare - std::min(spare, retired);
-            limit = std::min(limit, std::max(room / 2 + retired_max, 2 * little_bytes));
+            const std::uint64_t room = *free + spare - std::min(spare, store.retired_bytes);
+            limit = std::min(limit, std::max(room / 2 + store.retired_bytes_max, 2 * little_bytes));
         }
-        const std::uint64_t half = std::max(last_choice, retired) / 2;
+        const std::uint64_t half = std::max(last_choice, store.retired_bytes) / 2;
         const log_index last = c->found.last_to_drop(limit / 2);
         a.drop_up_to(std::min(last, snapshot));
         c->bytes_max = limit - std::min(limit, a.range().bytes);
@@ -141,7 +141,7 @@ LOCKSTEP_DECL std::int64_t retention::pause_ms() const {
     return floor<milliseconds>(std::clamp<duration>(wanted, seconds(10), hours(1))).count();
 }
 
-LOCKSTEP_DECL void retention::turn(bool is_directory_full) {
+LOCKSTEP_DECL bool retention::turn(bool is_directory_full) {
     is_directory_full_ = is_directory_full;
     const std::int64_t now = records_.age_clock_ms();
     if (!looked_at_ms_) looked_at_ms_ = now;
@@ -154,10 +154,10 @@ LOCKSTEP_DECL void retention::turn(bool is_directory_full) {
     const bool may_expire = now - *looked_at_ms_ >= pause_ms() && (recorded != 0 || now >= next_expiry_ms_);
     const bool is_full = gives_way(), was_full = std::exchange(gave_way_, is_full);
     const bool frees_room = is_full && (!was_full || (chunk_bytes() != 0 && now - *looked_at_ms_ >= give_way_every_ms));
-    if (!frees_room && !may_expire && recorded < records_between_max) return;
+    if (!frees_room && !may_expire && recorded < records_between_max) return false;
     looked_at_ms_ = now;
     recorded_ = records_.bytes_recorded();
-    host_.collect_soon();
+    return true;
 }
 
 }  // namespace lockstep::history

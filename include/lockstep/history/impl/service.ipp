@@ -17,7 +17,7 @@ LOCKSTEP_DECL service::service(host& node, std::unique_ptr<files> place, const o
     : host_(node), is_enabled_(limits.enabled), directory_(std::move(directory)),
       records_(node, std::make_shared<archive>(std::move(place), limits.segment_bytes)),
       retention_(node, records_, limits), trees_(node, records_), contents_(node), pages_(node, records_),
-      eraser_(node, retention_, [this](log_index index) { erased(index); }), purges_(node, records_) {}
+      purges_(node, records_) {}
 
 LOCKSTEP_DECL void service::start(log_index log_end, unique_function<void()> done) {
     if (!is_enabled_) return done();
@@ -37,35 +37,32 @@ LOCKSTEP_DECL void service::close() {
     retention_.close();
     contents_.close();
     thin_.close();
-    eraser_.close();
     purges_.close();
 }
 
-LOCKSTEP_DECL void service::turn(bool is_directory_full) {
-    eraser_.turn();
-    purges_.turn();
-    if (!records_.is_open()) return;
-    retention_.turn(is_directory_full && shares_disk_);
+LOCKSTEP_DECL bool service::turn(bool is_directory_full, const arrivals& arrived) {
+    if (!records_.is_open()) return false;
+    const bool is_collection_due = retention_.turn(is_directory_full && shares_disk_);
     trees_.turn();
     thin_.turn();
-    pages_.turn();
+    pages_.turn(arrived);
+    return is_collection_due;
 }
 
 LOCKSTEP_DECL void service::peer_holds(node_id peer, const holdings_answer& answer) { thin_.handle(peer, answer); }
 
-LOCKSTEP_DECL void service::erased(log_index index) {
-    purges_.purged(host_.self(), index, detail::joined_reasons(host_.purge_obstacles(index)));
+LOCKSTEP_DECL void service::erased(const std::vector<std::string>& obstacles) {
+    const log_index index = purged();
+    purges_.purged(host_.self(), index, detail::joined_reasons(obstacles));
     retention_.set_purged(index);
     if (records_.is_open()) records_.run([index](archive& a) { a.note_purged(index); }, [] {});
 }
 
 /// The node that was asked for the purge lists its own open files as holders.
-LOCKSTEP_DECL std::string service::left_by_purge(log_index index) const {
-    if (index == log_index{} || index > purged()) return {};
-    std::vector<std::string> reasons = host_.purge_obstacles(index);
+LOCKSTEP_DECL std::string service::left_by_purge(std::vector<std::string> obstacles) const {
     for (const kept_file& file : host_.kept_files())
-        if (retention_.has_just_purged(file.hash)) reasons.push_back("a program may have " + file.path + " open");
-    return detail::joined_reasons(reasons);
+        if (retention_.has_just_purged(file.hash)) obstacles.push_back("a program may have " + file.path + " open");
+    return detail::joined_reasons(obstacles);
 }
 
 LOCKSTEP_DECL extent service::range() const {
@@ -106,7 +103,10 @@ LOCKSTEP_DECL void service::open_copy(const folder::entry& file, unique_function
     else open(file, std::move(done));
 }
 
-LOCKSTEP_DECL void service::trim(unique_function<void()> done) { eraser_.trim(std::move(done)); }
+LOCKSTEP_DECL void service::trim(unique_function<void()> done) {
+    eraser_.trim(std::move(done));
+    host_.turn_soon();
+}
 
 LOCKSTEP_DECL void service::purge(std::string path, duration timeout, unique_function<void(purge_result)> done) {
     purges_.add(std::move(path), timeout, std::move(done));
