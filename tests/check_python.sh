@@ -14,4 +14,4 @@ check() {
 # mypy takes one __main__.py at a time.
 check bench/compare/*.py examples/packaging/conan/*.py sim/mutants/*.py
 check bench/database/*.py tests/sqlite/*.py
-check tests/program/container/*.py
+check tests/program/nodes.py tests/program/container/*.py

@@ -17,16 +17,20 @@ LOCKSTEP_DEMO_RAFT_PORT=8050;LOCKSTEP_DEMO_ADMIN_PORT=9050;LOCKSTEP_DEMO_ELECTIO
 add_to_suites(long live_replication NEEDS lockstep_main)
 add_to_suites(thorough live_transfers NEEDS lockstep_main)
 
+# All tests in Python start their nodes with nodes.py.
+set(python env PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR} python3 -B -u)
+
 # The page in a browser, and the metrics with the tools of Prometheus.
-set(python python3 -B -u)
 add_test(NAME web_page COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/web/page_test.py ${PROJECT_BINARY_DIR}/screenshots)
 add_test(NAME web_metrics COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/web/metrics_test.py)
 set_tests_properties(web_page web_metrics PROPERTIES TIMEOUT 600 LABELS program
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
 add_to_suites(long web_page web_metrics NEEDS lockstep_main)
 
-foreach(name locks spares spares_room verify last_copy purge reader_room readiness)
-    add_test(NAME program_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/web/${name}_test.py)
+foreach(path locks/locks spares/spares spares/spares_room spares/verify spares/last_copy history/purge
+        readers/reader_room web/readiness)
+    get_filename_component(name ${path} NAME)
+    add_test(NAME program_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${path}_test.py)
     set_tests_properties(program_${name} PROPERTIES TIMEOUT 600 LABELS program COST 1900
         ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
     add_to_suites(long program_${name} NEEDS lockstep_main)

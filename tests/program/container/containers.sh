@@ -9,4 +9,5 @@ for tool in runc umoci ip openssl; do command -v "$tool" >/dev/null || skip "$to
 /usr/bin/python3 -c 'import yaml' 2>/dev/null || skip "python3-yaml is not installed"
 [ -d /proc/sys/net/ipv6 ] || skip "this kernel has no IPv6"
 unshare --net --mount true || skip "this machine allows no namespaces"
+export PYTHONPATH=$here/..
 exec unshare --net --mount sh -ec 'mount -t tmpfs run /run; exec /usr/bin/python3 -B -u "$@"' sh "$here/containers_test.py" "$@"

@@ -21,6 +21,8 @@ import unittest
 from collections.abc import Callable
 from typing import Any
 
+from nodes import NodeProcess
+
 TOP = pathlib.Path(__file__).resolve().parents[3]
 PACKAGE = TOP / "examples/lockstep/package/container"
 MANUAL = (TOP / "docs/operating/containers.md").read_text()
@@ -68,7 +70,7 @@ class Container:
         self.files = self.volume / pathlib.Path(plan.arguments[1]).relative_to(plan.volume_path)
         self.runc = ["runc", "--root", str(home / "runc")]
         self.id = f"lockstep-test-{os.getpid()}-{plan.name}"
-        self.process: subprocess.Popen[bytes] | None = None
+        self.process: NodeProcess | None = None
         self.address = ""
         self.take_new_volume()
 
@@ -97,9 +99,7 @@ class Container:
         variable = f"$({self.plan.address_variable})"
         words = [word.replace(variable, self.address) for word in arguments or self.plan.arguments]
         (self.bundle / "config.json").write_text(json.dumps(self.configuration(network, words)))
-        with open(self.bundle / "log", "wb") as log:
-            command = [*self.runc, "run", "--bundle", str(self.bundle), self.id]
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.process = NodeProcess([*self.runc, "run", "--bundle", self.bundle, self.id], self.bundle / "log")
 
     def configuration(self, network: str, arguments: list[str]) -> Any:
         config = json.loads((self.image / "config.json").read_text())
@@ -139,7 +139,7 @@ class Container:
         return 0
 
     def log(self) -> str:
-        return (self.bundle / "log").read_text() if self.process else ""
+        return self.process.said() if self.process else ""
 
 
 class ContainersTest(unittest.TestCase):

@@ -8,10 +8,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
-SOURCE = Path(__file__).resolve().parents[3]
-sys.path.append(str(SOURCE / "tests/program/web"))
-from nodes import PATIENCE_S, Cluster, cluster, skip, tool, until  # noqa: E402
+from nodes import PATIENCE_S, Cluster, NodeProcess, cluster, skip, tool
 
+SOURCE = Path(__file__).resolve().parents[3]
 SERVICE_ID, TEAM_ID = 62000, 62001
 UNIT = dict(
     re.findall(r"^(\w+)=(.*)", (SOURCE / "examples/lockstep/package/system/lockstep@.service").read_text(), re.M)
@@ -47,16 +46,6 @@ ann = User(62002, TEAM_ID)
 admin = User(62003, TEAM_ID, SERVICE_ID)
 
 
-class Node:
-    def __init__(self, process: subprocess.Popen, log: Path) -> None:
-        self.process = process
-        self.said = log.read_text
-
-    def stop(self) -> None:
-        self.process.terminate()
-        self.process.wait()
-
-
 class Host(unittest.TestCase):
     """Each test runs in a directory of its own. The team may write in `shared`, and Ann in `anns`."""
 
@@ -70,16 +59,14 @@ class Host(unittest.TestCase):
         root.does(f"{command} {place}")
         self.addCleanup(root.does, f"umount --lazy {place}")
 
-    def start(self, user: User, options: str, environment: str = "") -> Node:
+    def start(self, user: User, options: str, environment: str = "") -> NodeProcess:
         with tempfile.NamedTemporaryFile(dir=self.ports.root, delete=False) as log:
-            command = user.shell(f"exec env {environment} lockstep run {options}")
-            node = Node(subprocess.Popen(command, stdout=log, stderr=log), Path(log.name))
+            node = NodeProcess(user.shell(f"exec env {environment} lockstep run {options}"), Path(log.name))
         self.addCleanup(node.stop)
-        until("the node serves", lambda: "serving " in node.said() or node.process.poll() is not None)
-        assert node.process.poll() is None, node.said()
+        node.wait_until_serving()
         return node
 
-    def start_unit(self, name: str, options: str = "") -> Node:
+    def start_unit(self, name: str, options: str = "") -> NodeProcess:
         state = f"/var/lib/lockstep/{name}"
         root.does(
             f"install -d -m {UNIT['StateDirectoryMode']} -o {SERVICE_ID} -g {SERVICE_ID} {state}; touch {state}/found"

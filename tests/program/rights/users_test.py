@@ -4,8 +4,8 @@ import os
 import re
 from pathlib import Path
 
-from host import SOURCE, TEAM_ID, Host, admin, ann, main, root, until
-from nodes import request
+from host import SOURCE, TEAM_ID, Host, admin, ann, main, root
+from nodes import request, until
 
 FOREIGN_LINK = "link that another user could have placed"
 

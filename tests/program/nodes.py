@@ -1,4 +1,7 @@
-"""Nodes of the real program, for tests that talk to them over HTTP."""
+"""Nodes of the real program, for all tests in Python. To run one by hand:
+
+    LOCKSTEP=$PWD/build/default/lockstep PYTHONPATH=tests/program python3 tests/program/locks/locks_test.py
+"""
 import contextlib
 import http.client
 import os
@@ -8,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -41,6 +44,26 @@ def request(address: str, target: str, method: str = "GET", **headers: str) -> t
         return answer.status, answer.read().decode()
 
 
+class NodeProcess(subprocess.Popen[bytes]):
+    """One run of a node. `command` is `lockstep run`, or leads to it."""
+
+    def __init__(self, command: Sequence[str | Path], log: Path) -> None:
+        self.log = log
+        with open(log, "wb") as output:
+            super().__init__(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+
+    def said(self) -> str:
+        return self.log.read_text(errors="replace")
+
+    def wait_until_serving(self) -> None:
+        until("the node serves", lambda: "serving " in self.said() or self.poll() is not None)
+        assert self.poll() is None, self.said()
+
+    def stop(self) -> None:
+        self.terminate()
+        self.wait()
+
+
 class Node:
     def __init__(self, root: Path, number: int, *options: str) -> None:
         self.number = number
@@ -48,15 +71,13 @@ class Node:
         self.directory.mkdir(parents=True)
         self.log = self.directory.with_name("log")
         self.options = list(options)
-        self.process: subprocess.Popen | None = None
+        self.process: NodeProcess | None = None
 
     def start(self) -> None:
         state = self.directory.with_name("state")
-        with open(self.log, "wb") as log:
-            command = [os.environ["LOCKSTEP"], "run", self.directory, "--state", state, *self.options]
-            self.process = subprocess.Popen(command, stdout=log, stderr=log)
-        until("the node serves", lambda: b"serving " in self.log.read_bytes() or self.process.poll() is not None)
-        assert self.process.poll() is None, self.log.read_text()
+        command = [os.environ["LOCKSTEP"], "run", str(self.directory), "--state", str(state), *self.options]
+        self.process = NodeProcess(command, self.log)
+        self.process.wait_until_serving()
 
     def kill(self) -> None:
         if self.process:
