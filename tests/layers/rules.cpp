@@ -51,12 +51,12 @@ std::string foreign_root_of(std::string_view include) {
 /// The folders of member/, cluster/ and node/, and what each may include from the rest of its layer: values, and other
 /// folders.
 const std::map<std::string, names>& folder_table() {
-    static const names member_values = {"member_options.", "member_change.", "start_result.",
-                                        "node_names.",     "newer_format.",  "roster."};
+    static const names member_values = {"member_options.", "member_change.", "start_result.",   "node_names.",
+                                        "newer_format.",   "roster.",        "member_concepts."};
     static const names cluster_values = {"cluster_options.", "cluster_status.", "cluster_events.", "cluster_metrics."};
     static const names node_values = {"options.", "status.", "folder_changes.", "path_explanation."};
     static const std::map<std::string, names> table = {
-        {"member/commands/", {}},
+        {"member/commands/", {"member_concepts."}},
         {"member/start/", member_values},
         {"member/changes/", with(member_values, {"start/"})},
         {"cluster/state/", cluster_values},

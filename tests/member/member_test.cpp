@@ -141,7 +141,7 @@ TEST_CASE("members form a cluster, and each applies the commands of all of them"
         REQUIRE(n->started);
         CHECK_FALSE(n->started->code);
         CHECK(n->up.size() >= 2);
-        CHECK(n->part.reachable().size() == 3);
+        CHECK(n->part.links().reachable().size() == 3);
     }
     REQUIRE(c.rt.run_until(
         [&] { return std::ranges::all_of(c.nodes, [](const auto& n) { return n->part.leader() != no_node; }); }));
@@ -159,7 +159,7 @@ TEST_CASE("a member stops at an entry that its node cannot read, and names it") 
     n.propose("a");
     n.propose(command);
     n.propose("b");
-    REQUIRE(c.rt.run_until([&] { return n.part.failed(); }));
+    REQUIRE(c.rt.run_until([&] { return n.part.life().failed(); }));
     c.rt.advance(5s);
     CHECK(n.applied == std::vector<std::string>{"a"});
     CHECK(n.observer.text.find(said) != std::string::npos);
@@ -169,9 +169,9 @@ TEST_CASE("a member whose digest the majority contradicts stops") {
     cluster c(3);
     c.nodes[1]->digest = 1000;
     for (int i = 0; i < 8; ++i) c.leader()->propose(std::to_string(i));
-    CHECK(c.rt.run_until([&] { return c.nodes[1]->part.failed(); }));
-    CHECK_FALSE(c.nodes[0]->part.failed());
-    CHECK_FALSE(c.nodes[2]->part.failed());
+    CHECK(c.rt.run_until([&] { return c.nodes[1]->part.life().failed(); }));
+    CHECK_FALSE(c.nodes[0]->part.life().failed());
+    CHECK_FALSE(c.nodes[2]->part.life().failed());
 }
 
 TEST_CASE("a member passes messages that it does not handle to its node") {
@@ -201,7 +201,7 @@ TEST_CASE("a member whose disk hangs stops leading, and leads again only after t
     c.rt.hanging = hung.part.id();
     c.rt.advance(hanging_disk::hang_after + 1s);
     CHECK_FALSE(hung.part.is_leader());
-    CHECK(hung.part.waiting_for().ends_with("which hangs"));
+    CHECK(hung.part.condition().waiting_for().ends_with("which hangs"));
     for (int i = 0; i < 5; ++i) {
         REQUIRE(c.rt.run_until([&] { return c.leader() != nullptr; }));
         REQUIRE(c.leader() != &hung);

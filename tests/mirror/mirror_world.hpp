@@ -11,6 +11,7 @@
 #include <lockstep/transfer/content_exchange.hpp>
 #include <tests/mirror/record_lists.hpp>
 
+#include <tests/member/idle_member.hpp>
 #include <tests/mirror/memory_journal.hpp>
 #include <tests/mirror/memory_store.hpp>
 
@@ -51,21 +52,13 @@ struct no_watcher {
 class world;
 
 /// A cluster of one member for the content exchange. All sites share its chunk store, so no chunk is transferred.
-struct alone {
-    template <class Message>
-    void send(node_id, const Message&, channel = channel::control) {}
-    bool send(node_id, const chunk_answer&, channel) { return false; }
+struct alone : member_doubles::idle_member {
+    alone& members() { return *this; }
+    alone& links() { return *this; }
     void turn_soon() {
         rt->post([this] { turn(); });
     }
-    duration round_trip(node_id) const { return {}; }
-    time_point arriving_at(node_id, channel) const { return {}; }
-    node_id id() const { return node_id(1); }
     node_id leader() const { return leads ? node_id(1) : no_node; }
-    std::set<node_id> peers() const { return {}; }
-    static bool relies_on_witness() { return false; }
-    static std::set<node_id> peers_of(member_kind) { return {}; }
-    bool is_quorum(const std::set<node_id>&) const { return true; }
 
     testing::manual_runtime* rt = nullptr;
     std::function<void()> turn;
@@ -282,7 +275,7 @@ private:
     os::posix_file_system real_;
     disk_type fs_{real_};
     site::store_type chunks_{rt_};
-    alone host_{&rt_, [this] { exchange_.turn(); }, true};
+    alone host_{{}, &rt_, [this] { exchange_.turn(); }, true};
     site::exchange_type exchange_{host_, rt_, fs_, chunks_, {[](const storage_error&) {}, [] {}, [](bool) {}}};
     std::vector<folder::command> log_;
     std::vector<std::unique_ptr<site>> sites_;

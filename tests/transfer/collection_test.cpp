@@ -64,7 +64,7 @@ TEST_CASE("a collection keeps the chunks of the tree, log, snapshot and host, an
     c.k.write("i", "an inline content that the snapshot names");
     c.k.newest = c.k.snapshot();
     c.k.commit(c.k.writer.remove(c.k.history.committed, c.k.history.at("s")));
-    c.k.log.clear();
+    c.k.entries.clear();
     c.k.write_large("t", in_tree);
     c.k.write_large("l", in_log);
     c.k.commit(c.k.writer.remove(c.k.history.committed, c.k.history.at("l")));
@@ -264,7 +264,7 @@ TEST_CASE("a collection reports a fatal error of the store, whichever call faile
 TEST_CASE("nothing is removed while the log has an entry that only a newer program can read") {
     collecting c;
     c.k.write("f", "x");
-    c.k.log.push_back({++c.k.history.last, term(1), raft::entry_kind::command, shared_bytes::copy_of("\xff")});
+    c.k.entries.push_back({++c.k.history.last, term(1), raft::entry_kind::command, shared_bytes::copy_of("\xff")});
     CHECK_FALSE(c.run());
     CHECK(c.has_rubbish());
 }

@@ -1,4 +1,5 @@
 #include <tests/catch.hpp>
+#include <tests/member/idle_member.hpp>
 #include <tests/mirror/memory_store.hpp>
 
 #include <lockstep/os/posix_file_system.hpp>
@@ -13,7 +14,7 @@ namespace {
 constexpr node_id peer{2};
 
 /// A node, and one peer that has whatever it is asked for.
-struct fetching {
+struct fetching : member_doubles::idle_member {
     using store_type = node_test::memory_store<testing::manual_runtime, os::posix_file_system>;
     using exchange_type = content_exchange<fetching, testing::manual_runtime, os::posix_file_system, store_type>;
 
@@ -32,16 +33,13 @@ struct fetching {
         rt.post([this, answer = std::move(answer)] { exchange.handle(peer, answer); });
     }
     bool send(node_id, const chunk_answer&, channel) { return true; }
-    duration round_trip(node_id) const { return {}; }
-    time_point arriving_at(node_id, channel) const { return {}; }
     void turn_soon() {
         rt.post([this] { exchange.turn(); });
     }
-    node_id id() const { return node_id(1); }
+    fetching& members() { return *this; }
+    fetching& links() { return *this; }
     node_id leader() const { return peer; }
-    std::set<node_id> peers() const { return {peer}; }
-    static bool relies_on_witness() { return false; }
-    static std::set<node_id> peers_of(member_kind) { return {}; }
+    std::set<node_id> data_peers() const { return {peer}; }
     bool is_quorum(const std::set<node_id>& nodes) const { return nodes.contains(peer); }
 
     exchange_callbacks callbacks() {

@@ -5,6 +5,7 @@
 #include <lockstep/transfer/content_exchange.hpp>
 
 #include <tests/catch.hpp>
+#include <tests/member/idle_member.hpp>
 #include <tests/storage/chunk_store_fixture.hpp>
 
 #include <functional>
@@ -56,7 +57,7 @@ inline made_content make_content(std::uint64_t first, std::uint64_t count, std::
 
 class exchange_world {
 public:
-    class node {
+    class node : public member_doubles::idle_member {
     public:
         using store_type = storage::chunk_store<manual_runtime, faulty_files>;
         using exchange_type = content_exchange<node, manual_runtime, faulty_files, store_type>;
@@ -82,17 +83,16 @@ public:
                 if (alive.lock()) exchange->turn();
             });
         }
-        duration round_trip(node_id) const { return {}; }
         time_point arriving_at(node_id, channel) const { return bulk_arriving_at; }
         node_id id() const { return self_; }
+        node& members() { return *this; }
+        node& links() { return *this; }
         node_id leader() const { return w_.leader; }
-        std::set<node_id> peers() const {
+        std::set<node_id> data_peers() const {
             std::set<node_id> others = w_.voters;
             others.erase(self_);
             return others;
         }
-        static bool relies_on_witness() { return false; }
-        static std::set<node_id> peers_of(member_kind) { return {}; }
         bool is_quorum(const std::set<node_id>& nodes) const {
             const auto counts = [&](node_id n) { return nodes.contains(n) && !w_.strangers.contains(n); };
             return 2 * static_cast<std::size_t>(std::ranges::count_if(w_.voters, counts)) > w_.voters.size();

@@ -8,6 +8,7 @@
 #include <lockstep/transfer/collection.hpp>
 
 #include <tests/folder/origin.hpp>
+#include <tests/member/idle_member.hpp>
 #include <tests/transfer/exchange_fixture.hpp>
 
 #include <filesystem>
@@ -15,7 +16,7 @@
 
 namespace node_test {
 
-class keeper {
+class keeper : public member_doubles::idle_member {
 public:
     using exchange_type = exchange_world::node::exchange_type;
     using store_type = exchange_world::node::store_type;
@@ -44,11 +45,15 @@ public:
 
     // --- the interfaces of a member and an applied state ---
 
-    void read_log(log_index from, log_index to, std::size_t bytes_max,
-                  unique_function<void(std::vector<raft::entry>)> done) {
+    keeper& life() { return *this; }
+    keeper& log() { return *this; }
+    keeper& members() { return *this; }
+    keeper& links() { return *this; }
+    void read(log_index from, log_index to, std::size_t bytes_max,
+              unique_function<void(std::vector<raft::entry>)> done) {
         std::vector<raft::entry> out;
         std::size_t bytes = 0;
-        for (const auto& e : log) {
+        for (const auto& e : entries) {
             if (log_is_broken || e.index < from || e.index > to || e.index <= base ||
                 (!out.empty() && bytes > bytes_max))
                 continue;
@@ -67,18 +72,19 @@ public:
         else --snapshots_fail;
         net.loop().post([done = std::move(done), works]() mutable { done(works); });
     }
+    using idle_member::step;
     void step(const raft::input::snapshot_saved& saved) {
         base = saved.keep_from;
         ++covered;
     }
     void step(const raft::input::install_failed& what) { failed.push_back(what.what.at.index); }
+    using idle_member::send;
     void send(node_id to, const snapshot_query& q) { asked.emplace_back(to, q.at); }
     void observe(report::level, const std::string&) { ++compactions_failed; }
     void fail(std::string why, error_code) { ended_for = std::move(why); }
-    duration round_trip(node_id) const { return {}; }
-    log_index log_end() const { return history.last; }
-    log_index log_durable() const { return history.last; }
-    log_index log_base() const { return base; }
+    log_index last_index() const { return history.last; }
+    log_index durable_index() const { return history.last; }
+    log_index base_index() const { return base; }
 
     // --- callbacks of the parts under test ---
 
@@ -106,15 +112,15 @@ public:
 
     void commit(const folder::command& c) {
         history.add(c);
-        log.push_back({history.last, term(1), raft::entry_kind::command, encode_command(c)});
-        compact.applied(history.last, log.back().data.size());
+        entries.push_back({history.last, term(1), raft::entry_kind::command, encode_command(c)});
+        compact.applied(history.last, entries.back().data.size());
     }
     void write(const std::string& path, std::string_view text) {
-        if (log.empty()) commit(writer.open());
+        if (entries.empty()) commit(writer.open());
         commit(writer.create(history.committed, path, folder::entry_type::file, text));
     }
     void write_large(const std::string& path, const made_content& c) {
-        if (log.empty()) commit(writer.open());
+        if (entries.empty()) commit(writer.open());
         folder::command large = writer.create(history.committed, path, folder::entry_type::file, {});
         byte_buffer whole;
         for (const auto& chunk : c.chunks)
@@ -133,7 +139,7 @@ public:
     tree_snapshot snapshot() {
         tree_snapshot out{applied(), {}, history.committed};
         std::vector<storage::named_chunk> inline_contents;
-        for (const auto& e : log)
+        for (const auto& e : entries)
             if (const auto c = decode_command(e.data); c && !c->chunked && !c->content.empty())
                 inline_contents.push_back({c->hash, c->content});
         REQUIRE(box.put(inline_contents));
@@ -149,7 +155,7 @@ public:
     lockstep::testing::temporary_directory directory;
     folder::test::history history;
     folder::test::origin writer{7};
-    std::vector<raft::entry> log;
+    std::vector<raft::entry> entries;
     log_index base;
     tree_snapshot newest;
     bool log_is_broken = false;

@@ -6,14 +6,6 @@
 //                                                  snapshot_keeper
 #pragma once
 
-#include <lockstep/machine/class_version_warning.hpp>
-#include <lockstep/machine/command_calls.hpp>
-#include <lockstep/machine/digest_judge.hpp>
-#include <lockstep/machine/machine_snapshots.hpp>
-#include <lockstep/machine/mark_proposer.hpp>
-#include <lockstep/machine/read_calls.hpp>
-#include <lockstep/machine/store_keeper.hpp>
-#include <lockstep/member/member.hpp>
 #include <lockstep/cluster/cluster_status.hpp>
 #include <lockstep/cluster/parts/leadership_waits.hpp>
 #include <lockstep/cluster/parts/machine_opening.hpp>
@@ -24,6 +16,14 @@
 #include <lockstep/cluster/state/founding_guard.hpp>
 #include <lockstep/cluster/state/machine_directory.hpp>
 #include <lockstep/cluster/state/node_start.hpp>
+#include <lockstep/machine/class_version_warning.hpp>
+#include <lockstep/machine/command_calls.hpp>
+#include <lockstep/machine/digest_judge.hpp>
+#include <lockstep/machine/machine_snapshots.hpp>
+#include <lockstep/machine/mark_proposer.hpp>
+#include <lockstep/machine/read_calls.hpp>
+#include <lockstep/machine/store_keeper.hpp>
+#include <lockstep/member/member.hpp>
 
 #include <chrono>
 #include <functional>
@@ -87,7 +87,7 @@ public:
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
         founding_.check(founding_rules_of(options_, options_.directory), [this](start_result why) {
-            if (why.code) member_.refuse_start(std::move(why));
+            if (why.code) member_.life().refuse_start(std::move(why));
             else identify();
         });
     }
@@ -126,19 +126,19 @@ public:
         if (command.kind == machine_command::what::open_session) command.sessions_max = options_.sessions_max;
         const time_point now = rt_.now();
         done = meter_.count_command(std::move(done), now);
-        if (member_.stopped() || is_stopping_) done(errc::halted, {});
+        if (member_.life().stopped() || is_stopping_) done(errc::halted, {});
         else commands_.add(last_ticket_ + 1, command, deadline_after(now, timeout), std::move(done));
         return ++last_ticket_;
     }
     std::uint64_t read(read_kind kind, machine_reader reader, duration timeout, read_handler done) {
         if (kind != read_kind::until_true) done = meter_.count_read(std::move(done));
-        if (member_.stopped()) done(errc::halted);
+        if (member_.life().stopped()) done(errc::halted);
         else reads_.add(last_ticket_ + 1, kind, std::move(reader), deadline_after(rt_.now(), timeout), std::move(done));
         return ++last_ticket_;
     }
     /// Saves a snapshot of all that is applied here, and cuts the log. `done` gets the snapshot's index.
     std::uint64_t snapshot(snapshot_handler done) {
-        if (member_.stopped()) done(errc::halted, {});
+        if (member_.life().stopped()) done(errc::halted, {});
         else if (snapshot_calls_.size() >= snapshot_calls_max) done(errc::would_block, {});
         else {
             snapshot_calls_.try_emplace(last_ticket_ + 1, snapshot_call{machine_.applied().index, std::move(done)});
@@ -149,7 +149,7 @@ public:
     }
     /// `done` gets the events after `cursor`, once there are any.
     std::uint64_t events(std::uint64_t cursor, events_handler done) {
-        if (member_.stopped()) done(errc::halted, {});
+        if (member_.life().stopped()) done(errc::halted, {});
         else events_.add(last_ticket_ + 1, cursor, std::move(done));
         return ++last_ticket_;
     }
@@ -191,7 +191,7 @@ public:
         cluster_status s = brief_status();
         add_addresses(member_, s.members);
         const bool needs_snapshot = keeper_.is_catching_up() || machine_.is_lost();
-        s.waiting_for = needs_snapshot ? "the snapshot of another node" : member_.waiting_for();
+        s.waiting_for = needs_snapshot ? "the snapshot of another node" : member_.condition().waiting_for();
         return s;
     }
     /// Leaves the texts empty, and is cheap enough for every turn.
@@ -204,10 +204,10 @@ public:
             s.log_end = {running->last_index(), running->term_at(running->last_index()).value_or(term{})};
         }
         s.applied = machine_.applied().index;
-        s.commit = std::max(member_.commit_index(), s.applied);
+        s.commit = std::max(member_.log().commit_index(), s.applied);
         s.snapshot = machine_.newest_snapshot().at.index;
-        s.log_base = member_.log_base();
-        s.diverged = member_.diverged();
+        s.log_base = member_.log().base_index();
+        s.diverged = member_.divergence().first_difference();
         // The opening of this run's session is a barrier too, since it follows all earlier commits in the log.
         s.caught_up = member_.members().has_worked() || (reads_.was_confirmed() && !machine_.is_lost());
         s.installs = keeper_.count().installs;
@@ -217,20 +217,20 @@ public:
     }
     cluster_metrics metrics() {
         cluster_metrics m = meter_.counted();
-        m.log_bytes = member_.log_bytes();
+        m.log_bytes = member_.log().bytes();
         m.snapshot_bytes = keeper_.snapshots().newest_bytes();
-        m.log_sync_time = member_.log_sync_durations();
+        m.log_sync_time = member_.log().sync_durations();
         m.status = status();
         return m;
     }
     /// Calls `listener` after each change that is an event. It may call status().
     void listen_to_events(unique_function<void()> listener) { events_.set_listener(std::move(listener)); }
     /// Why the node has stopped by itself. The observer has received the message.
-    error_code failure() const noexcept { return member_.failure(); }
+    error_code failure() const noexcept { return member_.life().failure(); }
 
     // For tests and the simulator's invariant checks.
     const raft::core* core() const noexcept { return member_.core(); }
-    const typename P::transport& transport() const noexcept { return member_.transport(); }
+    const typename P::transport& transport() const noexcept { return member_.links().transport(); }
     /// Call only while no background job runs.
     void check_invariants() const {
         if (!core()) return;
@@ -251,7 +251,7 @@ private:
     };
 
     std::uint64_t await_leadership(std::optional<term> until_end_of, term_handler done) {
-        if (member_.stopped()) done(errc::halted, {});
+        if (member_.life().stopped()) done(errc::halted, {});
         else leadership_.add(last_ticket_ + 1, until_end_of, std::move(done));
         return ++last_ticket_;
     }
@@ -361,10 +361,11 @@ private:
 
     void begun() {
         keep_log_space(options_.log_bytes_max);
-        const log_index committed = member_.commit_index();
+        const log_index committed = member_.log().commit_index();
         const log_position replayed{committed, core()->term_at(committed).value_or(term{})};
         reads_.note_shown_with(notes_.begin(member_.members().cluster(), replayed));
-        const installed_state state = machine_.found(*member_.identity().founding, member_.members().founders());
+        const installed_state state =
+            machine_.found(*member_.records().identity().founding, member_.members().founders());
         if constexpr (TakesStores) store_.begun();
         follow(state.marks, state.version_reached);
         commands_.open(state.nodes);
@@ -383,11 +384,11 @@ private:
 
     /// A connected majority without a leader is about to elect one.
     bool may_get_answers() const {
-        if (member_.leader() != no_node || machine_.applied().index < member_.commit_index()) return true;
+        if (member_.leader() != no_node || machine_.applied().index < member_.log().commit_index()) return true;
         std::set<node_id> connected{member_.id()};
-        for (const node_id peer : member_.peers())
-            if (member_.is_connected(peer)) connected.insert(peer);
-        return member_.is_quorum(connected);
+        for (const node_id peer : member_.members().data_peers())
+            if (member_.links().is_connected(peer)) connected.insert(peer);
+        return member_.members().is_quorum(connected);
     }
 
     // --- the applied state -------------------------------------------------------------------------------------------
@@ -398,13 +399,13 @@ private:
             keeper_.applied(e.index, e.data.size());
             if (on_applied) on_applied(e);
         }
-        member_.confirm_applied(machine_.applied().index);
+        member_.step(raft::input::applied{machine_.applied().index});
         notes_.advance(machine_.applied());
         follow(std::move(batch.marks), batch.version_reached);
         for (own_command& own : batch.own)
             if (!commands_.applied(std::move(own))) return superseded();
-        if (batch.failure.code) return member_.fail(marks_.explained(batch.failure), batch.failure.code);
-        for (const digest_report& digest : batch.digests) member_.share_digest(digest);
+        if (batch.failure.code) return member_.life().fail(marks_.explained(batch.failure), batch.failure.code);
+        for (const digest_report& digest : batch.digests) member_.divergence().share(digest);
         for (const ended_window& window : batch.windows) digests_.share(window);
     }
 
@@ -432,15 +433,15 @@ private:
     }
 
     void superseded() {
-        member_.fail("another process has started with this node's id: this node stops", errc::wrong_node);
+        member_.life().fail("another process has started with this node's id: this node stops", errc::wrong_node);
     }
 
     /// A leader keeps the entries that a connected follower still lacks, as far as they are in the tail.
     void cut_log() {
         log_index to = machine_.applied().index;
-        for (const node_id peer : member_.reachable()) {
+        for (const node_id peer : member_.links().reachable()) {
             const raft::progress* const known = member_.progress_of(peer);
-            if (known && member_.is_connected(peer)) to = std::min(to, known->match);
+            if (known && member_.links().is_connected(peer)) to = std::min(to, known->match);
         }
         keeper_.cut_log(to, [this] {
             const log_index newest = machine_.newest_snapshot().at.index;
@@ -474,7 +475,7 @@ private:
         keeper_.turn(needed);
         digests_.turn();
         if constexpr (TakesStores)
-            if (!member_.stopped()) store_.turn();
+            if (!member_.life().stopped()) store_.turn();
     }
 
     cluster_options options_;

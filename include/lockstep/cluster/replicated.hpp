@@ -64,7 +64,7 @@ public:
     /// durable on a majority and applied here. If this node ends before that, the command may still be applied.
     /// Errors: would_block (proposals_max, proposal_bytes_max), too_large (command_bytes_max), halted (stopped).
     result<> propose(shared_bytes command, unique_function<void(log_index)> applied = {}) {
-        if (member_.stopped()) return make_error_code(errc::halted);
+        if (member_.life().stopped()) return make_error_code(errc::halted);
         member_.turn_soon();  // commands of one turn of the loop are sent together
         return origin_.add(std::move(command), std::move(applied), rt_.now());
     }
@@ -72,7 +72,7 @@ public:
     /// Calls `done` once everything that any node had committed before this call is applied here. Without a leader,
     /// this waits. Errors: would_block (reads_max), halted.
     result<> read_barrier(unique_function<void()> done) {
-        if (member_.stopped()) return make_error_code(errc::halted);
+        if (member_.life().stopped()) return make_error_code(errc::halted);
         if (reads_.size() + reads_asked_ >= options_.reads_max) return make_error_code(errc::would_block);
         reads_.push_back(std::move(done));
         member_.turn_soon();
@@ -92,15 +92,17 @@ public:
 
     node_id leader() const { return member_.leader(); }
     /// What the member waits for, for messages. Empty if it takes part in the cluster.
-    std::string waiting_for() const { return member_.stopped() ? "nothing: it has stopped" : member_.waiting_for(); }
+    std::string waiting_for() const {
+        return member_.life().stopped() ? "nothing: it has stopped" : member_.condition().waiting_for();
+    }
     /// Whether the member stopped because of an error. The observer has received the reason.
-    bool failed() const noexcept { return member_.failed(); }
+    bool failed() const noexcept { return member_.life().failed(); }
     /// That error: errc::removed if the cluster has removed this node.
-    error_code failure() const noexcept { return member_.failure(); }
+    error_code failure() const noexcept { return member_.life().failure(); }
 
     // For tests and the simulator's invariant checks.
     const raft::core* core() const noexcept { return member_.core(); }
-    const typename P::transport& transport() const noexcept { return member_.transport(); }
+    const typename P::transport& transport() const noexcept { return member_.links().transport(); }
     /// Test hook: called after each applied log entry, including the empty entries that new leaders append.
     std::function<void(const raft::entry&)> on_applied;
 
@@ -176,7 +178,7 @@ private:
             if (!members) return members.error();
             sessions_.set_members(*members);
         }
-        if (on_applied && !member_.stopped()) on_applied(e);
+        if (on_applied && !member_.life().stopped()) on_applied(e);
         return {};
     }
 
@@ -189,7 +191,7 @@ private:
         if (command.kind == numbered_command::what::open) {
             member_.worked();
             if (!origin_.opening_applied(index, command, sessions_.session_of(options_.id), rt_.now()))
-                member_.fail("another process has started with this node's id: this node stops");
+                member_.life().fail("another process has started with this node's id: this node stops");
         } else if (auto applied = origin_.command_applied(command, what, rt_.now())) {
             rt_.post(alive_.guard([applied = std::move(applied), index] { applied(index); }));
         }

@@ -7,8 +7,9 @@
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/content/plain_files.hpp>
-#include <lockstep/raft/entry.hpp>
 #include <lockstep/folder_transfer/named_manifest.hpp>
+#include <lockstep/member/member_concepts.hpp>
+#include <lockstep/raft/entry.hpp>
 
 #include <cstdint>
 #include <map>
@@ -22,7 +23,9 @@ namespace lockstep {
 template <class Member, class Exchange>
 class blocked_leader {
 public:
-    blocked_leader(Member& member, Exchange& exchange) : member_(member), exchange_(exchange) {}
+    blocked_leader(Member& member, Exchange& exchange) : member_(member), exchange_(exchange) {
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member>);
+    }
 
     /// Call when chunks may be lost. From then on, turn() checks whether a missing content blocks commits.
     void doubt() noexcept { doubtful_ = true; }
@@ -30,17 +33,17 @@ public:
     void turn(time_point now) {
         if (!doubtful_ || check_at_ > now) return;
         check_at_ = now + patience;
-        const log_index commit = member_.commit_index();
+        const log_index commit = member_.log().commit_index();
         const bool stuck =
-            member_.is_leader() && commit < member_.log_end() && std::exchange(commit_, commit) == commit;
+            member_.is_leader() && commit < member_.log().last_index() && std::exchange(commit_, commit) == commit;
         const bool lacking = !missing_.empty();
         forget();
         if (!stuck) return;
         if (lacking) return member_.yield_leadership();
-        member_.read_log(commit + 1, member_.log_end(), read_bytes_max,
-                         [this, now = lifetime_](std::vector<raft::entry> entries) {
-                             if (now == lifetime_) ask_for(entries);
-                         });
+        member_.log().read(commit + 1, member_.log().last_index(), read_bytes_max,
+                           [this, now = lifetime_](std::vector<raft::entry> entries) {
+                               if (now == lifetime_) ask_for(entries);
+                           });
     }
 
 private:

@@ -2,8 +2,9 @@
 #pragma once
 
 #include <lockstep/base/unique_function.hpp>
-#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/content/chunk.hpp>
+#include <lockstep/folder_codec/command.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/raft/entry.hpp>
 #include <lockstep/transfer/content_cache.hpp>
 
@@ -18,7 +19,9 @@ template <class Member, class State, class Exchange>
 class committed_contents {
 public:
     committed_contents(Member& member, State& state, Exchange& exchange, std::size_t cache_bytes_max)
-        : member_(member), state_(state), exchange_(exchange), cache_(cache_bytes_max) {}
+        : member_(member), state_(state), exchange_(exchange), cache_(cache_bytes_max) {
+        static_assert(detail::offers_log<Member>);
+    }
 
     /// Call when a command with this content was applied.
     void put(log_index index, shared_bytes content) { cache_.put(index, std::move(content)); }
@@ -31,14 +34,14 @@ public:
         if (content.bytes == 0) return done(shared_bytes{});
         if (auto found = cache_.find(index)) return done(std::move(found));
         const bool saved = index <= state_.newest_snapshot().at.index && exchange_.has(content.hash);
-        if (saved || index <= member_.log_base()) return read_stored(content, std::move(done));
-        member_.read_log(index, index, 0,
-                         [this, content, done = std::move(done)](std::vector<raft::entry> entries) mutable {
-                             if (entries.empty()) return read_stored(content, std::move(done));
-                             auto command = decode_command(entries.front().data);
-                             if (!command) return done(std::nullopt);
-                             done(command->content);
-                         });
+        if (saved || index <= member_.log().base_index()) return read_stored(content, std::move(done));
+        member_.log().read(index, index, 0,
+                           [this, content, done = std::move(done)](std::vector<raft::entry> entries) mutable {
+                               if (entries.empty()) return read_stored(content, std::move(done));
+                               auto command = decode_command(entries.front().data);
+                               if (!command) return done(std::nullopt);
+                               done(command->content);
+                           });
     }
 
     const content_cache& cache() const noexcept { return cache_; }

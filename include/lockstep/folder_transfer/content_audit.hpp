@@ -7,6 +7,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/folder_transfer/log_contents.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -22,7 +23,9 @@ namespace lockstep {
 template <class Member, class Exchange>
 class content_audit {
 public:
-    content_audit(Member& member, Exchange& exchange) : member_(member), exchange_(exchange) {}
+    content_audit(Member& member, Exchange& exchange) : member_(member), exchange_(exchange) {
+        static_assert(detail::basic_member<Member>);
+    }
 
     /// Whether the node had every content of a tree at `index` or later.
     bool has_passed(log_index index) const noexcept { return passed_ >= index; }

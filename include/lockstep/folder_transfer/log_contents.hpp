@@ -6,11 +6,12 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/time.hpp>
-#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/chunk.hpp>
-#include <lockstep/raft/entry.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/folder_transfer/tree_store.hpp>
+#include <lockstep/member/member_concepts.hpp>
+#include <lockstep/raft/entry.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -33,7 +34,9 @@ template <class Member, class State, runtime Runtime, class Exchange>
 class log_contents {
 public:
     log_contents(Member& member, State& state, Runtime& rt, Exchange& exchange, std::size_t piece_bytes)
-        : member_(member), state_(state), rt_(rt), exchange_(exchange), piece_bytes_(piece_bytes) {}
+        : member_(member), state_(state), rt_(rt), exchange_(exchange), piece_bytes_(piece_bytes) {
+        static_assert(detail::offers_log<Member>);
+    }
     log_contents(const log_contents&) = delete;
     log_contents& operator=(const log_contents&) = delete;
 
@@ -54,7 +57,7 @@ public:
     void keep_all(log_index to, unique_function<void()> done) {
         auto p = std::make_shared<pass>();
         p->takes_all = true;
-        p->from = member_.log_base() + 1;
+        p->from = member_.log().base_index() + 1;
         p->to = to;
         p->done = [then = std::move(done)](const std::set<content_hash>&) { then(); };
         resume(std::move(p));
@@ -133,7 +136,7 @@ private:
     void resume(std::shared_ptr<pass> p) {
         const bool goes_on = p->takes_all ? !exchange_.is_full() : !p->wanted.empty();
         if (!goes_on || p->from > p->to) return p->done(std::move(p->wanted));
-        member_.read_log(p->from, p->to, piece_bytes_, alive_.guard([this, p](std::vector<raft::entry> entries) {
+        member_.log().read(p->from, p->to, piece_bytes_, alive_.guard([this, p](std::vector<raft::entry> entries) {
             if (entries.empty()) return p->done(std::move(p->wanted));
             p->from = entries.back().index + 1;
             offload(

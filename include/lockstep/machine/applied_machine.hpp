@@ -5,6 +5,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/machine/batch_timer.hpp>
 #include <lockstep/machine/machine_state.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/snapshot/kept_snapshot.hpp>
 
 #include <chrono>
@@ -45,7 +46,9 @@ public:
     applied_machine(Member& member, Runtime& rt, machine_kind kind, std::uint64_t digest_interval,
                     unique_function<void(applied_batch)> batch_applied)
         : kept_snapshot<Member, Runtime, machine_snapshot>(member, rt), member_(member), rt_(rt),
-          kind_(std::move(kind)), digest_interval_(digest_interval), batch_applied_(std::move(batch_applied)) {}
+          kind_(std::move(kind)), digest_interval_(digest_interval), batch_applied_(std::move(batch_applied)) {
+        static_assert(detail::offers_life_cycle<Member>);
+    }
     applied_machine(const applied_machine&) = delete;
     applied_machine& operator=(const applied_machine&) = delete;
     ~applied_machine() { stop(); }
@@ -181,7 +184,7 @@ public:
     // -----------------------------------------------------------------------------------------------------------------
 
     void stop_node(const std::string& when, const storage_error& failure) {
-        member_.fail("the machine failed " + when + ", this node stops (" + failure.detail + ")", failure.code);
+        member_.life().fail("the machine failed " + when + ", this node stops (" + failure.detail + ")", failure.code);
     }
 
     /// Runs `job(machine_state&)` on the lane, and passes its result to `done`. The owner's next turn follows.

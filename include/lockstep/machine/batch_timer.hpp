@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <chrono>
 #include <utility>
@@ -15,7 +16,7 @@ public:
     /// Counts from the last batch. So work that comes seldom never waits.
     static constexpr duration wait_max = std::chrono::milliseconds(3);
 
-    batch_timer(Member& member, Runtime& rt) : member_(member), rt_(rt) {}
+    batch_timer(Member& member, Runtime& rt) : member_(member), rt_(rt) { static_assert(detail::basic_member<Member>); }
 
     /// Whether work may still wait. If so, the member takes a turn when the time is up.
     bool goes_on() {

@@ -14,6 +14,7 @@
 #include <lockstep/machine/shape_gate.hpp>
 #include <lockstep/machine/time_proposer.hpp>
 #include <lockstep/member/commands/command_origin.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -33,7 +34,9 @@ public:
     /// `options` limits the calls. `machine_version` is told to the other members.
     command_calls(Member& member, Runtime& rt, const command_origin_options& options, std::uint32_t machine_version)
         : member_(member), rt_(rt), limits_(options), machine_version_(machine_version),
-          origin_(of_origin(options, machine_version), rt.random()) {}
+          origin_(of_origin(options, machine_version), rt.random()) {
+        static_assert(detail::offers_core<Member> && detail::offers_changes<Member>);
+    }
     command_calls(const command_calls&) = delete;
     command_calls& operator=(const command_calls&) = delete;
     ~command_calls() { stop(); }

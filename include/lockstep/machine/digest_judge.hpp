@@ -8,6 +8,7 @@
 #include <lockstep/machine/applied_machine.hpp>
 #include <lockstep/member/digest_watch.hpp>
 #include <lockstep/member/member_change.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/node_names.hpp>
 
 #include <algorithm>
@@ -26,11 +27,14 @@ public:
     static constexpr duration stop_delay = std::chrono::milliseconds(100);
 
     digest_judge(Member& member, applied_machine<Member, Runtime>& machine, Runtime& rt, duration withhold_time_max)
-        : member_(member), machine_(machine), rt_(rt), withhold_time_max_(withhold_time_max) {}
+        : member_(member), machine_(machine), rt_(rt), withhold_time_max_(withhold_time_max) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_changes<Member> &&
+                      detail::offers_monitors<Member>);
+    }
 
     void share(const ended_window& window) {
         note(window.digest.index, window.trial);
-        for (const node_id peer : member_.peers()) member_.send(peer, window.digest);
+        for (const node_id peer : member_.members().data_peers()) member_.send(peer, window.digest);
         if (const auto found = member_.divergence().compare(member_.id(), window.digest)) act_on(*found);
     }
     void handle(node_id from, const machine_digest& theirs) {

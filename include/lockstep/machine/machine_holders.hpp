@@ -3,6 +3,7 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -17,7 +18,9 @@ class machine_holders {
 public:
     static constexpr duration notice_lifetime = std::chrono::seconds(5);
 
-    explicit machine_holders(const Member& member) : member_(member) {}
+    explicit machine_holders(const Member& member) : member_(member) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member>);
+    }
 
     void lacks_machine(node_id peer, time_point now) {
         std::erase_if(lacks_until_, [now](const auto& notice) { return notice.second <= now; });
@@ -27,9 +30,10 @@ public:
     /// The ids above this node's come first. So a series of successors reaches every member.
     std::vector<node_id> all(time_point now) const {
         std::vector<node_id> holders;
-        for (const node_id peer : member_.peers()) {
+        for (const node_id peer : member_.members().data_peers()) {
             const bool lacks = lacks_until_.contains(peer) && now < lacks_until_.at(peer);
-            if (!lacks && member_.is_connected(peer) && !member_.gives_snapshot_to(peer)) holders.push_back(peer);
+            if (!lacks && member_.links().is_connected(peer) && !member_.gives_snapshot_to(peer))
+                holders.push_back(peer);
         }
         std::rotate(holders.begin(), std::ranges::upper_bound(holders, member_.id()), holders.end());
         return holders;
@@ -38,7 +42,7 @@ public:
     /// For a leader: a holder that could lead instead, or no_node.
     node_id successor(time_point now) const {
         for (const node_id peer : all(now))
-            if (member_.members().proven(peer) && member_.reachable().contains(peer)) return peer;
+            if (member_.members().proven(peer) && member_.links().reachable().contains(peer)) return peer;
         return no_node;
     }
 

@@ -12,6 +12,7 @@
 #include <lockstep/machine/checkpoints.hpp>
 #include <lockstep/machine/snapshot_takers.hpp>
 #include <lockstep/machine/spool_file.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/snapshot/missing_contents.hpp>
 #include <lockstep/transfer/snapshot_writer.hpp>
 
@@ -54,7 +55,9 @@ public:
                       options_type options)
         : member_(member), state_(state), rt_(rt), fs_(fs), exchange_(exchange), options_(std::move(options)),
           writer_(rt, exchange, options_.cuts, options_.piece_bytes), store_(state, rt, fs, options_.directory),
-          spread_(rt.random() % spread_max) {}
+          spread_(rt.random() % spread_max) {
+        static_assert(detail::basic_member<Member>);
+    }
 
     /// A save of a machine in memory writes the whole state, so it waits until the log is as large. The spread keeps the
     /// nodes from saving at the same moment.

@@ -5,6 +5,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/machine/shape_gate.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <string>
 #include <utility>
@@ -16,7 +17,9 @@ template <class Member>
 class mark_proposer {
 public:
     mark_proposer(Member& member, const machine_kind& kind, duration window_time_max, duration resend_after)
-        : member_(member), gate_(kind), window_time_max_(window_time_max), resend_after_(resend_after) {}
+        : member_(member), gate_(kind), window_time_max_(window_time_max), resend_after_(resend_after) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member>);
+    }
 
     shape_gate& gate() noexcept { return gate_; }
 

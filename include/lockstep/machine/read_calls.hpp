@@ -8,6 +8,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/machine/calls.hpp>
 #include <lockstep/machine/machine_state.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -27,7 +28,9 @@ template <class Member, class Machine, runtime Runtime>
 class read_calls {
 public:
     read_calls(Member& member, Machine& machine, Runtime& rt, std::size_t reads_max)
-        : member_(member), machine_(machine), rt_(rt), reads_max_(reads_max) {}
+        : member_(member), machine_(machine), rt_(rt), reads_max_(reads_max) {
+        static_assert(detail::offers_core<Member>);
+    }
     read_calls(const read_calls&) = delete;
     read_calls& operator=(const read_calls&) = delete;
     ~read_calls() { stop(); }

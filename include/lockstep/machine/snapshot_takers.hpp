@@ -4,6 +4,7 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/raft/progress.hpp>
 
 #include <chrono>
@@ -22,11 +23,12 @@ public:
     /// Whether a follower still fetches the snapshot, or the entries behind it. `Member` is a lockstep::member.
     template <class Member>
     bool any(const Member& member, time_point now) {
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member>);
         for (auto at = takers_.begin(); at != takers_.end();) {
             const raft::progress* const known = member.progress_of(at->first);
             taker& t = at->second;
             if (known && known->match > t.match) t = {known->match, now};
-            const bool goes_on = known && t.match < member.applied_index() && now - t.progressed_at < silence_max;
+            const bool goes_on = known && t.match < member.log().applied_index() && now - t.progressed_at < silence_max;
             at = goes_on ? std::next(at) : takers_.erase(at);
         }
         return !takers_.empty();

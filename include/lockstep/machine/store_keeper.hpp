@@ -11,6 +11,7 @@
 #include <lockstep/machine/applied_machine.hpp>
 #include <lockstep/machine/machine_holders.hpp>
 #include <lockstep/member/member_change.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/node_names.hpp>
 
 #include <algorithm>
@@ -27,7 +28,10 @@ class store_keeper {
 public:
     store_keeper(Member& member, applied_machine<Member, Runtime>& machine, Keeper& keeper, Runtime& rt,
                  duration commit_interval)
-        : member_(member), machine_(machine), keeper_(keeper), rt_(rt), commit_interval_(commit_interval) {}
+        : member_(member), machine_(machine), keeper_(keeper), rt_(rt), commit_interval_(commit_interval) {
+        static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> && detail::offers_log<Member> &&
+                      detail::offers_peers<Member> && detail::offers_changes<Member>);
+    }
 
     /// Call once the consensus core runs. The entries up to the bookmark are never applied again, so compaction gets an
     /// estimate of them. Otherwise a node that restarts often would never cut its log.
@@ -35,10 +39,11 @@ public:
         constexpr std::uint64_t parts_max = 64;
         if (!machine_.is_stored() || machine_.is_lost()) return;
         committed_ = machine_.applied().index;
-        const std::uint64_t base = member_.log_base().value, count = committed_.value - base;
+        const std::uint64_t base = member_.log().base_index().value, count = committed_.value - base;
         const std::uint64_t parts = std::min(count, parts_max);
         for (std::uint64_t i = 1; i <= parts; ++i)
-            keeper_.applied(log_index(base + count * i / parts), static_cast<std::size_t>(member_.log_bytes() / parts));
+            keeper_.applied(log_index(base + count * i / parts),
+                            static_cast<std::size_t>(member_.log().bytes() / parts));
     }
 
     /// A query of term 0 is for any checkpoint from its index on.
@@ -81,12 +86,12 @@ public:
     void turn() {
         if (!machine_.is_stored()) return;
         keeper_.snapshots().store().turn();
-        if (machine_.is_lost() && member_.peers().empty())
-            return member_.fail("the machine in " + keeper_.snapshots().store().path() +
-                                    " is older than the Raft log, and no other member has it: this node stops" +
-                                    backup_advice,
-                                errc::corrupt);
-        if (rt_.now() >= ask_at_ && needs_checkpoint() && !member_.peers().empty()) ask();
+        if (machine_.is_lost() && member_.members().data_peers().empty())
+            return member_.life().fail("the machine in " + keeper_.snapshots().store().path() +
+                                           " is older than the Raft log, and no other member has it: this node stops" +
+                                           backup_advice,
+                                       errc::corrupt);
+        if (rt_.now() >= ask_at_ && needs_checkpoint() && !member_.members().data_peers().empty()) ask();
         if (machine_.is_lost()) return;
         if (machine_.applied().index != committed_ && rt_.now() >= commit_at_) commit();
         if (has_idle_checkpoint()) keeper_.save_again();
@@ -156,7 +161,7 @@ private:
     }
 
     void tell_lack() {
-        for (const node_id peer : member_.peers()) member_.send(peer, snapshot_answer{});
+        for (const node_id peer : member_.members().data_peers()) member_.send(peer, snapshot_answer{});
         if (member_.leader() == no_node || !holders_.all(rt_.now()).empty()) return;
         const std::string lack = "no member that this node reaches has the machine, so the cluster waits";
         report_seldom(report::level::error, lack + backup_advice);

@@ -7,6 +7,7 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/machine/machine_state.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -24,7 +25,9 @@ public:
     static constexpr duration pause_min = std::chrono::milliseconds(10);
 
     time_proposer(Member& member, Runtime& rt, const machine_kind& kind)
-        : member_(member), rt_(rt), has_time_(kind.has_time), version_(kind.version) {}
+        : member_(member), rt_(rt), has_time_(kind.has_time), version_(kind.version) {
+        static_assert(detail::offers_core<Member>);
+    }
 
     /// Call whenever the applied state has changed. A machine that gains time raises its version, so the first entry
     /// waits for all members.

@@ -4,6 +4,7 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/digest_watch.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/member/rollback_watch.hpp>
 #include <lockstep/member/start/start_checks.hpp>
@@ -21,11 +22,14 @@ namespace lockstep {
 template <class Member>
 class divergence_checks {
 public:
-    explicit divergence_checks(Member& member) : member_(member) {}
+    explicit divergence_checks(Member& member) : member_(member) {
+        static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> &&
+                      detail::offers_peers<Member> && detail::offers_storage<Member>);
+    }
 
     /// Both are for digests that name no snapshot. A node that a majority contradicts stops.
     void share(const digest_report& mine) {
-        for (const node_id peer : member_.peers()) member_.send(peer, mine);
+        for (const node_id peer : member_.members().data_peers()) member_.send(peer, mine);
         handle(member_.id(), mine);
     }
     void handle(node_id from, const digest_report& said) {
@@ -59,7 +63,7 @@ public:
         });
     }
     bool is_condemned() const noexcept { return is_condemned_; }
-    void stop_outvoted() { member_.fail(stop_text_); }
+    void stop_outvoted() { member_.life().fail(stop_text_); }
     /// 0 if this run has seen none.
     log_index first_difference() const noexcept { return first_difference_; }
 
@@ -68,7 +72,8 @@ public:
     node_id peer_with_older_load(node_id last_choice) const {
         node_id chosen = no_node;
         for (const auto& [id, peer] : peers_) {
-            const bool is_older = peer.differing_load && *peer.differing_load < loaded_ && member_.is_connected(id);
+            const bool is_older =
+                peer.differing_load && *peer.differing_load < loaded_ && member_.links().is_connected(id);
             if (is_older && (chosen == no_node || chosen == last_choice)) chosen = id;
         }
         return chosen;
@@ -85,13 +90,13 @@ public:
             const std::string why = node_text(m.from) +
                                     " was restored from a backup, and lacks edits that this node has: "
                                     "this node stops, and keeps its files. Joining again merges them";
-            member_.fail_with(needs_new_state(errc::wrong_cluster, why));
+            member_.life().fail_with(needs_new_state(errc::wrong_cluster, why));
             return false;
         }
         if (const auto* answer = std::get_if<raft::append_reply>(&m.body)) watch_for_rollback(m.from, m.term, *answer);
         return true;
     }
-    bool lost_entries(node_id peer) const { return rollbacks_.lost_entries(peer); }
+    bool lost_entries(node_id peer) const { return member_.is_leader() && rollbacks_.lost_entries(peer); }
 
 private:
     struct peer_state {

@@ -14,7 +14,9 @@
 #include <lockstep/member/hanging_disk.hpp>
 #include <lockstep/member/may_send.hpp>
 #include <lockstep/member/member_condition.hpp>
+#include <lockstep/member/member_life.hpp>
 #include <lockstep/member/member_links.hpp>
+#include <lockstep/member/member_log.hpp>
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/members_report.hpp>
 #include <lockstep/member/newer_format.hpp>
@@ -31,7 +33,6 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -46,6 +47,7 @@ template <member_policies P>
 class member {
     using runtime_type = typename P::runtime;
     using replica_type = replica<runtime_type, typename P::log_storage>;
+    using life_type = detail::member_life<typename P::observer>;
 
 public:
     using started_handler = unique_function<void(start_result)>;
@@ -60,12 +62,20 @@ public:
           membership_(options_.id, options_.peers, options_.directory, callbacks_for_membership()),
           records_(
               rt, [this] { condition_.tell_full_disk(); },
-              [this](const std::string& file, const error_code& why) { fail_writing(file, why); }),
+              [this](const std::string& file, const error_code& why) { life_.fail_writing(file, why); }),
           recovery_(*this, rt, log_, records_),
           changes_(*this, rt, options_.group, options_.raft.election_timeout_min) {}
     member(const member&) = delete;
     member& operator=(const member&) = delete;
     ~member() { stop(); }
+
+    node_id id() const noexcept { return options_.id; }
+    /// Known once the start has succeeded.
+    member_kind kind() const noexcept { return membership_.known().own_kind(); }
+    const member_options& options() const noexcept { return options_; }
+    void observe(report::level level, std::string text, report_kind kind = report_kind::other) {
+        observer_.observe({level, std::move(text), kind});
+    }
 
     /// The error that listening would give now.
     start_result try_listen() { return links_.try_listen(); }
@@ -73,10 +83,25 @@ public:
     static bool is_address(std::string_view text) { return is_member_address<typename P::byte_streams>(text); }
     bool listens() const noexcept { return !options_.listen.empty(); }
 
+    // --- the parts ---------------------------------------------------------------------------------------------------
+
+    life_type& life() noexcept { return life_; }
+    const life_type& life() const noexcept { return life_; }
+    detail::member_log<runtime_type, typename P::log_storage> log() const noexcept {
+        return {log_, recovery_.log(), replica_.get()};
+    }
+    const membership& members() const noexcept { return membership_; }
+    const member_links<P>& links() const noexcept { return links_; }
+    const member_records<runtime_type>& records() const noexcept { return records_; }
+    const peer_standings<member>& standings() const noexcept { return standings_; }
+    const member_condition<member>& condition() const noexcept { return condition_; }
+    divergence_checks<member>& divergence() noexcept { return divergence_; }
+    const divergence_checks<member>& divergence() const noexcept { return divergence_; }
+    /// While its disk hangs, a member does not lead.
+    const hanging_disk& disk() const noexcept { return disk_; }
+
     // --- before the start, for a node that has no id yet (cluster/state/enrolment.hpp) ----------------------------------------
 
-    std::string own_address() const { return reachable_address(options_); }
-    const member_options& options() const noexcept { return options_; }
     void ask_to_join(const invitation& to, const join_request& request,
                      unique_function<void(result<join_answer>)> done) {
         if constexpr (can_have_keys) links_.ask_to_join(to, request, std::move(done));
@@ -86,11 +111,11 @@ public:
         membership_.set_self(id);
     }
 
-    // --- starting: call begin_start(), open_log(), start(). refuse_start() aborts between any two --------------------
+    // --- starting: call begin_start(), open_log(), start(). life().refuse_start() aborts between any two -------------
 
     /// `started` is called once, when the start has succeeded or failed.
     void begin_start(started_handler started) {
-        started_ = std::move(started);
+        life_.begin_start(std::move(started));
         links_.begin_silence();
     }
 
@@ -104,19 +129,12 @@ public:
         recovery_.start(std::move(with), key, [this] { join(); });
     }
 
-    void refuse_start(start_result why) {
-        failure_ = why.code;
-        auto started = std::move(started_);
-        callbacks_.failed();
-        started(std::move(why));
-    }
-
     // --- stopping ----------------------------------------------------------------------------------------------------
 
     /// Stops the member. No callback follows. Durable state stays as it is.
     void stop() {
-        if (stopped_) return;
-        stopped_ = true;
+        if (life_.stopped()) return;
+        life_.mark_stopped();
         alive_.end();
         rt_.cancel(tick_);
         links_.transport().stop();
@@ -126,36 +144,6 @@ public:
         changes_.stop();
     }
 
-    /// Stops the node after a fatal error, so that it answers no peer. One such error is a failed fsync, which leaves
-    /// it unknown which log entries are durable.
-    void fail(std::string why, error_code code = errc::other) { fail_with({code, std::move(why)}); }
-    void fail_with(start_result why) {
-        if (stopped_) return;
-        failure_ = why.code;
-        callbacks_.failed();
-        std::string cause = callbacks_.cause_of_failure ? callbacks_.cause_of_failure() : std::string();
-        if (cause.empty()) observe(report::level::fatal, std::move(why.text), why.kind);
-        else observe(report::level::fatal, std::move(cause));
-    }
-
-    /// Calls fail() for a file of the state directory that cannot be written.
-    void fail_writing(const std::string& file, const error_code& why) {
-        const std::string path = options_.directory + "/" + file;
-        if (started_) refuse_start({why, path + ": " + why.message()});
-        else fail("writing " + path + " failed, this node stops (" + why.message() + ")", why);
-    }
-    void fail_writing_log(const storage_error& e) {
-        fail("writing the Raft log failed, this node stops (" + e.detail + ": " + e.code.message() + ")", e.code);
-    }
-
-    void observe(report::level level, std::string text, report_kind kind = report_kind::other) {
-        observer_.observe({level, std::move(text), kind});
-    }
-    bool stopped() const noexcept { return stopped_; }
-    /// Whether the member stopped because of an error. The observer has received the reason.
-    bool failed() const noexcept { return failure_.failed(); }
-    error_code failure() const noexcept { return failure_; }
-
     // --- the consensus core, which does not exist until `begun` is called --------------------------------------------
 
     const raft::core* core() const noexcept { return replica_ ? &replica_->core() : nullptr; }
@@ -163,8 +151,18 @@ public:
     node_id leader() const { return replica_ ? replica_->core().leader() : no_node; }
 
     term current_term() const { return replica_ ? replica_->core().current_term() : term{}; }
-    log_index commit_index() const { return replica_ ? replica_->core().commit_index() : log_index{}; }
-    log_index applied_index() const { return replica_ ? replica_->core().applied_index() : log_index{}; }
+    /// The leader's record of a peer's replication progress. Null if this node is not the leader.
+    const raft::progress* progress_of(node_id peer) const {
+        if (!is_leader()) return nullptr;
+        const auto& all = replica_->core().peers();
+        const auto found = std::ranges::find(all, peer, &raft::progress::id);
+        return found == all.end() ? nullptr : &*found;
+    }
+    /// Whether this node leads and the peer installs a snapshot, because the log no longer has its next entry.
+    bool gives_snapshot_to(node_id peer) const {
+        const raft::progress* known = progress_of(peer);
+        return known && known->state == raft::progress_state::snapshot;
+    }
 
     void step(raft::input_value&& input) {
         if (replica_) replica_->step(std::move(input));
@@ -181,96 +179,24 @@ public:
     /// `done(false, …)` if no leader confirmed the commit index: try again. Precondition: `begun` was called.
     void read_barrier(unique_function<void(bool ok, log_index)> done) { replica_->read_barrier(std::move(done)); }
 
-    void confirm_applied(log_index index) { step(raft::input::applied{index}); }
-    /// Compares the digest of this node's state with those of the other members.
-    void share_digest(const digest_report& mine) { divergence_.share(mine); }
-    divergence_checks<member>& divergence() noexcept { return divergence_; }
-    log_index diverged() const noexcept { return divergence_.first_difference(); }
-    /// The kept_verdict with which this run has started.
-    const auto& verdict() const noexcept { return recovery_.state().verdict; }
-    /// Durably records that a majority has contradicted this digest.
-    void write_verdict(const digest_report& mine, unique_function<void(error_code)> done) {
-        recovery_.write_verdict(mine, std::move(done));
-    }
-
-    // --- the log ----------------------------------------------------------------------------------------------------
-
-    /// Reads entries from the start of the range, up to about `bytes_max` bytes. Precondition: `begun` was called.
-    void read_log(log_index from, log_index to, std::size_t bytes_max,
-                  unique_function<void(std::vector<raft::entry>)> done) {
-        replica_->read_log(from, to, bytes_max, std::move(done));
-    }
-    log_index log_base() const { return replica_ ? replica_->core().base().index : recovery_.log().base.index; }
-    /// Whether the log, as it was opened, holds this position or begins at it.
-    bool log_has(log_position at) const { return continues_from(recovery_.log(), at); }
-    log_index log_end() const { return replica_ ? replica_->core().last_index() : recovery_.log().last_index; }
-    duration_histogram log_sync_durations() const {
-        return replica_ ? replica_->sync_durations() : duration_histogram{};
-    }
-    log_index log_durable() const { return replica_ ? replica_->core().durable_index() : recovery_.log().last_index; }
-    std::uint64_t log_bytes() const { return log_.bytes(); }
-    typename P::log_storage& log_storage() noexcept { return log_; }
-
     // --- the other members -------------------------------------------------------------------------------------------
 
     /// Returns false if the message was dropped.
     bool send(node_id to, const envelope_body& message, channel on = channel::control) {
-        if (!may_send(id(), kind(), kind_of(to), message, current_term())) return false;
-        return !stopped_ && !records_.is_retired() && !disk_.bars_sending(message) && links_.send(to, message, on);
+        if (!may_send(id(), kind(), membership_.kind_of(to), message, current_term())) return false;
+        return !life_.stopped() && !records_.is_retired() && !disk_.bars_sending(message) &&
+               links_.send(to, message, on);
     }
-    node_id id() const noexcept { return options_.id; }
-    const membership& members() const noexcept { return membership_; }
-    /// Known once the start has succeeded.
-    member_kind kind() const noexcept { return membership_.known().own_kind(); }
-    /// Where readers are possible, a node that is no peer gets no more trust than they do. It may just have been one.
-    member_kind kind_of(node_id peer) const {
-        const roster& known = membership_.known();
-        const bool may_read = known.is_keyed() && known.newest().log_format >= shapes_log_format;
-        return known.kind_of(peer).value_or(may_read ? member_kind::reader : member_kind::data);
-    }
-    /// The other data members.
-    std::set<node_id> peers() const { return peers_of(member_kind::data); }
-    const std::set<node_id>& peers_of(member_kind kind) const noexcept { return membership_.known().peers_of(kind); }
     /// Whether the leader says that the witness takes the place of a data voter.
     bool relies_on_witness() const {
         return membership_.known().newest().has_voting_witness() &&
-               standing_of(leader()).value_or(member_standing{}).need == witness_need::relied_on;
+               standings_.of(leader()).value_or(member_standing{}).need == witness_need::relied_on;
     }
     /// Takes the address at which the key of a member, which may be this one, has answered.
     void set_address(node_id node, const std::string& address) { membership_.set_address(node, address); }
-    /// Whether these nodes are known to be a majority of each set of voters.
-    bool is_quorum(const std::set<node_id>& nodes) const { return membership_.is_quorum(nodes); }
     /// Call once a leader has answered this node, which proves that the node is in the right cluster. From then on,
     /// meeting peers of another cluster does not stop the node.
     void worked() noexcept { membership_.worked(); }
-
-    /// Whether this node can send to `node`, which may be itself.
-    bool is_connected(node_id node) const { return node == id() || transport().is_connected(node, channel::control); }
-    // member_links describes these five.
-    std::string why_unreachable(node_id peer) const {
-        return links_.why_unreachable(peer, is_leader() || peer == leader());
-    }
-    std::set<node_id> reachable() const { return links_.reachable(); }
-    duration silence_of(node_id peer) const { return links_.silence_of(peer); }
-    duration round_trip(node_id peer) const { return links_.round_trip(peer); }
-    time_point arriving_at(node_id peer, channel on) const { return links_.arriving_at(peer, on); }
-    /// The leader's record of a peer's replication progress. Null if this node is not the leader.
-    const raft::progress* progress_of(node_id peer) const {
-        if (!is_leader()) return nullptr;
-        const auto& all = replica_->core().peers();
-        const auto found = std::ranges::find(all, peer, &raft::progress::id);
-        return found == all.end() ? nullptr : &*found;
-    }
-    /// Whether this node leads and the peer installs a snapshot, because the log no longer has its next entry.
-    bool gives_snapshot_to(node_id peer) const {
-        const raft::progress* known = progress_of(peer);
-        return known && known->state == raft::progress_state::snapshot;
-    }
-    std::optional<member_standing> standing_of(node_id node) const { return standings_.of(node); }
-    std::uint64_t session_of(node_id peer) { return callbacks_.session_of ? callbacks_.session_of(peer) : 0; }
-    bool lost_entries(node_id peer) const { return is_leader() && divergence_.lost_entries(peer); }
-    std::uint64_t malformed_frames() const noexcept { return links_.malformed_frames(); }
-    const typename P::transport& transport() const noexcept { return links_.transport(); }
 
     // --- changes of members ------------------------------------------------------------------------------------------
 
@@ -283,16 +209,16 @@ public:
     }
     members_status status_of_members() const {
         return links_.with_reached_addresses(lockstep::status_of_members(
-            membership_, [this](node_id peer) { return is_connected(peer); },
-            [this](node_id node) { return standing_of(node); }));
+            membership_, [this](node_id peer) { return links_.is_connected(peer); },
+            [this](node_id node) { return standings_.of(node); }));
     }
     readiness_report readiness(const readiness_query& query) {
         if (query.key) make_key();
         readiness_report answer{query.index};
-        if (applied_index() >= query.index)
+        if (log().applied_index() >= query.index)
             answer = callbacks_.readiness ? callbacks_.readiness(query)
                                           : readiness_report{query.index, true, true, true, true};
-        answer.encrypts = files().is_keyed();
+        answer.encrypts = records_.files().is_keyed();
         answer.key = membership_.known().own().key;
         return answer;
     }
@@ -302,21 +228,22 @@ public:
         return records_.is_configured();
     }
 
-    // --- this node's identity ----------------------------------------------------------------------------------------
+    // --- this node's identity and stored state -----------------------------------------------------------------------
 
-    const node_identity& identity() const noexcept { return records_.identity(); }
-    const member_files& files() const noexcept { return records_.files(); }
-    bool is_writing_identity() const noexcept { return records_.is_writing_identity(); }
-    /// Whether a write of the identity file is waiting for free disk space.
-    bool waits_for_room() const noexcept { return records_.waits_for_room(); }
-    bool is_full() const { return waits_for_room() || (callbacks_.is_full && callbacks_.is_full()); }
-    /// While its disk hangs, a member does not lead.
-    const hanging_disk& disk() const noexcept { return disk_; }
+    bool is_full() const { return records_.waits_for_room() || (callbacks_.is_full && callbacks_.is_full()); }
     /// Durably replaces the identity file, and then calls `done`. Waits while the disk is full. After other errors, the
     /// member fails.
     void write_identity(node_identity identity, unique_function<void()> done) {
         records_.write(std::move(identity), std::move(done));
     }
+    /// The kept_verdict with which this run has started.
+    const auto& verdict() const noexcept { return recovery_.state().verdict; }
+    /// Durably records that a majority has contradicted this digest.
+    void write_verdict(const digest_report& mine, unique_function<void(error_code)> done) {
+        recovery_.write_verdict(mine, std::move(done));
+    }
+    typename P::log_storage& log_storage() noexcept { return log_; }
+    std::uint64_t session_of(node_id peer) { return callbacks_.session_of ? callbacks_.session_of(peer) : 0; }
 
     // --- time -------------------------------------------------------------------------------------------------------
 
@@ -329,38 +256,31 @@ public:
         }));
     }
 
-    /// Calls `changed` after each turn, and whenever the leader, the members, a connection or diverged() may have changed.
+    /// Calls `changed` after each turn, and whenever the leader, the members, a connection or a divergence may have changed.
     void watch(unique_function<void()> changed) { changed_ = std::move(changed); }
-
-    /// Explains why too few members can vote to ever elect a leader. Empty if an election is possible.
-    std::string without_majority() const { return membership_.without_majority(options_.names.state_moved); }
-
-    /// What the member waits for, for messages. Empty if it takes part in the cluster.
-    std::string waiting_for() const { return condition_.waiting_for(); }
-
-    static std::string text_of(const storage_error& error) { return storage_error_text(error); }
 
 private:
     // --- starting ----------------------------------------------------------------------------------------------------
 
     /// Starts to talk to the other members, and completes the start.
     void join() {
-        if (auto why = open_members(); why.code) return refuse_start(std::move(why));
-        const cluster_id cluster = identity().founding ? identity().founding->cluster : cluster_id{};
+        if (auto why = open_members(); why.code) return life_.refuse_start(std::move(why));
+        const cluster_id cluster = records_.identity().founding ? records_.identity().founding->cluster : cluster_id{};
         const std::uint64_t run = options_.log_format >= members_log_format ? rt_.random() | 1 : 0;
-        const hello self{options_.id, identity().disk, cluster, options_.log_format, run};
+        const hello self{options_.id, records_.identity().disk, cluster, options_.log_format, run};
         if (auto why = links_.start(self, membership_.known(), callbacks_for_transport()); why.code)
-            return refuse_start(std::move(why));
+            return life_.refuse_start(std::move(why));
         tick();
         if (membership_.founded()) begin();
-        std::exchange(started_, {})({});
+        life_.complete_start();
     }
 
     start_result open_members() {
         const member_files& files = recovery_.state().files;
         if (!listens()) options_.listen = stored_address(options_.id, files);
         const member_means means{listens(), files.key.has_value(), can_have_keys, can_change_members};
-        if (auto why = open_membership(membership_, options_, identity(), recovery_, means); why.code) return why;
+        if (auto why = open_membership(membership_, options_, records_.identity(), recovery_, means); why.code)
+            return why;
         const roster& known = membership_.known();
         if (records_.is_configured() || known.has_founders()) links_.follow(known);
         // After a crash, the snapshot may be ahead of the file.
@@ -379,7 +299,7 @@ private:
         };
         callbacks.begin = [this] { begin(); };
         callbacks.tell = [this](raft::input::peer_standing standing) { step(standing); };
-        callbacks.fail = [this](std::string why) { fail(std::move(why), errc::wrong_cluster); };
+        callbacks.fail = [this](std::string why) { life_.fail(std::move(why), errc::wrong_cluster); };
         callbacks.warn = [this](std::string text) { observe(report::level::warning, std::move(text)); };
         callbacks.changed = [this](bool committed) { roster_changed(committed); };
         callbacks.fresh_cluster = [this] {
@@ -395,7 +315,8 @@ private:
             alive_.guard([this](node_id from, channel, const shared_bytes& frame) { received(from, frame); });
         callbacks.connected = alive_.guard([this](const hello& peer) {
             if (membership_.is_guest(peer.node)) return;
-            if (callbacks_.peer_up && kind_of(peer.node) == member_kind::data) callbacks_.peer_up(peer.node);
+            if (callbacks_.peer_up && membership_.kind_of(peer.node) == member_kind::data)
+                callbacks_.peer_up(peer.node);
             changes_.forget(peer.node);
             membership_.connected(peer);
             standings_.connected(peer);
@@ -420,7 +341,7 @@ private:
         callbacks.another_cluster = alive_.guard([this](node_id peer) { membership_.met_another_cluster(peer); });
         callbacks.removed = alive_.guard([this](node_id) { leave(); });
         callbacks.already_running = alive_.guard([this](node_id by) {
-            if (!membership_.has_worked_with_peers()) fail_with(already_running_failure(options_.id, by));
+            if (!membership_.has_worked_with_peers()) life_.fail_with(already_running_failure(options_.id, by));
         });
         callbacks.join = alive_.guard(
             [this](const public_key& key, const shared_bytes& bytes, unique_function<void(shared_bytes)> answer) {
@@ -445,11 +366,12 @@ private:
         if (callbacks_.install)
             callbacks.install = [this](const raft::install_request& wanted) { callbacks_.install(wanted); };
         callbacks.event = [this](const raft::event& e) {
-            if (!stopped_) std::visit([this](const auto& x) { this->on(x); }, e);
+            if (!life_.stopped()) std::visit([this](const auto& x) { this->on(x); }, e);
         };
-        callbacks.fatal = [this](const storage_error& e) { fail_writing_log(e); };
+        callbacks.fatal = [this](const storage_error& e) { life_.fail_writing_log(e); };
         callbacks.damaged = [this](const storage_error& e) {
-            fail("the Raft log cannot be read, this node stops (" + e.detail + ": " + e.code.message() + ")", e.code);
+            life_.fail("the Raft log cannot be read, this node stops (" + e.detail + ": " + e.code.message() + ")",
+                       e.code);
         };
         callbacks.reconfigured = [this] { reconfigured(); };
         const raft::initial_state initial = initial_core_state(membership_, recovery_, rt_);
@@ -461,7 +383,7 @@ private:
     // --- changes of members ------------------------------------------------------------------------------------------
 
     void reconfigured() {
-        if (stopped_ || !records_.is_configured()) return;
+        if (life_.stopped() || !records_.is_configured()) return;
         membership_.reconfigured(core()->committed_configuration(), core()->configurations());
         changes_.turn_soon();
         tell_change();
@@ -471,11 +393,12 @@ private:
         const roster& known = membership_.known();
         if (known.is_removed()) return leave();
         if (known.is_keyed() && known.own().key.empty())
-            return rt_.post(alive_.guard([this] { fail_with(keyless_failure(options_.id)); }));
+            return rt_.post(alive_.guard([this] { life_.fail_with(keyless_failure(options_.id)); }));
         for (const node_id peer : links_.follow(known)) forget(peer);
-        if (known.committed().value.is_voter(options_.id, identity().disk)) records_.forget_copy();
+        if (known.committed().value.is_voter(options_.id, records_.identity().disk)) records_.forget_copy();
         if (!committed) return;
-        if (known.is_keyed() && !files().is_keyed()) observe(report::level::info, "links are encrypted from now on");
+        if (known.is_keyed() && !records_.files().is_keyed())
+            observe(report::level::info, "links are encrypted from now on");
         records_.write(known.committed_to_store());
         if (!changes_.requests().empty()) changes_.turn_soon();
         for (const node_id peer : membership_.peers()) membership_.notify(peer);
@@ -506,18 +429,18 @@ private:
     /// Stops a node that was removed. If it asked for that itself, it first gets its answer.
     void leave() {
         changes_.requests().removed();
-        rt_.post(alive_.guard([this] { fail_with(removed_failure(options_.id)); }));
+        rt_.post(alive_.guard([this] { life_.fail_with(removed_failure(options_.id)); }));
     }
 
     // --- output of the consensus core --------------------------------------------------------------------------------
 
     void apply(const raft::entry& e) {
-        if (stopped_) return;
+        if (life_.stopped()) return;
         const result<> read = callbacks_.apply(e);
-        if (stopped_) return;
-        if (!read) return fail(unreadable_entry_text(e.index, read.error()), read.error());
+        if (life_.stopped()) return;
+        if (!read) return life_.fail(unreadable_entry_text(e.index, read.error()), read.error());
         if (!callbacks_.applies_later && e.index.value % options_.digest_interval == 0)
-            share_digest({e.index, callbacks_.digest()});
+            divergence_.share({e.index, callbacks_.digest()});
     }
 
     void on(const raft::role_changed&) {}
@@ -537,7 +460,7 @@ private:
         envelope_body* const body = links_.decode(frame, decoded);
         if (!body) return;  // a peer whose messages cannot be read does not count as reachable
         if (records_.is_retired()) return;
-        if (!may_send(from, kind_of(from), kind(), *body, current_term())) return;
+        if (!may_send(from, membership_.kind_of(from), kind(), *body, current_term())) return;
         const auto* const change = std::get_if<member_message>(body);
         if (membership_.is_guest(from)) {
             if (change && std::holds_alternative<members_notice>(change->body)) received(from, change->body);
@@ -571,9 +494,10 @@ private:
         else changes_.handle(from, body);
     }
     void received(node_id from, const standing_report& said) {
-        if (!replica_ && lacks_session(said.receiver, identity())) return;  // it is asked for again
-        if (!replica_ || !proves_rollback(said.receiver, identity(), *core())) return standings_.handle(from, said);
-        recovery_.retire_disk([this, from] { fail_with(rolled_back_failure(options_.id, from)); });
+        if (!replica_ && lacks_session(said.receiver, records_.identity())) return;  // it is asked for again
+        if (!replica_ || !proves_rollback(said.receiver, records_.identity(), *core()))
+            return standings_.handle(from, said);
+        recovery_.retire_disk([this, from] { life_.fail_with(rolled_back_failure(options_.id, from)); });
     }
 
     // --- time -------------------------------------------------------------------------------------------------------
@@ -599,7 +523,7 @@ private:
     }
 
     void tell_change() const {
-        if (changed_ && !stopped_) changed_();
+        if (changed_ && !life_.stopped()) changed_();
     }
 
     member_options options_;
@@ -611,7 +535,7 @@ private:
     typename P::log_storage log_;
     membership membership_;
 
-    started_handler started_;
+    life_type life_{options_, observer_, callbacks_};
     unique_function<void()> changed_;
     std::unique_ptr<replica_type> replica_;
     divergence_checks<member> divergence_{*this};
@@ -627,8 +551,6 @@ private:
 
     timer_id tick_ = 0;
     bool turn_posted_ = false;
-    bool stopped_ = false;
-    error_code failure_;
     lifetime alive_;
 };
 

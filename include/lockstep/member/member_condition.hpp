@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/concepts/observer.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/members_report.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/raft/io.hpp>
@@ -15,16 +16,27 @@ namespace lockstep {
 template <class Member>
 class member_condition {
 public:
-    explicit member_condition(Member& member) : member_(member) {}
+    explicit member_condition(Member& member) : member_(member) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_storage<Member>);
+    }
 
+    /// What the member waits for, for messages. Empty if it takes part in the cluster.
     std::string waiting_for() const {
         if (member_.id() == no_node && member_.options().has_names) return "the listed nodes";
         if (!member_.members().is_open()) return "its state directory to be opened";
         if (member_.disk().hangs()) return "the disk of " + directory() + ", which hangs";
-        if (member_.waits_for_room()) return "free space on the disk of " + directory();
+        if (member_.records().waits_for_room()) return "free space on the disk of " + directory();
         if (!member_.core()) return member_.members().waiting_for();
-        if (auto why = member_.without_majority(); !why.empty()) return why;
+        if (auto why = without_majority(); !why.empty()) return why;
         return member_.leader() == no_node ? "a leader" : "";
+    }
+    /// Explains why too few members can vote to ever elect a leader. Empty if an election is possible.
+    std::string without_majority() const {
+        return member_.members().without_majority(member_.options().names.state_moved);
+    }
+    /// Empty if the peer is reachable and connected.
+    std::string why_unreachable(node_id peer) const {
+        return member_.links().why_unreachable(peer, member_.is_leader() || peer == member_.leader());
     }
 
     void tell_full_disk() {
@@ -64,7 +76,7 @@ private:
     }
 
     void tell_without_majority() {
-        const std::string why = member_.without_majority();
+        const std::string why = without_majority();
         const bool told = std::exchange(told_no_majority_, !why.empty());
         if (!told && !why.empty()) member_.observe(report::level::error, "this node waits for " + why);
     }

@@ -32,6 +32,12 @@ public:
     typename P::transport& transport() noexcept { return transport_; }
     const typename P::transport& transport() const noexcept { return transport_; }
 
+    std::string own_address() const { return reachable_address(options_); }
+    /// Whether this node can send to `node`, which may be itself.
+    bool is_connected(node_id node) const {
+        return node == options_.id || transport_.is_connected(node, channel::control);
+    }
+
     /// The error that listening would give now.
     start_result try_listen() {
         if constexpr (requires { transport_.try_listen(options_.listen); })

@@ -6,6 +6,7 @@
 #include <lockstep/codec/member_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/may_send.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/raft/core.hpp>
 
 #include <chrono>
@@ -24,7 +25,9 @@ public:
     /// A report may be lost, so it is repeated even if nothing has changed.
     static constexpr duration repeat_after = std::chrono::seconds(5);
 
-    explicit peer_standings(Member& member) : member_(member) {}
+    explicit peer_standings(Member& member) : member_(member) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_storage<Member>);
+    }
 
     /// What a member, which may be this one, has last reported: no links before its first report. Returns nothing for
     /// a peer that has not connected, or whose release sends no reports.
@@ -62,7 +65,7 @@ public:
         told_ = std::move(present);
         if (is_due) repeat_at_ = now + repeat_after;
         for (const auto& [node, peer] : peers_)
-            if ((is_due || !peer.said) && member_.is_connected(node)) tell(node, channel::urgent);
+            if ((is_due || !peer.said) && member_.links().is_connected(node)) tell(node, channel::urgent);
     }
 
 private:
@@ -74,13 +77,13 @@ private:
     member_standing own() const {
         member_standing mine{{}, member_.leader(), member_.disk().hangs(), own_need()};
         for (const member_kind kind : {member_kind::data, member_kind::witness})
-            for (const node_id peer : member_.peers_of(kind))
-                if (member_.is_connected(peer)) mine.linked.push_back(peer);
+            for (const node_id peer : member_.members().peers_of(kind))
+                if (member_.links().is_connected(peer)) mine.linked.push_back(peer);
         return mine;
     }
 
     witness_need own_need() const {
-        if (member_.peers_of(member_kind::witness).empty()) return witness_need::none;
+        if (member_.members().peers_of(member_kind::witness).empty()) return witness_need::none;
         if (member_.core() && member_.core()->relies_on_witness()) return witness_need::relied_on;
         return member_.is_full() || member_.disk().stalls_commits() ? witness_need::cannot_store : witness_need::none;
     }

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/raft/core.hpp>
 
 #include <algorithm>
@@ -22,17 +23,18 @@ public:
     /// Whether too few data voters can take entries. Call a few times a second. `member` is a lockstep::member that leads.
     template <class Member>
     bool is_needed(const Member& member, time_point now) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_monitors<Member>);
         const raft::core& core = *member.core();
         if (!core.configuration().value.has_voting_witness()) return false;
         sample(core, now);
-        const std::set<node_id> reachable = member.reachable();
+        const std::set<node_id> reachable = member.links().reachable();
         std::set<node_id> able{member.id()};
         for (const raft::progress& peer : core.peers()) {
             if (peer.kind != member_kind::data || !reachable.contains(peer.id) || peer.match < expected_) continue;
-            const member_standing said = member.standing_of(peer.id).value_or(member_standing{});
+            const member_standing said = member.standings().of(peer.id).value_or(member_standing{});
             if (!said.disk_hangs && said.need != witness_need::cannot_store) able.insert(peer.id);
         }
-        return !member.is_quorum(able);
+        return !member.members().is_quorum(able);
     }
 
 private:

@@ -91,10 +91,10 @@ public:
 
     /// Stops the node. No callback follows. Durable state stays as it is.
     void stop() {
-        if (member_.stopped()) return;
+        if (member_.life().stopped()) return;
         keeper_.stop();
         harm_ = guard_.stop();
-        if (!member_.failed() && harm_.empty() && !keeper_.is_repairing()) {
+        if (!member_.life().failed() && harm_.empty() && !keeper_.is_repairing()) {
             renewal_.finish();
             tree_.history().recording().finish();
         }
@@ -109,7 +109,7 @@ public:
         watcher_.stop();
         member_.stop();
         tree_.close();
-        if (!harm_.empty() && !member_.failed()) observe(report::level::error, harm_);
+        if (!harm_.empty() && !member_.life().failed()) observe(report::level::error, harm_);
     }
 
     /// Calls `done` once this node's edits are committed and on the disk of every reachable node. This covers all files
@@ -195,7 +195,7 @@ public:
     void ask_peers() {
         if (!member_.core()) return;
         stand_in_.check();
-        peer_disks_.ask(member_.members().known().peers(), member_.commit_index(), rt_.now(),
+        peer_disks_.ask(member_.members().known().peers(), member_.log().commit_index(), rt_.now(),
                         [this](node_id to, const synced_query& query) { member_.send(to, query, channel::urgent); });
         peer_disks_.answered(
             options_.id, {peer_disks::progress_query, condition_.synced_index(), condition_.blocked_by()}, rt_.now());
@@ -235,7 +235,7 @@ public:
     }
 
     /// The error that has stopped the node, if any. The observer has received the reason.
-    error_code failure() const noexcept { return member_.failure(); }
+    error_code failure() const noexcept { return member_.life().failure(); }
 
     // For tests and the simulator's invariant checks.
     const folder::tree& committed() const noexcept { return tree_.committed(); }
@@ -243,14 +243,14 @@ public:
     const mirror_type* sync() const noexcept { return mirror_.get(); }
     const auto& chunks() const noexcept { return tree_.chunks(); }
     const lockstep::spares::service& spares() const noexcept { return tree_.spares(); }
-    bool failed() const noexcept { return member_.failed(); }
+    bool failed() const noexcept { return member_.life().failed(); }
     /// Test hook: called after each log entry is applied, with the resulting committed tree.
     std::function<void(const raft::entry&, const folder::tree&)> on_applied;
     /// Test hook: called after another node's snapshot has replaced the committed tree.
     std::function<void(log_position, const folder::tree&)> on_installed;
     const auto& gate() const noexcept { return tree_.gate(); }
     const content_cache& contents() const noexcept { return tree_.cache(); }
-    const typename P::transport& transport() const noexcept { return member_.transport(); }
+    const typename P::transport& transport() const noexcept { return member_.links().transport(); }
     /// Call only while no background job runs.
     void check_invariants() const {
         if (!core()) return;
@@ -346,7 +346,7 @@ private:
             tree_.read(index, content, std::move(done));
         };
         callbacks.observe = [this](const report& r) { observer_.observe(r); };
-        callbacks.fatal = [this](std::string why) { member_.fail(std::move(why)); };
+        callbacks.fatal = [this](std::string why) { member_.life().fail(std::move(why)); };
         callbacks.progress = [this] { member_.turn_soon(); };
         callbacks.thin = &tree_.spares();
         callbacks.is_in_touch = [this] { return contact_.is_in_touch(); };
@@ -411,17 +411,17 @@ private:
     void join_cluster(member_start with) {
         LOCKSTEP_ASSERT(phase_ == folder_phase::starting && directory_);
         conflict_copies_.find_in(committed());
-        conflict_copies_.start(member_.log_end());
-        recovery_.log_ends_at(member_.log_end());
+        conflict_copies_.start(member_.log().last_index());
+        recovery_.log_ends_at(member_.log().last_index());
         watcher_callbacks watch;
         watch.hints = alive_.guard([this](const std::vector<hint>& hints) {
             if (has_mirror()) mirror_->hinted(hints);
         });
         watch.problem = alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });
         if (auto watching = watcher_.start(directory_->marks(), std::move(watch)); !watching)
-            return member_.refuse_start({watching.error(),
-                                         "cannot watch " + options_.directory + ": " + watching.error().message(),
-                                         start_option::watcher});
+            return member_.life().refuse_start(
+                {watching.error(), "cannot watch " + options_.directory + ": " + watching.error().message(),
+                 start_option::watcher});
         if (options_.state_check_interval != duration::zero()) {
             keeper_.begin({fs_, directory_, root_location()});
             guard_.begin(directory_);
@@ -448,11 +448,11 @@ private:
 
     void begin_work(folder_phase phase) {
         phase_ = phase;
-        missed_up_to_ = member_.applied_index();
+        missed_up_to_ = member_.log().applied_index();
         ready_by_ = rt_.now() + first_writes_max;
         renewal_.begin(directory_);
         guard_.check_now();  // recovery has replaced the journal, which the guard keeps open
-        if (node_identity identity = member_.identity(); std::exchange(identity.unmatched, false))
+        if (node_identity identity = member_.records().identity(); std::exchange(identity.unmatched, false))
             member_.write_identity(std::move(identity), [] {});
     }
 
@@ -499,8 +499,8 @@ private:
         }
         switch (session_.applied(command, outcome.kind)) {
             case command_standing::superseded:
-                return member_.fail("another process has started with this node's id: this node stops",
-                                    errc::wrong_node);
+                return member_.life().fail("another process has started with this node's id: this node stops",
+                                           errc::wrong_node);
             case command_standing::opened: return session_opened();
             case command_standing::decided:
                 locks_.decided(command, outcome.kind);
@@ -522,7 +522,8 @@ private:
         const auto newest = committed().session(options_.id).value_or(folder::session_state{});
         const command_standing standing = session_.installed(newest);
         if (standing == command_standing::superseded)
-            return member_.fail("another process has started with this node's id: this node stops", errc::wrong_node);
+            return member_.life().fail("another process has started with this node's id: this node stops",
+                                       errc::wrong_node);
         const bool is_ours = standing == command_standing::decided;
         if (is_ours && !has_mirror()) session_opened();
         else if (replicates()) {
@@ -558,7 +559,7 @@ private:
     void turn() {
         find_changes();
         if (feed_) feed_->queue().answer_readers();
-        if (member_.stopped()) return;  // by a reader
+        if (member_.life().stopped()) return;  // by a reader
         const time_point now = rt_.now();
         tree_.turn_exchange();
         session_.begin_again(now);

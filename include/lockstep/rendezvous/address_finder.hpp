@@ -2,6 +2,7 @@
 // find each other whatever their secrets are.
 #pragma once
 
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/roster.hpp>
 #include <lockstep/rendezvous/prober.hpp>
 
@@ -16,7 +17,9 @@ template <class Member, class Runtime, class Streams>
 class address_finder {
 public:
     address_finder(Member& member, Runtime& rt, Streams& streams, const settings& own)
-        : member_(member), rt_(rt), own_(own), prober_(rt, streams, own), timer_(rt) {}
+        : member_(member), rt_(rt), own_(own), prober_(rt, streams, own), timer_(rt) {
+        static_assert(lockstep::detail::offers_peers<Member> && lockstep::detail::offers_changes<Member>);
+    }
 
     /// From this call on, probes whenever a peer or the member's own name is missing.
     void watch() {
@@ -32,7 +35,7 @@ private:
     bool finds_own_name() const { return own_.advertise.empty() && member_.kind() != member_kind::reader; }
 
     bool lacks_peer() const {
-        const auto is_missing = [this](node_id peer) { return !member_.is_connected(peer); };
+        const auto is_missing = [this](node_id peer) { return !member_.links().is_connected(peer); };
         return std::ranges::any_of(known().peers_of(member_kind::data), is_missing) ||
                std::ranges::any_of(known().peers_of(member_kind::witness), is_missing);
     }
@@ -49,7 +52,7 @@ private:
         for (const peer_address& peer : known().peers()) {
             if (known().kind_of(peer.node) == member_kind::reader) continue;
             // A connected peer's own word counts, since it may advertise an address that is not listed.
-            if (member_.is_connected(peer.node) && !known().address_told_by(peer.node).empty()) continue;
+            if (member_.links().is_connected(peer.node) && !known().address_told_by(peer.node).empty()) continue;
             const std::string name = name_of(peer.key, round, peer.address);
             if (!name.empty() && name != peer.address) member_.set_address(peer.node, name);
         }

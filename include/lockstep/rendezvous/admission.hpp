@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/member/changes/member_changes.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/rendezvous/proofs.hpp>
 
 #include <string>
@@ -24,6 +25,8 @@ inline change_request addition_for(const public_key& key, const probe_query& que
 template <class Member>
 void answer_probe(Member& member, const settings& own, const public_key& key, const shared_bytes& bytes,
                   unique_function<void(shared_bytes)> send) {
+    static_assert(lockstep::detail::offers_core<Member> && lockstep::detail::offers_peers<Member> &&
+                  lockstep::detail::offers_changes<Member>);
     const roster& known = member.members().known();
     const probe_query query = decode_query(bytes.view()).value_or(probe_query{});
     const standing is = member.kind() == member_kind::data ? standing::member : standing::closed;

@@ -12,6 +12,7 @@
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/newer_format.hpp>
 #include <lockstep/raft/io.hpp>
 #include <lockstep/snapshot/missing_contents.hpp>
@@ -43,7 +44,9 @@ public:
     catch_up(Member& member, State& state, Runtime& rt, Exchange& exchange, Snapshots& snapshots,
              unique_function<void(log_position)> install)
         : member_(member), state_(state), rt_(rt), exchange_(exchange), snapshots_(snapshots),
-          install_(std::move(install)) {}
+          install_(std::move(install)) {
+        static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> && detail::offers_peers<Member>);
+    }
     catch_up(const catch_up&) = delete;
     catch_up& operator=(const catch_up&) = delete;
 
@@ -114,7 +117,7 @@ private:
     }
 
     void ask() {
-        job_->ask_again_at = rt_.now() + job_->pause + 2 * member_.round_trip(job_->wanted.from);
+        job_->ask_again_at = rt_.now() + job_->pause + 2 * member_.links().round_trip(job_->wanted.from);
         job_->pause = std::min(2 * job_->pause, pause_max);
         member_.send(job_->wanted.from, snapshot_query{job_->wanted.at});
     }
@@ -151,7 +154,7 @@ private:
                                                      std::to_string(job_->wanted.at.index.value) +
                                                      " received from another node";
                             if (auto why = unusable_snapshot_text(name, error); !why.empty())
-                                return member_.fail(std::move(why), error.code);
+                                return member_.life().fail(std::move(why), error.code);
                             if (error.code) return fail();
                             job_->snapshot = std::move(loaded);
                             gather();

@@ -8,6 +8,7 @@
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/raft/io.hpp>
 #include <lockstep/snapshot/log_extent.hpp>
 
@@ -35,7 +36,9 @@ class compaction {
 public:
     compaction(Member& member, State& state, Runtime& rt, Snapshots& snapshots, compaction_options options)
         : member_(member), state_(state), rt_(rt), snapshots_(snapshots), options_(options),
-          extent_(options.log_tail_bytes / 64 + 1) {}
+          extent_(options.log_tail_bytes / 64 + 1) {
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member>);
+    }
     compaction(const compaction&) = delete;
     compaction& operator=(const compaction&) = delete;
 
@@ -94,7 +97,7 @@ public:
     const snapshot_type& saving() const noexcept { return saving_; }
 
     void check_invariants() const {
-        const log_index base = member_.log_base(), applied = state_.applied().index;
+        const log_index base = member_.log().base_index(), applied = state_.applied().index;
         // A durable snapshot covers every dropped entry.
         LOCKSTEP_ASSERT(base <= state_.newest_snapshot().at.index);
         LOCKSTEP_ASSERT(extent_.fits(base, applied));
@@ -111,7 +114,7 @@ private:
     void begin_release() {
         const log_index to = *std::exchange(release_to_, std::nullopt);
         const log_index applied = state_.applied().index, newest = state_.newest_snapshot().at.index;
-        if (applied < newest || (applied == newest && to <= member_.log_base())) return released_();
+        if (applied < newest || (applied == newest && to <= member_.log().base_index())) return released_();
         releasing_to_ = to;
         begin();
     }

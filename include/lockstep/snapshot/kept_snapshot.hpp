@@ -5,6 +5,7 @@
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/state.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/raft/core.hpp>
 
 #include <functional>
@@ -20,7 +21,9 @@ using snapshot_record_writer = std::function<result<>(const snapshot_record&)>;
 template <class Member, runtime Runtime, class Snapshot>
 class kept_snapshot {
 public:
-    kept_snapshot(Member& member, Runtime& rt) : member_(member), rt_(rt) {}
+    kept_snapshot(Member& member, Runtime& rt) : member_(member), rt_(rt) {
+        static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> && detail::offers_log<Member>);
+    }
     kept_snapshot(const kept_snapshot&) = delete;
     kept_snapshot& operator=(const kept_snapshot&) = delete;
 
@@ -33,7 +36,7 @@ public:
     /// because garbage collection may remove their chunks while the entries are still in the log files.
     void keep_snapshot(Snapshot snapshot, log_index drop_to, unique_function<void(bool)> done) {
         const bool has_other_bytes = snapshot.at == newest_.at && !(snapshot.manifest == newest_.manifest);
-        const bool is_same = snapshot.at.index == kept_ && drop_to <= member_.log_base() && !has_other_bytes;
+        const bool is_same = snapshot.at.index == kept_ && drop_to <= member_.log().base_index() && !has_other_bytes;
         if (snapshot.at.index < kept_ || is_same)
             return rt_.post(alive_.guard([done = std::move(done)] { done(false); }));
         kept_ = snapshot.at.index;
@@ -52,7 +55,7 @@ public:
                     kept_ = newest_.at.index;
                     return done(false);
                 }
-                if (!written) return member_.fail_writing("snapshot", written.error());
+                if (!written) return member_.life().fail_writing("snapshot", written.error());
                 newest_ = snapshot;
                 done(true);
             }));

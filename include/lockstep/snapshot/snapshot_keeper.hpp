@@ -4,7 +4,9 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/newer_format.hpp>
+#include <lockstep/member/start/member_recovery.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/snapshot/catch_up.hpp>
 #include <lockstep/snapshot/compaction.hpp>
@@ -70,7 +72,10 @@ public:
           snapshots_(member, state, rt, fs, exchange_, std::move(for_snapshots)),
           compaction_(member, state, rt, snapshots_, options.compaction),
           catch_up_(member, state, rt, exchange_, snapshots_, std::move(callbacks_.install)),
-          collection_(member, rt, exchange_, store_, options.collection, callbacks_for_collection()) {}
+          collection_(member, rt, exchange_, store_, options.collection, callbacks_for_collection()) {
+        static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> && detail::offers_log<Member> &&
+                      detail::offers_peers<Member>);
+    }
     snapshot_keeper(const snapshot_keeper&) = delete;
     snapshot_keeper& operator=(const snapshot_keeper&) = delete;
 
@@ -83,8 +88,8 @@ public:
         store_.open(alive_.guard([this, base = snapshot.log_base, log_opened = std::move(log_opened)](
                                      const storage::chunk_store_report& found, const storage_error& error) mutable {
             if (error.code)
-                return member_.refuse_start(
-                    {error.code, "the chunk store cannot be opened: " + member_.text_of(error)});
+                return member_.life().refuse_start(
+                    {error.code, "the chunk store cannot be opened: " + storage_error_text(error)});
             for (const auto& text : found.damage) member_.observe(report::level::warning, text);
             if (found.damaged != 0) damaged();
             member_.open_log(base, std::move(log_opened));
@@ -199,8 +204,8 @@ private:
     }
 
     void read_snapshot(const snapshot_record& record, snapshot_record_writer write, unique_function<void()> opened) {
-        if (const log_index base = member_.log_base(); base > record.at.index)
-            return member_.refuse_start(
+        if (const log_index base = member_.log().base_index(); base > record.at.index)
+            return member_.life().refuse_start(
                 {errc::corrupt, "the Raft log in " + directory_ + " begins after index " + std::to_string(base.value) +
                                     ", but the snapshot file there is missing or older than that" + lost_state_advice});
         if (record.manifest.empty()) {
@@ -211,10 +216,10 @@ private:
                        write = std::move(write),
                        opened = std::move(opened)](snapshot_type snapshot, const storage_error& error) mutable {
             if (auto why = unusable_snapshot_text(name, error); !why.empty())
-                return member_.refuse_start({error.code, std::move(why)});
+                return member_.life().refuse_start({error.code, std::move(why)});
             if (error.code)
-                return member_.refuse_start({errc::corrupt, name + " cannot be read from the chunk store in " +
-                                                                directory_ + lost_state_advice});
+                return member_.life().refuse_start({errc::corrupt, name + " cannot be read from the chunk store in " +
+                                                                       directory_ + lost_state_advice});
             state_.begin(std::move(snapshot), std::move(write));
             opened();
         };
@@ -233,9 +238,9 @@ private:
     }
 
     void store_failed(const storage_error& error) {
-        member_.fail("writing the chunk store failed, this node stops (" + error.detail + ": " + error.code.message() +
-                         ")",
-                     error.code);
+        member_.life().fail("writing the chunk store failed, this node stops (" + error.detail + ": " +
+                                error.code.message() + ")",
+                            error.code);
     }
     /// Starts the repair of damaged chunks. The next collection fetches those still needed from other members.
     void damaged() {

@@ -10,6 +10,7 @@
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/content/plain_files.hpp>
 #include <lockstep/content/pull_plan.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -40,7 +41,9 @@ public:
     chunk_fetcher(Member& member, Runtime& rt, Store& store, Reader& reader, Writer& writer,
                   content::pull_options pulls)
         : member_(member), rt_(rt), store_(store), reader_(reader), writer_(writer), plan_(pulls),
-          last_(rt.random() >> 1) {}
+          last_(rt.random() >> 1) {
+        static_assert(detail::offers_peers<Member>);
+    }
 
     /// Calls `done` once the manifest and every chunk that it lists are durable here. `source` probably has them, and
     /// is asked first. Retries until success or cancel(). Precondition: the bytes are a well-formed manifest.
@@ -162,7 +165,7 @@ public:
         let_excused_pass();
         if (rests()) return;
         for (const node_id peer : plan_.peers())
-            plan_.measured(peer, member_.round_trip(peer), member_.arriving_at(peer, channel::bulk));
+            plan_.measured(peer, member_.links().round_trip(peer), member_.links().arriving_at(peer, channel::bulk));
         for (auto& query : plan_.take_queries(rt_.now()))
             member_.send(query.to, chunk_query{query.id, std::move(query.chunks)}, channel::urgent);
     }
@@ -277,8 +280,9 @@ private:
         const wish& w = wishes_.at(ticket);
         if (w.now != stage::chunks || !may_be_thin(w)) return false;
         if (w.awaited.empty()) return reader_.files()->drafted(ticket).has_value();
-        if (!w.may_be_gone) return member_.peers().empty() || plan_.is_absent(w.awaited.begin()->first);
-        const bool all_answer = std::ranges::includes(plan_.peers(), member_.peers()) && !plan_.has_silent_peer();
+        if (!w.may_be_gone) return member_.members().data_peers().empty() || plan_.is_absent(w.awaited.begin()->first);
+        const bool all_answer =
+            std::ranges::includes(plan_.peers(), member_.members().data_peers()) && !plan_.has_silent_peer();
         return all_answer && std::all_of(w.awaited.begin(), w.awaited.end(),
                                          [this](const auto& chunk) { return plan_.is_absent(chunk.first); });
     }

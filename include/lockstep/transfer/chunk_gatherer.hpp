@@ -6,6 +6,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/content/pull_plan.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <map>
 #include <memory>
@@ -21,7 +22,9 @@ template <class Member, runtime Runtime, class Reader>
 class chunk_gatherer {
 public:
     chunk_gatherer(Member& member, Runtime& rt, Reader& reader, content::pull_options pulls)
-        : member_(member), rt_(rt), reader_(reader), plan_(pulls) {}
+        : member_(member), rt_(rt), reader_(reader), plan_(pulls) {
+        static_assert(detail::offers_peers<Member>);
+    }
 
     /// Waits while no peer is reachable. `done` never runs inside the call. Callers limit the bytes that they request.
     void gather(std::uint64_t ticket, std::vector<content::chunk_ref> chunks, node_id source, gathered_handler done) {
@@ -63,7 +66,7 @@ public:
 
     void turn(bool may_ask) {
         if (requests_.empty()) return;
-        const bool is_alone = member_.peers().empty();
+        const bool is_alone = member_.members().data_peers().empty();
         const auto is_absent = [&](const content_hash& hash) { return is_alone || plan_.is_absent(hash); };
         std::vector<std::uint64_t> hopeless;
         for (const auto& [ticket, r] : requests_)
@@ -71,7 +74,7 @@ public:
         for (const std::uint64_t ticket : hopeless) end(ticket);
         if (!may_ask) return;
         for (const node_id peer : plan_.peers())
-            plan_.measured(peer, member_.round_trip(peer), member_.arriving_at(peer, channel::bulk));
+            plan_.measured(peer, member_.links().round_trip(peer), member_.links().arriving_at(peer, channel::bulk));
         for (auto& query : plan_.take_queries(rt_.now()))
             member_.send(query.to, chunk_query{query.id | chunk_query::unstored, std::move(query.chunks)},
                          channel::urgent);

@@ -3,6 +3,7 @@
 
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <cstddef>
 #include <deque>
@@ -17,7 +18,9 @@ namespace lockstep {
 template <class Member, class Reader>
 class chunk_server {
 public:
-    chunk_server(Member& member, Reader& reader) : member_(member), reader_(reader) {}
+    chunk_server(Member& member, Reader& reader) : member_(member), reader_(reader) {
+        static_assert(detail::offers_peers<Member>);
+    }
 
     /// Answers a query. Drops it if it exceeds `chunks_max` or `serving_max`; the peer then retries.
     void handle(node_id from, const chunk_query& q) {

@@ -17,6 +17,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/content/plain_files.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/raft/entry.hpp>
 #include <lockstep/storage/chunk_store_types.hpp>
 #include <lockstep/transfer/content_roots.hpp>
@@ -71,7 +72,9 @@ public:
     collection(Member& member, Runtime& rt, Exchange& exchange, Store& store, collection_options options,
                collection_callbacks callbacks)
         : member_(member), rt_(rt), exchange_(exchange), store_(store), options_(options),
-          callbacks_(std::move(callbacks)), unused_(options.unused_bytes_max, options.hurry_pause) {}
+          callbacks_(std::move(callbacks)), unused_(options.unused_bytes_max, options.hurry_pause) {
+        static_assert(detail::offers_log<Member>);
+    }
     collection(const collection&) = delete;
     collection& operator=(const collection&) = delete;
 
@@ -79,8 +82,9 @@ public:
     void turn() {
         if (!first_turn_) hurry_if_space_is_low();
         if (now_ == stage::idle && is_due()) return seal_and_begin();
-        if (now_ == stage::syncing_log && member_.log_durable() >= std::min(log_end_, member_.log_end()))
-            return read_log(member_.log_base() + 1);
+        if (now_ == stage::syncing_log &&
+            member_.log().durable_index() >= std::min(log_end_, member_.log().last_index()))
+            return read_log(member_.log().base_index() + 1);
     }
     /// Call when the disk is full or chunks are damaged. Requests a collection even if the store has not grown.
     void hurry() noexcept { hurried_ = true; }
@@ -172,27 +176,27 @@ private:
         stop_mending();
         callbacks_.add_roots(roots_);
         exchange_.begin_collection(roots_.manifests, roots_.chunks);
-        log_end_ = member_.log_end();
+        log_end_ = member_.log().last_index();
         now_ = stage::syncing_log;
-        sometimes(probe::collection_waited_for_disk, member_.log_durable() < log_end_);
+        sometimes(probe::collection_waited_for_disk, member_.log().durable_index() < log_end_);
         turn();
     }
 
     void read_log(log_index from) {
         now_ = stage::working;
         if (!callbacks_.logged_manifest) return end_log();
-        from = std::max(from, member_.log_base() + 1);
-        if (from > member_.log_durable()) return end_log();
-        member_.read_log(from, member_.log_durable(), options_.piece_bytes,
-                         alive_.guard([this, from](std::vector<raft::entry> entries) {
-                             if (entries.empty() && from > member_.log_base()) return give_up();
-                             for (const auto& e : entries) {
-                                 const auto manifest = callbacks_.logged_manifest(e);
-                                 if (!manifest) return give_up();
-                                 if (*manifest) add_logged(**manifest, e.index);
-                             }
-                             read_log(entries.empty() ? from : entries.back().index + 1);
-                         }));
+        from = std::max(from, member_.log().base_index() + 1);
+        if (from > member_.log().durable_index()) return end_log();
+        member_.log().read(from, member_.log().durable_index(), options_.piece_bytes,
+                           alive_.guard([this, from](std::vector<raft::entry> entries) {
+                               if (entries.empty() && from > member_.log().base_index()) return give_up();
+                               for (const auto& e : entries) {
+                                   const auto manifest = callbacks_.logged_manifest(e);
+                                   if (!manifest) return give_up();
+                                   if (*manifest) add_logged(**manifest, e.index);
+                               }
+                               read_log(entries.empty() ? from : entries.back().index + 1);
+                           }));
     }
 
     void add_logged(const content_hash& manifest, log_index index) {

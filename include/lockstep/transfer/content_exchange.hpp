@@ -5,6 +5,7 @@
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/transfer/chunk_fetcher.hpp>
 #include <lockstep/transfer/chunk_gatherer.hpp>
 #include <lockstep/transfer/chunk_server.hpp>
@@ -44,7 +45,9 @@ public:
           reader_(rt, fs, store, [this] { damaged(); }),
           writer_(rt, store, {std::move(callbacks.failed), std::move(callbacks.room), [this] { member_.turn_soon(); }}),
           fetcher_(member, rt, store, reader_, writer_, pulls), preparer_(member, rt, fetcher_),
-          server_(member, reader_), gatherer_(member, rt, reader_, pulls) {}
+          server_(member, reader_), gatherer_(member, rt, reader_, pulls) {
+        static_assert(detail::offers_peers<Member>);
+    }
     content_exchange(const content_exchange&) = delete;
     content_exchange& operator=(const content_exchange&) = delete;
 
@@ -172,7 +175,7 @@ public:
     void handle(node_id from, const prepare_query& q) { preparer_.handle(from, q); }
     void handle(node_id from, const prepare_answer& a) { preparer_.handle(from, a); }
     bool has_silent_peer() const { return fetcher_.has_silent_peer() || gatherer_.has_silent_peer(); }
-    bool has_peers() const { return !member_.peers().empty(); }
+    bool has_peers() const { return !member_.members().data_peers().empty(); }
     void drained(node_id peer) { server_.drained(peer); }
     /// Call when a bulk connection to or from the peer has ended.
     void interrupted(node_id peer) {

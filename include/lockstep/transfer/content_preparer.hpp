@@ -9,6 +9,7 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/content/plain_files.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/transfer/chunks_ahead.hpp>
 
 #include <algorithm>
@@ -32,14 +33,17 @@ class content_preparer {
 public:
     using id = typename Fetcher::id;
 
-    content_preparer(Member& member, Runtime& rt, Fetcher& fetcher) : member_(member), rt_(rt), fetcher_(fetcher) {}
+    content_preparer(Member& member, Runtime& rt, Fetcher& fetcher) : member_(member), rt_(rt), fetcher_(fetcher) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member>);
+    }
 
     /// Calls `done` once the leader and a majority of each set of voters have stored the content durably. Precondition:
     /// the content is in this node's chunk store.
     id prepare(const shared_bytes& manifest, unique_function<void()> done, const content::file_label& file) {
         const id ticket = fetcher_.next_id();
         preparations_[ticket] = {manifest, file, {}, std::move(done), rt_.now(), rt_.now() + renew_after};
-        for (const node_id peer : member_.peers()) member_.send(peer, prepare_query{ticket, manifest, file});
+        for (const node_id peer : member_.members().data_peers())
+            member_.send(peer, prepare_query{ticket, manifest, file});
         if (preparations_.size() == 1) ask_again_at_ = rt_.now() + ask_again_after;
         member_.turn_soon();
         return ticket;
@@ -56,7 +60,7 @@ public:
             chunks = chunks.subspan(part.size());
             const prepare_query query{first ? prepare_query::ahead_in_order + *first : prepare_query::ahead,
                                       shared_bytes(content::encode(content::build_manifest(part)->what)), file};
-            for (const node_id peer : member_.peers()) member_.send(peer, query, channel::bulk);
+            for (const node_id peer : member_.members().data_peers()) member_.send(peer, query, channel::bulk);
             if (first) *first += part.size();
         }
     }
@@ -216,13 +220,13 @@ private:
     void ask_again() {
         const time_point now = rt_.now();
         ask_again_at_ = now + ask_again_after;
-        const std::set<node_id> peers = member_.peers();
+        const std::set<node_id> peers = member_.members().data_peers();
         std::map<node_id, std::size_t> repeated_bytes;
         for (auto& [ticket, p] : preparations_) {
             const bool renews = p.renew_at <= now;
             if (renews) p.renew_at = now + renew_after;
             for (const node_id peer : peers) {
-                if (p.ready.contains(peer) || now - p.began < 2 * member_.round_trip(peer)) continue;
+                if (p.ready.contains(peer) || now - p.began < 2 * member_.links().round_trip(peer)) continue;
                 if (!renews && repeated_bytes[peer] >= repeated_bytes_max) continue;
                 repeated_bytes[peer] += p.manifest.size();
                 member_.send(peer, prepare_query{ticket, p.manifest, p.file});
@@ -238,8 +242,8 @@ private:
     bool are_enough(std::set<node_id> ready) const {
         ready.insert(member_.id());
         if (member_.relies_on_witness())
-            for (const node_id witness : member_.peers_of(member_kind::witness)) ready.insert(witness);
-        return member_.is_quorum(ready);
+            for (const node_id witness : member_.members().peers_of(member_kind::witness)) ready.insert(witness);
+        return member_.members().is_quorum(ready);
     }
 
     Member& member_;

@@ -3,6 +3,7 @@
 
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <set>
 
@@ -12,7 +13,9 @@ namespace lockstep {
 template <class Member, class Exchange>
 class holdings_server {
 public:
-    holdings_server(Member& member, Exchange& exchange) : member_(member), exchange_(exchange) {}
+    holdings_server(Member& member, Exchange& exchange) : member_(member), exchange_(exchange) {
+        static_assert(detail::offers_peers<Member>);
+    }
 
     /// `done` never runs inside the call.
     void find(const holdings_query& query, unique_function<void(holdings_answer)> done) {

@@ -4,6 +4,7 @@
 #include <lockstep/member/member_options.hpp>
 
 #include <tests/catch.hpp>
+#include <tests/member/idle_member.hpp>
 
 #include <vector>
 
@@ -15,7 +16,7 @@ using namespace std::chrono_literals;
 constexpr node_id the_leader(2);
 
 /// A follower with one undecided command, and the parts of a member that proposal_receipts uses.
-struct follower {
+struct follower : member_doubles::idle_member {
     follower() { box.add(1, shared_bytes::copy_of("command"), now); }
 
     bool resends_after(duration time) {
@@ -24,15 +25,14 @@ struct follower {
     }
 
     static node_id leader() { return the_leader; }
-    static bool is_leader() { return false; }
-    static log_index log_end() { return {}; }
-    static member_options options() { return {}; }
-    static void turn_soon() {}
     log_index applied_index() const { return applied; }
+    follower& log() { return *this; }
+    follower& links() { return *this; }
     const follower& members() const { return *this; }
     const follower& transport() const { return *this; }
     bool reads_configurations(node_id) const { return !has_old_leader; }
     std::size_t queued_bytes(node_id, channel) const { return queued; }
+    using idle_member::send;
     void send(node_id, const member_message& m) { queries.push_back(std::get<log_end_query>(m.body)); }
 
     time_point now{};

@@ -4,6 +4,7 @@
 #include <lockstep/testing/manual_runtime.hpp>
 
 #include <tests/catch.hpp>
+#include <tests/member/idle_member.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -17,7 +18,7 @@ namespace {
 using log_type = storage::memory_log<testing::manual_runtime>;
 
 /// The state of node 2 of three, whose log has five entries of term 1.
-struct survivor {
+struct survivor : member_doubles::idle_member {
     survivor() {
         given.id = node_id(2);
         given.found_anew = "anew";
@@ -53,8 +54,8 @@ struct survivor {
 
     // What the recovery asks of its member.
     const member_options& options() const { return given; }
+    survivor& life() { return *this; }
     void refuse_start(const start_result& why) { outcome = why.text; }
-    static void observe(report::level, const std::string&, report_kind = {}) {}
 
     testing::manual_runtime rt;
     log_type log{rt};

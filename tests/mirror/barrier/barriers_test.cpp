@@ -47,11 +47,12 @@ struct fake_host : fake_mirror {
     static void turn_soon() {}
     node_id leader() const { return leads; }
     bool is_leader() const { return leads == id(); }
-    static std::set<node_id> peers() { return {node_id(2), node_id(3)}; }
+    static std::set<node_id> data_peers() { return {node_id(2), node_id(3)}; }
     static member_kind kind() { return member_kind::data; }
     static std::set<node_id> peers_of(member_kind) { return {}; }
     static duration round_trip(node_id) { return {}; }
     std::set<node_id> reachable() const { return in_reach; }
+    const fake_host& links() const { return *this; }
     const fake_host& members() const { return *this; }
     std::set<node_id> joining() const { return newcomers; }
     void send(node_id to, const envelope_body& m, channel) { sent.emplace_back(to, m); }

@@ -5,6 +5,7 @@
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -22,7 +23,9 @@ class leadership_waits {
 public:
     static constexpr std::size_t waits_max = 1024;
 
-    leadership_waits(const Member& member, const Machine& machine) : member_(member), machine_(machine) {}
+    leadership_waits(const Member& member, const Machine& machine) : member_(member), machine_(machine) {
+        static_assert(detail::offers_core<Member>);
+    }
 
     /// Waits until this node no longer leads in `until_end_of`. Without that term, waits until it leads and has applied
     /// all earlier terms. `done` gets the term that it waited for, perhaps inside this call.

@@ -14,6 +14,7 @@
 
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/machine/applied_machine.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/newer_format.hpp>
 #include <lockstep/member/start/new_cluster.hpp>
@@ -30,7 +31,9 @@ template <class Member, runtime Runtime, class Keeper>
 class machine_opening {
 public:
     machine_opening(Member& member, applied_machine<Member, Runtime>& machine, Keeper& keeper)
-        : member_(member), machine_(machine), keeper_(keeper) {}
+        : member_(member), machine_(machine), keeper_(keeper) {
+        static_assert(detail::offers_life_cycle<Member> && detail::offers_log<Member>);
+    }
 
     /// Also opens the chunk store and the log. Refuses the start, or gives `ready` the arguments of member::start().
     template <bool TakesStores>
@@ -52,7 +55,7 @@ private:
         if (!with_.identity.founding && !found_anew().empty()) {
             start_result why = no_cluster_failure(member_.options().directory);
             if (machine_.is_stored()) why.text += ". The machine finds no backup in store/1 either";
-            return member_.refuse_start(std::move(why));
+            return member_.life().refuse_start(std::move(why));
         }
         with_.snapshot = snapshot_.at;
         with_.configuration = snapshot_.configuration;
@@ -61,7 +64,7 @@ private:
 
     void open_in_memory() {
         if (snapshot_.manifest.empty() && snapshot_.at.index != log_index{})
-            return member_.refuse_start(
+            return member_.life().refuse_start(
                 {errc::unsupported, member_.options().directory + " belongs to a machine on disk, not to one in memory",
                  start_option::directory});
         keeper_.open(snapshot_, write_, [this] {
@@ -70,7 +73,7 @@ private:
                 [](machine_state& state) { return state.create(); },
                 [this](const storage_error& error) {
                     if (!error.code) return finish();
-                    member_.refuse_start({error.code, "the machine cannot be constructed: " + error.detail});
+                    member_.life().refuse_start({error.code, "the machine cannot be constructed: " + error.detail});
                 });
         });
     }
@@ -93,10 +96,12 @@ private:
     }
 
     void refuse_damaged(const storage_error& error) {
-        if (error.code == errc::newer_format) return member_.refuse_start({error.code, newer_format_text(name())});
-        member_.refuse_start({error.code, name() + " cannot be opened (" + error.detail +
-                                              "). If it is damaged, move that directory away: the node then gets the "
-                                              "machine from its log or from another member"});
+        if (error.code == errc::newer_format)
+            return member_.life().refuse_start({error.code, newer_format_text(name())});
+        member_.life().refuse_start(
+            {error.code, name() + " cannot be opened (" + error.detail +
+                             "). If it is damaged, move that directory away: the node then gets the "
+                             "machine from its log or from another member"});
     }
 
     void open_on_disk() {
@@ -113,22 +118,22 @@ private:
     /// A machine that has differed must be gone. A checkpoint of it must not bring it back.
     void heed_verdict(log_index outvoted_at) {
         if (!is_new())
-            return member_.refuse_start(diverged_failure(member_.options(), outvoted_at, with_.verdict.remedy));
+            return member_.life().refuse_start(diverged_failure(member_.options(), outvoted_at, with_.verdict.remedy));
         if (snapshot_.manifest.empty()) return opened();
         snapshot_.manifest = {};
         machine_.run([write = write_, record = snapshot_](machine_state&) { return write(record).error(); },
-                     [this](error_code error) { error ? member_.fail_writing("snapshot", error) : opened(); });
+                     [this](error_code error) { error ? member_.life().fail_writing("snapshot", error) : opened(); });
     }
 
     void opened() {
         if (may_restore() && (is_half_restored() || (is_foreign() && is_alone())))
             return keeper_.open({snapshot_.at, snapshot_.log_base, {}, {}}, write_, [this] { restore(); });
         if (is_half_restored() && found_anew().empty())
-            return member_.refuse_start(
+            return member_.life().refuse_start(
                 {errc::invalid_argument,
                  name() + " is a backup whose restore was interrupted: start with `found_anew` again"});
         if (is_foreign())
-            return member_.refuse_start(
+            return member_.life().refuse_start(
                 {errc::wrong_cluster,
                  name() + " belongs to another cluster, or this node has lost its other files. Move that directory "
                           "away. A backup founds a cluster with `found_anew`, in a directory that has nothing else"});
@@ -159,7 +164,7 @@ private:
         };
         machine_.run(std::move(job), [this, then = std::move(done)](const storage_error& error) {
             if (!error.code) return then();
-            member_.refuse_start({error.code, name() + " cannot be committed (" + error.detail + ")"});
+            member_.life().refuse_start({error.code, name() + " cannot be committed (" + error.detail + ")"});
         });
     }
 
@@ -169,7 +174,7 @@ private:
             return machine_.run([](machine_state& state) { return state.reopen(); },
                                 [this](const storage_error& error) { error.code ? refuse_damaged(error) : finish(); });
         const std::string loss = name() + " has lost the entries after index " + std::to_string(stored_.at.index.value);
-        if (member_.log_has(stored_.at) && member_.log_has(snapshot_.at)) {
+        if (member_.log().had(stored_.at) && member_.log().had(snapshot_.at)) {
             member_.observe(report::level::warning, loss + ": this node applies them again");
             snapshot_ = {stored_.at, {}, {}, stored_.configuration};
             machine_.begin({.at = snapshot_.at, .configuration = snapshot_.configuration}, write_);
@@ -197,7 +202,7 @@ private:
 
     /// The log is open. The member empties it, since it does not hold the new bookmark.
     void restore() {
-        const log_index end = std::max({member_.log_end(), snapshot_.at.index, stored_.at.index});
+        const log_index end = std::max({member_.log().last_index(), snapshot_.at.index, stored_.at.index});
         if (!is_half_restored()) report_loss(end);
         node_identity& self = with_.identity;
         if (!self.founding) self.founding = founding_record{cluster_id{self.disk.bytes}, {{self.node, self.disk}}};

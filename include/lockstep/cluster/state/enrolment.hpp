@@ -8,13 +8,13 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/cluster/state/enrolment_files.hpp>
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/member/changes/grant.hpp>
 #include <lockstep/member/changes/invitations.hpp>
 #include <lockstep/member/member.hpp>
-#include <lockstep/cluster/state/enrolment_files.hpp>
 
 #include <algorithm>
 #include <functional>
@@ -62,21 +62,22 @@ private:
         if (!join_.empty() && !invitation_)
             return refuse(errc::invalid_argument,
                           "expected HOST:PORT/ and 52 letters and digits, as the inviter printed them");
-        if (auto why = check_options(); why.code) return member_.refuse_start(std::move(why));
+        if (auto why = check_options(); why.code) return member_.life().refuse_start(std::move(why));
         if (files_->identity() && !invitation_) return finish(files_->identity()->node);
         if constexpr (member<P>::can_have_keys) {
             if (files_->identity()) return files_->is_copy() ? examine_copy() : examine_established();
             if (files_->held().key) return enrol();
             // The probes have stored a key. A new one would found a cluster without asking anybody.
             if (member_.options().has_names)
-                return member_.refuse_start(
+                return member_.life().refuse_start(
                     {errc::not_found, member_.options().directory + " vanished during the start"});
-            if (auto why = check_addresses(); why.code) return member_.refuse_start(std::move(why));
+            if (auto why = check_addresses(); why.code) return member_.life().refuse_start(std::move(why));
             const key_purpose purpose = invitation_ ? key_purpose::joining : key_purpose::founding;
             work([key = streams_.new_key(), purpose](files_type& files) { return files.create(key, purpose); },
                  [this] { enrol(); });
         } else {
-            member_.refuse_start({errc::unsupported, "a node needs an id, unless its policies have secure streams"});
+            member_.life().refuse_start(
+                {errc::unsupported, "a node needs an id, unless its policies have secure streams"});
         }
     }
 
@@ -93,7 +94,7 @@ private:
         return {errc::invalid_argument, "a new node with a list of founders needs an id", start_option::peers};
     }
 
-    bool can_join() const { return member_.options().reader || !member_.own_address().empty(); }
+    bool can_join() const { return member_.options().reader || !member_.links().own_address().empty(); }
 
     start_result check_addresses() {
         const option_names& names = member_.options().names;
@@ -113,7 +114,7 @@ private:
                                                   "again. To found a cluster instead, remove " +
                                                       member_.options().directory);
         if (!invitation_) return finish(founder);
-        if (auto why = check_addresses(); why.code) return member_.refuse_start(std::move(why));
+        if (auto why = check_addresses(); why.code) return member_.life().refuse_start(std::move(why));
         ask([this](const result<join_answer>& answer) {
             if (answer && answer->verdict == join_verdict::admitted)
                 return store(answer->committed, [this] { finish_as_listed(files_->held().members->value); });
@@ -179,7 +180,8 @@ private:
     }
 
     void ask_as(join_request::sender from, unique_function<void(result<join_answer>)> answered) {
-        const join_request request{invitation_->secret, member_.own_address(), files_->identity().has_value(), from};
+        const join_request request{invitation_->secret, member_.links().own_address(), files_->identity().has_value(),
+                                   from};
         member_.ask_to_join(*invitation_, request,
                             alive_.guard([this, answered = std::move(answered)](result<join_answer> answer) {
                                 const bool lacks_key = answer && answer->verdict == join_verdict::admitted &&
@@ -215,22 +217,22 @@ private:
     void work(std::function<start_result(files_type&)> job, unique_function<void()> done) {
         offload(rt_, lane::files, files_type::job_on(files_, std::move(job)),
                 alive_.guard([this, done = std::move(done)](start_result why) {
-                    if (why.code) member_.refuse_start(std::move(why));
+                    if (why.code) member_.life().refuse_start(std::move(why));
                     else done();
                 }));
     }
 
     void refuse(error_code code, std::string text) {
-        member_.refuse_start({code, std::move(text), start_option::join});
+        member_.life().refuse_start({code, std::move(text), start_option::join});
     }
     void refuse_state(const std::string& why) {
-        member_.refuse_start(needs_new_state(errc::wrong_cluster, why, start_option::join));
+        member_.life().refuse_start(needs_new_state(errc::wrong_cluster, why, start_option::join));
     }
 
     void finish_as_listed(const raft::configuration& members) {
         const node_id id = owner_of(members, key_);
         if (id != no_node) return finish(id);
-        member_.refuse_start(needs_new_state(errc::corrupt, "the stored members do not list this node's key"));
+        member_.life().refuse_start(needs_new_state(errc::corrupt, "the stored members do not list this node's key"));
     }
 
     void finish(node_id id) {

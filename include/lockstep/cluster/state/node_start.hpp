@@ -33,7 +33,7 @@ public:
     template <class Job, class Done>
     void open(Job job, Done done) {
         offload(rt_, lane::files, std::move(job), alive_.guard([this, done](auto opened) {
-            if (opened.failure.code) return member_.refuse_start(std::move(opened.failure));
+            if (opened.failure.code) return member_.life().refuse_start(std::move(opened.failure));
             if (const report& r = opened.copied; !r.text.empty()) member_.observe(r.severity, r.text, r.kind);
             done(std::move(opened));
         }));

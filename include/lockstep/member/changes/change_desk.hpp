@@ -7,6 +7,7 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/changes/grant.hpp>
 #include <lockstep/member/changes/next_move.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/member/roster.hpp>
 #include <lockstep/raft/core.hpp>
@@ -23,7 +24,10 @@ namespace lockstep {
 template <class Member>
 class change_desk {
 public:
-    explicit change_desk(Member& member) : member_(member) {}
+    explicit change_desk(Member& member) : member_(member) {
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member> &&
+                      detail::offers_changes<Member> && detail::offers_monitors<Member>);
+    }
 
     /// Call regularly, and when the configuration has changed.
     void turn(time_point now) {
@@ -36,7 +40,7 @@ public:
         }
         if (now >= links_expected_by_) linked_configuration_ = seen_configuration_;
         if (now >= sample_at_) {
-            recent_commit_ = std::exchange(sampled_commit_, member_.commit_index());
+            recent_commit_ = std::exchange(sampled_commit_, member_.log().commit_index());
             sample_at_ = now + lag_max;
         }
         if (!advance()) return;
@@ -110,9 +114,10 @@ private:
         const std::uint8_t format = request.raises_format() ? shapes_log_format : members_log_format;
         if (has_changed() && present().log_format >= format) return {};
         // A lone voter leads at once, before an older member could tell its format.
-        if (request.raises_format() && has_just_started_ && member_.reachable().size() < present().members.size())
+        if (request.raises_format() && has_just_started_ &&
+            member_.links().reachable().size() < present().members.size())
             return "the members to connect";
-        return member_.members().waits_for_upgrade(member_.reachable(), format);
+        return member_.members().waits_for_upgrade(member_.links().reachable(), format);
     }
 
     bool is_done(const change_request& request) const {
@@ -126,7 +131,7 @@ private:
         if (request.kind != change_request::what::promote) return true;
         if (!present().voters.contains(node)) return false;
         // A voter that has just started with a wiped disk may not have shown it yet.
-        const bool is_there = member_.is_connected(node) && member_.reachable().contains(node);
+        const bool is_there = member_.links().is_connected(node) && member_.links().reachable().contains(node);
         return member_.members().counts(node) && (is_there || request.force);
     }
 
@@ -158,11 +163,11 @@ private:
     }
 
     progress_map progress() const {
-        const auto reachable = member_.reachable();
+        const auto reachable = member_.links().reachable();
         progress_map all;
         for (const auto& [node, record] : present().members) {
             if (record.kind == member_kind::reader && !reachable.contains(node))
-                all[node].silent_for = member_.silence_of(node);
+                all[node].silent_for = member_.links().silence_of(node);
             if (!reachable.contains(node)) continue;
             const raft::progress* const replication = member_.progress_of(node);
             member_progress& p = all[node];
@@ -173,7 +178,7 @@ private:
             if (p.address.empty() && record.address.empty()) p.address = address_in_use(node);
             p.follows = !replication || replication->match >= recent_commit_;
             p.stored = (replication ? replication->match : core().durable_index()) >= core().configuration().index;
-            p.standing = member_.standing_of(node);
+            p.standing = member_.standings().of(node);
             const auto report = reports_.find(node);
             if (report != reports_.end() && report->second.index == core().configuration().index)
                 p.report = report->second;
@@ -268,7 +273,7 @@ private:
         if (!present().members.contains(node)) return " is not a member";
         if (present().is_of_kind(node, member_kind::reader)) return " is a reader";
         if (present().is_of_kind(node, member_kind::witness)) return " is a witness";
-        if (!member_.reachable().contains(node)) return " does not answer";
+        if (!member_.links().reachable().contains(node)) return " does not answer";
         if (!present().voters.contains(node) || !member_.members().proven(node)) return " does not vote";
         return member_.members().reads_configurations(node) ? nullptr : " runs an older program";
     }

@@ -8,6 +8,7 @@
 #include <lockstep/member/changes/grant.hpp>
 #include <lockstep/member/changes/invitations.hpp>
 #include <lockstep/member/member_change.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/member/roster.hpp>
 
@@ -27,13 +28,16 @@ public:
     static constexpr duration raise_patience = std::chrono::seconds(5);
     using answer_handler = unique_function<void(const join_answer&)>;
 
-    explicit inviter(Member& member) : member_(member) {}
+    explicit inviter(Member& member) : member_(member) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_changes<Member> &&
+                      detail::offers_monitors<Member>);
+    }
 
     /// The first invitation with a role raises the log format. Until that has ended, the result is early.
     invite_result invite(const invitation_secret& secret, node_id replaces, duration lifetime, time_point now,
                          newcomer_role role = newcomer_role::member) {
         if (member_.kind() != member_kind::data) return {{}, refusal_of(member_.kind())};
-        if (!member_.core()) return {{}, "this node waits for " + member_.waiting_for(), /*is_early=*/true};
+        if (!member_.core()) return {{}, "this node waits for " + member_.condition().waiting_for(), /*is_early=*/true};
         if (!known().is_keyed()) return {{}, "only a cluster with keys takes invitations"};
         const std::string address = member_.listens() ? known().address_of(member_.id()) : std::string();
         const option_names& names = member_.options().names;

@@ -8,6 +8,7 @@
 #include <lockstep/member/changes/change_desk.hpp>
 #include <lockstep/member/changes/inviter.hpp>
 #include <lockstep/member/changes/open_changes.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/start/start_checks.hpp>
 
 #include <string>
@@ -38,7 +39,9 @@ public:
     /// A leader gives up a transfer after `transfer_timeout` and three round trips.
     member_changes(Member& member, Runtime& rt, group_id group, duration transfer_timeout)
         : member_(member), rt_(rt), group_(group), transfer_timeout_(transfer_timeout), desk_(member),
-          requests_(member), inviter_(member) {}
+          requests_(member), inviter_(member) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_changes<Member>);
+    }
     void stop() noexcept { alive_.end(); }
 
     /// Calls `done` once the change is committed or refused, or after `timeout`. Returns a number for give_up().
@@ -62,7 +65,8 @@ public:
         if (!member_.is_leader()) return rt_.post(alive_.guard(std::move(done)));
         // The last acknowledgement, the order to stand and the election take a round trip each.
         duration longest{};
-        for (const node_id peer : member_.peers()) longest = std::max(longest, member_.round_trip(peer));
+        for (const node_id peer : member_.members().data_peers())
+            longest = std::max(longest, member_.links().round_trip(peer));
         request({.kind = change_request::what::transfer}, transfer_timeout_ + 3 * longest,
                 [done = std::move(done)](const change_result&) { done(); });
     }

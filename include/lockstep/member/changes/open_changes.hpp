@@ -7,6 +7,7 @@
 #include <lockstep/codec/member_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/member_change.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/node_names.hpp>
 
 #include <chrono>
@@ -27,7 +28,9 @@ public:
     static constexpr duration voter_patience = std::chrono::seconds(3);
     using handler = unique_function<void(change_result)>;
 
-    explicit open_changes(Member& member) : member_(member) {}
+    explicit open_changes(Member& member) : member_(member) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_changes<Member>);
+    }
 
     bool empty() const noexcept { return open_.empty(); }
 

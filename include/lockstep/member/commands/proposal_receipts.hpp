@@ -8,6 +8,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -23,16 +24,18 @@ public:
     /// The query or its answer may be lost too.
     static constexpr duration ask_again_after = std::chrono::seconds(1);
 
-    explicit proposal_receipts(Member& member) : member_(member) {}
+    explicit proposal_receipts(Member& member) : member_(member) {
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member>);
+    }
 
     /// Whether each command that was proposed until `time` is applied or lost. If that is not known yet, call again.
     bool are_settled(time_point time, time_point now) {
         if (std::exchange(time_, time) != time) forget();
         const node_id leader = member_.leader();
-        if (member_.is_leader() && !log_end_) log_end_ = member_.log_end();
-        if (log_end_) return leader == no_node || member_.applied_index() >= *log_end_;
+        if (member_.is_leader() && !log_end_) log_end_ = member_.log().last_index();
+        if (log_end_) return leader == no_node || member_.log().applied_index() >= *log_end_;
         if (leader == no_node) return true;
-        if (!can_ask(leader)) return member_.transport().queued_bytes(leader, channel::control) == 0;
+        if (!can_ask(leader)) return member_.links().transport().queued_bytes(leader, channel::control) == 0;
         if (asked_ && now < asked_at_ + ask_again_after) return false;
         asked_ = true;
         asked_at_ = now;
@@ -41,7 +44,7 @@ public:
     }
 
     void handle(node_id from, const log_end_query& query) {
-        const log_index end = member_.is_leader() ? member_.log_end() : log_index{};
+        const log_index end = member_.is_leader() ? member_.log().last_index() : log_index{};
         member_.send(from, member_message{log_end_answer{query.number, end}}, channel::urgent);
     }
     /// The first answer counts, however late it is.

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/policies.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/member/roster.hpp>
@@ -29,7 +30,9 @@ template <class Member, runtime Runtime, log_storage LogStorage>
 class member_recovery {
 public:
     member_recovery(Member& member, Runtime& rt, LogStorage& log, member_records<Runtime>& records)
-        : member_(member), options_(member.options()), rt_(rt), log_(log), records_(records), scan_(log) {}
+        : member_(member), options_(member.options()), rt_(rt), log_(log), records_(records), scan_(log) {
+        static_assert(detail::offers_life_cycle<Member>);
+    }
     void stop() noexcept {
         alive_.end();
         scan_.stop();
@@ -40,7 +43,7 @@ public:
     void open_log(log_position base, unique_function<void()> opened) {
         auto done = [this, base, opened = std::move(opened)](recovered_log recovered, const storage_error& error) {
             if (error.code)
-                return member_.refuse_start(
+                return member_.life().refuse_start(
                     {error.code, "the Raft log cannot be opened: " + storage_error_text(error)});
             recovered_ = std::move(recovered);
             forget_before(recovered_, base);
@@ -90,7 +93,7 @@ public:
         };
         auto store = [this, founders = std::move(founders),
                       adopt = std::move(adopt)](const storage_error& error) mutable {
-            if (error.code) member_.fail_writing_log(error);
+            if (error.code) member_.life().fail_writing_log(error);
             else if (founders) records_.write_founders(*founders, std::move(adopt));
             else adopt();
         };
@@ -113,9 +116,9 @@ private:
     /// A snapshot may hold the wrong state. Without one, the log makes a new state.
     void lift_verdict(log_index outvoted_at) {
         if (with_.verdict.remedy.empty() && with_.snapshot.index != log_index{})
-            return member_.refuse_start(diverged_failure(options_, outvoted_at, {}));
+            return member_.life().refuse_start(diverged_failure(options_, outvoted_at, {}));
         write_verdict(std::nullopt, [this](error_code error) {
-            if (error) member_.refuse_start({error, verdict_path(options_) + ": " + error.message()});
+            if (error) member_.life().refuse_start({error, verdict_path(options_) + ": " + error.message()});
             else scan_log();
         });
     }
@@ -125,7 +128,7 @@ private:
         if (!records_.is_configured() && !with_.see_logged) return scanned();
         auto done = [this](start_result why, std::vector<raft::configuration_at> found) {
             if (!records_.is_configured()) return scanned();  // only the configurations are indispensable
-            if (why.code) return member_.refuse_start(std::move(why));
+            if (why.code) return member_.life().refuse_start(std::move(why));
             logged_ = std::move(found);
             scanned();
         };
@@ -135,11 +138,11 @@ private:
     void scanned() {
         if (!is_leaving_cluster()) return ready_();
         if (const std::string why = refusal_of(describe_cluster().known.own_kind()); !why.empty())
-            return member_.refuse_start(
+            return member_.life().refuse_start(
                 {errc::invalid_argument, why + ", and founds no cluster", start_option::found_anew});
         if (!with_.may_leave) return leave_cluster();
         with_.may_leave(describe_cluster(), alive_.guard([this](start_result why) {
-            if (why.code) member_.refuse_start(std::move(why));
+            if (why.code) member_.life().refuse_start(std::move(why));
             else leave_cluster();
         }));
     }
@@ -148,7 +151,7 @@ private:
     /// the log is written again.
     void give_up_vote() {
         if (lists_only_itself(identity(), with_.files))
-            return member_.refuse_start({errc::corrupt, lost_log_text() + lost_state_advice});
+            return member_.life().refuse_start({errc::corrupt, lost_log_text() + lost_state_advice});
         node_identity changed = identity();
         const disk_id retired = std::exchange(changed.disk, random_id<disk_id>());
         // A rescue may have retired the voting disk just before.
@@ -170,17 +173,18 @@ private:
 
     void leave_cluster() {
         if (is_blank(recovered_) && !with_.is_restored)
-            return member_.refuse_start({errc::corrupt, lost_log_text(), start_option::found_anew});
+            return member_.life().refuse_start({errc::corrupt, lost_log_text(), start_option::found_anew});
         const auto former = former_configurations();
         const bool is_keyed = with_.files.is_keyed() || std::prev(former.end())->second.keyed;
         if (is_keyed && key_.empty())
-            return member_.refuse_start(
+            return member_.life().refuse_start(
                 {errc::unsupported,
                  options_.directory + " belongs to a cluster with keys, which needs secure streams and the file `key`",
                  start_option::found_anew});
         const std::string address = reachable_address(options_);
         if (address.size() > raft::address_bytes_max)
-            return member_.refuse_start({errc::address_invalid, bad_address_text(options_.id), start_option::listen});
+            return member_.life().refuse_start(
+                {errc::address_invalid, bad_address_text(options_.id), start_option::listen});
         records_.configure();
         const peer_address self{options_.id, address, is_keyed ? key_ : public_key{}};
         write_cluster(random_id<cluster_id>(),
@@ -231,7 +235,8 @@ private:
 
     void forced(const storage_error& error) {
         if (error.code)
-            return member_.refuse_start({error.code, "the Raft log cannot be written: " + storage_error_text(error)});
+            return member_.life().refuse_start(
+                {error.code, "the Raft log cannot be written: " + storage_error_text(error)});
         with_.files.members = logged_.back();
         records_.write(logged_.back(), [this] {
             write_cluster(named_cluster(record().cluster, options_.found_anew), [this] {

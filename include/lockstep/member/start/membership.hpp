@@ -94,6 +94,14 @@ public:
     }
     bool is_open() const noexcept { return formation_.has_value(); }
     const roster& known() const noexcept { return known_; }
+    /// Where readers are possible, a node that is no peer gets no more trust than they do. It may just have been one.
+    member_kind kind_of(node_id peer) const {
+        const bool may_read = known_.is_keyed() && known_.newest().log_format >= shapes_log_format;
+        return known_.kind_of(peer).value_or(may_read ? member_kind::reader : member_kind::data);
+    }
+    const std::set<node_id>& peers_of(member_kind kind) const noexcept { return known_.peers_of(kind); }
+    /// The other data members.
+    std::set<node_id> data_peers() const { return peers_of(member_kind::data); }
     /// The peers of all kinds.
     std::set<node_id> peers() const {
         std::set<node_id> nodes;

@@ -5,6 +5,7 @@
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/folder/locks.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/node/locks/lock_service.hpp>
 
 #include <algorithm>
@@ -23,11 +24,13 @@ public:
     static constexpr duration ask_interval = std::chrono::seconds(1);
     static constexpr duration answer_max = std::chrono::seconds(2);  ///< beyond the round trip
 
-    explicit absent_requesters(Member& member) : member_(member) {}
+    explicit absent_requesters(Member& member) : member_(member) {
+        static_assert(detail::offers_log<Member> && detail::offers_peers<Member>);
+    }
 
     void turn(folder::lock_requests all, time_point now) {
         std::erase_if(silent_, [&](const auto& each) {
-            return all.empty() || member_.silence_of(each.first) < now - each.second.asked_at;
+            return all.empty() || member_.links().silence_of(each.first) < now - each.second.asked_at;
         });
         if (now < ask_at_) return;
         ask_at_ = now + ask_interval;
@@ -35,8 +38,9 @@ public:
     }
 
     bool is_away(node_id node, time_point now) const {
-        if (!member_.is_connected(node)) return true;
-        return silent_.contains(node) && now - silent_.at(node).asked_at >= answer_max + member_.round_trip(node);
+        if (!member_.links().is_connected(node)) return true;
+        return silent_.contains(node) &&
+               now - silent_.at(node).asked_at >= answer_max + member_.links().round_trip(node);
     }
 
     /// Call when the holder of `queue` begins its release. Only a long ttl is worth waiting for a sign of life.
@@ -53,7 +57,7 @@ public:
         const folder::lock_requests absent = absent_successors(queue, now);
         for (const folder::lock_request& waiter : absent) {
             silence& known = silent_.try_emplace(waiter.id.session.node, silence{now}).first->second;
-            known.passed_at = std::min(known.passed_at, member_.applied_index());
+            known.passed_at = std::min(known.passed_at, member_.log().applied_index());
         }
         return absent;
     }
@@ -69,7 +73,7 @@ private:
         std::set<node_id> asked{member_.id()};
         for (const folder::lock_request& request : requests) {
             const node_id node = request.id.session.node;
-            if (request.ttl() <= ttl_above || asked.contains(node) || !member_.is_connected(node)) continue;
+            if (request.ttl() <= ttl_above || asked.contains(node) || !member_.links().is_connected(node)) continue;
             asked.insert(node);
             silent_.try_emplace(node, silence{now});
             member_.send(node, synced_query{query_id, {}}, channel::urgent);

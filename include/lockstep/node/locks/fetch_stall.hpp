@@ -34,8 +34,8 @@ public:
         for (const auto& fetch : fetches) progress_.push_back(fetch.arrived);
         for (const transfer_status& one : status.transfers) progress_.push_back(one.done);
         // On a slow link, those numbers stand still for the whole of a large message.
-        for (const node_id peer : disk.member.peers()) {
-            const time_point last_bytes = disk.member.arriving_at(peer, channel::bulk);
+        for (const node_id peer : disk.member.members().data_peers()) {
+            const time_point last_bytes = disk.member.links().arriving_at(peer, channel::bulk);
             progress_.push_back(static_cast<std::uint64_t>(last_bytes.time_since_epoch().count()));
         }
         // This node does not see how far its own large edits have got.

@@ -11,6 +11,7 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/member/member_change.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/mirror/barrier/left_out.hpp>
 #include <lockstep/node/locks/absent_requesters.hpp>
 #include <lockstep/node/locks/edit_window.hpp>
@@ -39,7 +40,10 @@ public:
     static constexpr duration rewrite_max = std::chrono::milliseconds(500);
 
     lock_calls(Member& member, Runtime& rt, const Disk& disk, Session& session, const folder::tree& committed)
-        : member_(member), rt_(rt), disk_(disk), session_(session), committed_(committed) {}
+        : member_(member), rt_(rt), disk_(disk), session_(session), committed_(committed) {
+        static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> &&
+                      detail::offers_peers<Member> && detail::offers_changes<Member>);
+    }
     /// No listener is called afterwards.
     void stop() noexcept { alive_.end(); }
 
@@ -49,7 +53,7 @@ public:
         is_stopping_ = true;
         bool has_proposed = false;
         for (auto& [number, c] : calls_) {
-            if (c.at >= stage::held || member_.stopped()) continue;
+            if (c.at >= stage::held || member_.life().stopped()) continue;
             has_proposed = has_proposed || c.request != entry_id{};
             fail_as_stopped(c);
         }
@@ -378,7 +382,7 @@ private:
             const node_id node = holder.id.session.node;
             if (holder.renewed <= told || !is_current(holder.id.session)) return;
             noted_up_to_ = std::max(noted_up_to_, holder.renewed);
-            if (node != member_.id() && member_.is_connected(node))
+            if (node != member_.id() && member_.links().is_connected(node))
                 member_.send(node, renewal_note(holder.id, committed_.session(node)->last), channel::urgent);
         });
     }
@@ -416,8 +420,8 @@ private:
         sometimes(probe::lock_expiry_proposed);
         const node_id node = holder.id.session.node;
         // A node falls silent after its last renewal, so it has not been silent for the whole ttl.
-        const bool is_away =
-            node != member_.id() && (!member_.is_connected(node) || member_.silence_of(node) >= holder.ttl() / 2);
+        const bool is_away = node != member_.id() && (!member_.links().is_connected(node) ||
+                                                      member_.links().silence_of(node) >= holder.ttl() / 2);
         pass_over_absent(queue);
         for (folder::command& command : expiry_.expire(queue, is_away)) session_.submit(numbered(std::move(command)));
     }

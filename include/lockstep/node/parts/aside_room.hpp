@@ -5,6 +5,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/mirror/displaced/delete_aside.hpp>
 #include <lockstep/node/options.hpp>
 
@@ -25,7 +26,9 @@ template <class Member, runtime Runtime, file_system FileSystem, class Condition
 class aside_room {
 public:
     aside_room(Member& member, Runtime& rt, FileSystem& fs, const Condition& node)
-        : member_(member), rt_(rt), fs_(fs), node_(node) {}
+        : member_(member), rt_(rt), fs_(fs), node_(node) {
+        static_assert(detail::offers_life_cycle<Member> && detail::offers_storage<Member>);
+    }
 
     /// Call in each turn of a reader whose state is open.
     void turn(const sync::root_location& root) {
@@ -73,7 +76,7 @@ private:
         if (node_.recovery.error() == errc::no_space) lack.in_volumes[""].push_back(0);
         if (store_full_since_ != never) lack.in_state = sizes_for_store();
         // A file is also refused if its record does not fit into the journal.
-        if (member_.waits_for_room() || !lack.in_volumes.empty()) lack.in_state.push_back(0);
+        if (member_.records().waits_for_room() || !lack.in_volumes.empty()) lack.in_state.push_back(0);
         return lack;
     }
 
@@ -111,7 +114,7 @@ private:
     }
 
     void tell(const sync::deleted_aside& deleted) {
-        if (deleted.files == 0 || member_.stopped()) return;
+        if (deleted.files == 0 || member_.life().stopped()) return;
         const std::string which = deleted.files == 1
                                       ? "oldest file that was aside, " + deleted.oldest
                                       : std::to_string(deleted.files) + " oldest files that were aside, from " +

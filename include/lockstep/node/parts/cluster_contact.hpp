@@ -5,6 +5,7 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/time.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -16,7 +17,9 @@ namespace lockstep {
 template <class Member, class Runtime, class FileSystem>
 class cluster_contact {
 public:
-    cluster_contact(Member& self, Runtime& rt, FileSystem& fs) : member_(self), rt_(rt), fs_(fs) {}
+    cluster_contact(Member& self, Runtime& rt, FileSystem& fs) : member_(self), rt_(rt), fs_(fs) {
+        static_assert(detail::offers_core<Member>);
+    }
 
     bool is_in_touch() {
         if (has_slept()) fall_behind();

@@ -5,6 +5,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/mirror/edits/proposed_edits.hpp>
 #include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/recovery/seen_versions.hpp>
@@ -27,7 +28,9 @@ class folder_recovery {
 public:
     folder_recovery(Member& member, Runtime& rt, FileSystem& fs, duration retry_after,
                     unique_function<void(sync::recovered_disk)> recovered)
-        : member_(member), rt_(rt), fs_(fs), retry_after_(retry_after), recovered_(std::move(recovered)) {}
+        : member_(member), rt_(rt), fs_(fs), retry_after_(retry_after), recovered_(std::move(recovered)) {
+        static_assert(detail::offers_life_cycle<Member>);
+    }
 
     /// Sets the input of recovery. `recorded` is the replayed journal. `proposed` lists edits that earlier runs
     /// proposed, but whose results are not in the journal.
@@ -122,7 +125,7 @@ private:
         sync::recovered_disk& recovered = made.recovered;
         const error_code why = recovered.root_error;
         if (recovered.final && why != errc::halted)
-            return member_.fail("writing to " + made.path + " failed, this node stops (" + why.message() + ")");
+            return member_.life().fail("writing to " + made.path + " failed, this node stops (" + why.message() + ")");
         if (why) {
             const bool is_new = std::exchange(error_, why) != why;
             failed_path_ = std::move(made.path);

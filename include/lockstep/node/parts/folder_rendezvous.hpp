@@ -46,7 +46,9 @@ public:
             tell(std::move(outcome));
         });
         if (auto wrong = check_rendezvous_options(options_, &member<P>::is_address); !wrong.empty())
-            return rt_.post(alive_.guard([this, wrong] { member_.refuse_start({errc::invalid_argument, wrong}); }));
+            return rt_.post(alive_.guard([this, wrong] {
+                member_.life().refuse_start({errc::invalid_argument, wrong});
+            }));
         if constexpr (member<P>::can_have_keys)
             if (!own_.names.empty() && options_.found_anew.empty()) return examine(std::move(enrol));
         enrol();
@@ -96,7 +98,7 @@ private:
                           [this](const report& r) { member_.observe(r.severity, r.text); });
         const result<> up = newcomer_->begin(options_.listen, [this](const auto& members) { met(members); });
         if (up) return turn_while_waiting();
-        member_.refuse_start(
+        member_.life().refuse_start(
             {up.error(), "cannot listen on " + options_.listen + ": " + up.error().message(), start_option::listen});
     }
 
@@ -121,19 +123,19 @@ private:
     }
 
     void serve() {
-        if ((own_.secret.empty() && own_.reader_secret.empty()) || !member_.files().is_keyed()) return;
+        if ((own_.secret.empty() && own_.reader_secret.empty()) || !member_.records().files().is_keyed()) return;
         member_.changes().on_probe(
             [this](const public_key& key, const shared_bytes& bytes, unique_function<void(shared_bytes)> send) {
                 rendezvous::answer_probe(member_, own_, key, bytes, std::move(send));
             });
-        if (!own_.names.empty() && !member_.stopped()) finder_.emplace(member_, rt_, streams_, own_).watch();
+        if (!own_.names.empty() && !member_.life().stopped()) finder_.emplace(member_, rt_, streams_, own_).watch();
     }
 
     /// Runs `job` outside the event loop, and then `done` unless the job refuses the start.
     void work(std::function<start_result(files_type&)> job, unique_function<void()> done) {
         offload(rt_, lane::files, files_type::job_on(files_, std::move(job)),
                 alive_.guard([this, done = std::move(done)](start_result why) {
-                    if (why.code) member_.refuse_start(std::move(why));
+                    if (why.code) member_.life().refuse_start(std::move(why));
                     else done();
                 }));
     }
@@ -146,7 +148,7 @@ private:
     const rendezvous::settings own_{.names = rendezvous::full_names(options_.cluster, options_.listen),
                                     .secret = options_.secret,
                                     .reader_secret = options_.reader_secret,
-                                    .advertise = member_.own_address(),
+                                    .advertise = member_.links().own_address(),
                                     .is_reader = options_.reader,
                                     .may_found = options_.may_found};
     std::shared_ptr<files_type> files_;  ///< the event loop reads it only between jobs

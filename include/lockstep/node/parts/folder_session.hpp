@@ -12,6 +12,7 @@
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/folder_codec/command.hpp>
 #include <lockstep/member/commands/outbox.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/node/parts/commit_timer.hpp>
 
 #include <algorithm>
@@ -46,7 +47,10 @@ public:
     /// `committed` must outlive this object.
     folder_session(Member& member, Runtime& rt, FileSystem& fs, const folder::tree& committed,
                    const folder_session_options& options)
-        : member_(member), rt_(rt), fs_(fs), committed_(committed), options_(options), outbox_(options.resend_after) {}
+        : member_(member), rt_(rt), fs_(fs), committed_(committed), options_(options), outbox_(options.resend_after) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_storage<Member> &&
+                      detail::offers_changes<Member>);
+    }
 
     /// The id of the session. Its number is 0 until the session is proposed.
     session_id id() const noexcept { return id_; }
@@ -146,7 +150,7 @@ private:
     void choose_number() {
         logged_sessions_.clear();
         member_.worked();
-        node_identity identity = member_.identity();
+        node_identity identity = member_.records().identity();
         const auto seen = committed_.session(member_.id());
         std::uint64_t last = std::max(identity.session, seen ? seen->number : 0);
         // After a wipe or a rollback of the state, the session numbers of earlier runs are unknown. Their commands may

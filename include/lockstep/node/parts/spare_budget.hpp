@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/member/member_change.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/node/status.hpp>
@@ -16,7 +17,10 @@ namespace lockstep {
 template <class Member>
 class spare_budget {
 public:
-    spare_budget(Member& member, const node_options& options) : member_(member), options_(options) {}
+    spare_budget(Member& member, const node_options& options) : member_(member), options_(options) {
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member> &&
+                      detail::offers_changes<Member>);
+    }
 
     /// Call once the state is open. Returns the budget, in the form of node_options::spare_max.
     std::optional<std::uint64_t> open(bool state_has_budget) {
@@ -29,7 +33,8 @@ public:
         if (is_asking_ || !wants_format() || !member_.members().all_peers_read(shapes_log_format)) return;
         if (!member_.may_store_configurations()) return;
         // A leader takes no configuration before an entry of its term is committed.
-        if (member_.leader() == no_node || member_.core()->term_at(member_.commit_index()) != member_.current_term())
+        if (member_.leader() == no_node ||
+            member_.core()->term_at(member_.log().commit_index()) != member_.current_term())
             return;
         is_asking_ = true;
         member_.changes().raise_format(request_timeout, [this](const change_result&) { is_asking_ = false; });
@@ -72,13 +77,14 @@ private:
     bool wants_format() const {
         if (!Member::can_change_members || bytes_ == all_spares || options_.log_format < shapes_log_format)
             return false;
-        if (member_.changes().has_raised_format() || member_.peers_of(member_kind::data).empty()) return false;
+        if (member_.changes().has_raised_format() || member_.members().peers_of(member_kind::data).empty())
+            return false;
         return bytes_.has_value() || member_.members().is_founder();
     }
 
     /// Includes members that are away. Nobody has asked to shut them out, and no spare goes before the voters are back.
     std::set<node_id> older_peers() const {
-        std::set<node_id> older = member_.peers();
+        std::set<node_id> older = member_.members().data_peers();
         std::erase_if(older, [this](node_id peer) { return member_.members().reads(peer, shapes_log_format); });
         return older;
     }
@@ -100,9 +106,9 @@ private:
     std::string advice(const spares::status& kept) const {
         const std::string& option = options_.names.spare_max;
         if (member_.kind() == member_kind::witness) return {};
-        if (member_.kind() == member_kind::reader && member_.peers().size() == 1)
+        if (member_.kind() == member_kind::reader && member_.members().data_peers().size() == 1)
             return "beside a single data member, a reader stores each file twice";
-        if (member_.peers().empty())
+        if (member_.members().data_peers().empty())
             return "a single node stores each file twice: a second node ends this" +
                    (bytes_ == all_spares ? ", with " + option : "");
         if (wants_format() && !older_peers().empty()) return upgrade_text();

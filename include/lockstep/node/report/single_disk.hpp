@@ -4,6 +4,7 @@
 #pragma once
 
 #include <lockstep/concepts/observer.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/node/report/peer_disks.hpp>
 #include <lockstep/raft/configuration.hpp>
 
@@ -19,12 +20,13 @@ public:
     /// `member` is a lockstep::member whose core runs. Call in each of its turns.
     template <class Member>
     void turn(Member& member, const peer_disks& disks) {
+        static_assert(detail::offers_log<Member> && detail::offers_peers<Member>);
         const raft::configuration& c = member.members().known().newest();
         const bool has_shape = c.has_voting_witness() && c.count(member_kind::data, c.voters) <= 2;
         const bool relies = has_shape && member.relies_on_witness();
-        if (relies || relied_) doubtful_to_ = member.log_end();
+        if (relies || relied_) doubtful_to_ = member.log().last_index();
         relied_ = relies;
-        doubtful_to_ = std::min(doubtful_to_, member.log_end());
+        doubtful_to_ = std::min(doubtful_to_, member.log().last_index());
         const auto has_all = [&](const auto& voter) {
             return !c.is_of_kind(voter.first, member_kind::data) || disks.synced(voter.first) >= doubtful_to_;
         };

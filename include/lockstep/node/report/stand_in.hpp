@@ -5,6 +5,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/node/report/awaited_role.hpp>
 
 #include <cstdint>
@@ -17,12 +18,15 @@ namespace lockstep {
 template <class Member, class Condition>
 class stand_in {
 public:
-    stand_in(Member& member, const Condition& node) : member_(member), node_(node) {}
+    stand_in(Member& member, const Condition& node) : member_(member), node_(node) {
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member> &&
+                      detail::offers_storage<Member>);
+    }
 
     /// Call in each turn of the member.
     void turn() {
         if (!node_.works()) {
-            needed_ = member_.applied_index();  // a start has its own read barrier
+            needed_ = member_.log().applied_index();  // a start has its own read barrier
         } else if (!is_reader() && is_out_of_touch()) {
             stage_ = stage::doubtful;
             question_.begin_anew();
@@ -43,8 +47,8 @@ public:
         if (node_.mirror() && !node_.mirror()->tracker().held().empty()) return "the files that are missing here";
         if (!is_reader() && node_.tree.spares().damaged().count != 0) return "the repair of its damaged files";
         if (stage_ != stage::current) return "the edits that it has missed";
-        return awaited_role(member_.core()->committed_configuration().value, member_.id(), member_.identity().disk,
-                            node_.options.cluster.size());
+        return awaited_role(member_.core()->committed_configuration().value, member_.id(),
+                            member_.records().identity().disk, node_.options.cluster.size());
     }
 
 private:

@@ -4,6 +4,7 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/concepts/watcher.hpp>
 #include <lockstep/folder/locks.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/node/report/peer_disks.hpp>
 #include <lockstep/node/status.hpp>
 #include <lockstep/raft/core.hpp>
@@ -20,19 +21,20 @@ inline std::string role_text(const raft::core* core) {
 
 template <class Member>
 peer_status status_of_peer(const Member& member, const peer_address& peer, const peer_disks& disks, time_point now) {
-    const auto& transport = member.transport();
+    static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_monitors<Member>);
+    const auto& transport = member.links().transport();
     peer_status s;
     s.id = peer.node;
-    s.kind = member.kind_of(peer.node);
+    s.kind = member.members().kind_of(peer.node);
     s.address = peer.address;
     s.connected = transport.is_connected(peer.node, channel::control);
     s.queued_bytes =
         transport.queued_bytes(peer.node, channel::control) + transport.queued_bytes(peer.node, channel::bulk);
     s.counts = member.members().counts(peer.node);
-    s.lost_entries = member.lost_entries(peer.node);
-    s.silent = member.silence_of(peer.node);
-    s.why_unreachable = member.why_unreachable(peer.node);
-    s.round_trip = member.round_trip(peer.node);
+    s.lost_entries = member.divergence().lost_entries(peer.node);
+    s.silent = member.links().silence_of(peer.node);
+    s.why_unreachable = member.condition().why_unreachable(peer.node);
+    s.round_trip = member.links().round_trip(peer.node);
     s.synced = disks.synced(peer.node).value_or(log_index{});
     s.behind = disks.behind(peer.node, now);
     s.unwritable = disks.unwritable(peer.node);
@@ -44,23 +46,25 @@ peer_status status_of_peer(const Member& member, const peer_address& peer, const
 
 template <class Member>
 node_status status_of_member(const Member& member, const peer_disks& disks, time_point now) {
+    static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member> &&
+                  detail::offers_monitors<Member>);
     node_status s;
     s.id = member.id();
     s.kind = member.kind();
     s.role = role_text(member.core());
     if (member.core()) s.term = member.core()->current_term();
     s.leader = member.leader();
-    s.commit = member.commit_index();
-    s.applied = member.applied_index();
+    s.commit = member.log().commit_index();
+    s.applied = member.log().applied_index();
     s.members = member.status_of_members();
     for (const auto& peer : member.members().known().peers())
         s.peers.push_back(status_of_peer(member, peer, disks, now));
-    const transport_counters net = member.transport().counters();
+    const transport_counters net = member.links().transport().counters();
     s.bytes_sent = net.bytes_sent;
     s.bytes_received = net.bytes_received;
-    s.malformed_frames = member.malformed_frames();
-    s.log_bytes = member.log_bytes();
-    s.log_sync_durations = member.log_sync_durations();
+    s.malformed_frames = member.links().malformed_frames();
+    s.log_bytes = member.log().bytes();
+    s.log_sync_durations = member.log().sync_durations();
     return s;
 }
 

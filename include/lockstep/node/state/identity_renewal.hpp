@@ -8,6 +8,7 @@
 #include <lockstep/base/result.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/member/member_concepts.hpp>
 
 #include <chrono>
 #include <memory>
@@ -20,7 +21,9 @@ namespace lockstep {
 template <class Member, runtime Runtime, class State>
 class identity_renewal {
 public:
-    identity_renewal(Member& member, Runtime& rt) : member_(member), rt_(rt) {}
+    identity_renewal(Member& member, Runtime& rt) : member_(member), rt_(rt) {
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_storage<Member>);
+    }
 
     /// Call when replication starts. The node has just written its identity file to open a session, so the first
     /// renewal is skipped.
@@ -30,21 +33,22 @@ public:
     }
 
     void turn(time_point now) {
-        if (!state_ || renew_at_ > now || member_.is_writing_identity() || !has_moved_on()) return;
+        if (!state_ || renew_at_ > now || member_.records().is_writing_identity() || !has_moved_on()) return;
         const bool is_first = renew_at_ == time_point{};
         renew_at_ = now + interval;
         renewed_ = promised();
         if (is_first) return;
         ++writes_;
         offload(
-            rt_, lane::files, [state = state_, identity = member_.identity()] { return state->renew(identity); },
+            rt_, lane::files,
+            [state = state_, identity = member_.records().identity()] { return state->renew(identity); },
             alive_.guard([this](const result<>&) { --writes_; }));
     }
 
     /// Replaces the identity file a last time, if needed. Call when the node stops without an error. Blocking.
     void finish() {
-        if (state_ && writes_ == 0 && !member_.is_writing_identity() && has_moved_on())
-            (void)state_->renew(member_.identity());
+        if (state_ && writes_ == 0 && !member_.records().is_writing_identity() && has_moved_on())
+            (void)state_->renew(member_.records().identity());
     }
 
 private:
@@ -52,7 +56,7 @@ private:
 
     /// The current term and last log index. If either changes, earlier backups may lack a vote or an acknowledged log
     /// entry.
-    std::pair<term, log_index> promised() const { return {member_.core()->current_term(), member_.log_end()}; }
+    std::pair<term, log_index> promised() const { return {member_.core()->current_term(), member_.log().last_index()}; }
     bool has_moved_on() const { return promised() != renewed_; }
 
     Member& member_;

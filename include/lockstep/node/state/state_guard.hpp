@@ -6,6 +6,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/cluster/state/rescued_state.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/node/state/state_directory.hpp>
 
 #include <memory>
@@ -26,7 +27,10 @@ class state_guard {
 
 public:
     state_guard(Member& member, const Tree& tree, Runtime& rt, FileSystem& fs, const node_options& options)
-        : member_(member), tree_(tree), rt_(rt), fs_(fs), options_(options) {}
+        : member_(member), tree_(tree), rt_(rt), fs_(fs), options_(options) {
+        static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> && detail::offers_log<Member> &&
+                      detail::offers_peers<Member> && detail::offers_storage<Member>);
+    }
 
     /// Call once the log and the chunk store are open.
     void begin(std::shared_ptr<state_type> state) {
@@ -113,7 +117,7 @@ private:
                 checks_log_ = false;
                 // A log_storage of another kind has no segments.
                 if (!now || (now->empty() && segments_.empty())) return;
-                compare(log_directory_name, segments_, *now, total_size(*now) < member_.log_bytes());
+                compare(log_directory_name, segments_, *now, total_size(*now) < member_.log().bytes());
             }));
     }
 
@@ -135,7 +139,7 @@ private:
 
     void fail(harm found) {
         harm_ = std::move(found);
-        member_.fail(explain(*harm_));
+        member_.life().fail(explain(*harm_));
     }
 
     /// Finds harm since the last check, which may be why a write has failed. Jobs may still run, so this looks only for
@@ -154,7 +158,7 @@ private:
 
     member_files newest_files() const {
         if (!member_.core()) return state_->files();
-        member_files files = member_.files();
+        member_files files = member_.records().files();
         const raft::configuration_at& newest = member_.members().known().committed();
         if (newest.index != log_index{}) files.members = newest;
         return files;
@@ -164,12 +168,12 @@ private:
         auto home = state_->locks().make_home_again();
         if (!home) return home.error();
         const bool keeps_log = found.spares_log || segments_.empty();
-        return rescue_state(fs_, *home, member_.identity(), newest_files(), *journal_,
+        return rescue_state(fs_, *home, member_.records().identity(), newest_files(), *journal_,
                             keeps_log ? &segments_ : nullptr);
     }
 
     std::string explain(const harm& found) const {
-        const node_identity& identity = member_.identity();
+        const node_identity& identity = member_.records().identity();
         const bool starts_over = !found.spares_log && identity.founding && lists_only_itself(identity, newest_files());
         const auto& locks = state_->locks();
         return "another program removed or replaced " + locks.state_path() + "/" + found.path + ": this node stops. " +
