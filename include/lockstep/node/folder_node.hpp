@@ -4,9 +4,7 @@
 //   watcher ──► hints ──► folder_mirror ──► folder_session ──► member
 #pragma once
 
-#include <lockstep/cluster/state/node_start.hpp>
 #include <lockstep/folder_snapshot/replicated_tree.hpp>
-#include <lockstep/member/former_members.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/mirror/barrier/barriers.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
@@ -16,18 +14,15 @@
 #include <lockstep/node/parts/folder_options.hpp>
 #include <lockstep/node/parts/folder_readiness.hpp>
 #include <lockstep/node/parts/folder_recovery.hpp>
-#include <lockstep/node/parts/folder_rendezvous.hpp>
 #include <lockstep/node/parts/folder_session.hpp>
+#include <lockstep/node/parts/folder_start.hpp>
 #include <lockstep/node/parts/spare_budget.hpp>
 #include <lockstep/node/parts/spared_directory.hpp>
-#include <lockstep/node/report/conflict_copies.hpp>
 #include <lockstep/node/report/folder_change_feed.hpp>
+#include <lockstep/node/report/folder_reporter.hpp>
 #include <lockstep/node/report/node_condition.hpp>
 #include <lockstep/node/report/path_explainer.hpp>
 #include <lockstep/node/report/purge_reach.hpp>
-#include <lockstep/node/report/single_disk.hpp>
-#include <lockstep/node/report/stand_in.hpp>
-#include <lockstep/node/report/status_board.hpp>
 #include <lockstep/node/report/status_parts.hpp>
 #include <lockstep/node/report/unsent_files.hpp>
 #include <lockstep/node/state/control_keeper.hpp>
@@ -61,7 +56,7 @@ class folder_node {
 public:
     folder_node(node_options options, runtime_type& rt, file_system_type& fs, typename P::byte_streams& streams,
                 typename P::kernel_events& kernel, typename P::observer& observer)
-        : options_(std::move(options)), rt_(rt), fs_(fs), streams_(streams), observer_(observer),
+        : options_(std::move(options)), rt_(rt), fs_(fs), observer_(observer),
           member_(member_options_of(options_), rt, fs, streams, observer, callbacks_for_member()),
           tree_(member_, rt, fs, tree_options_of(options_), spared_, callbacks_for_tree()),
           watcher_(rt, fs, kernel, options_.watcher), session_(member_, rt, fs, tree_.committed(),
@@ -71,7 +66,7 @@ public:
                                                                 .stamps = options_.history.enabled}),
           recovery_(member_, rt, fs, options_.retry_after,
                     [this](sync::recovered_disk recovered) { start_mirror(std::move(recovered)); }),
-          renewal_(member_, rt), start_(member_, rt, fs, streams) {}
+          renewal_(member_, rt), start_(member_, tree_, rt, fs, streams, options_) {}
     folder_node(const folder_node&) = delete;
     folder_node& operator=(const folder_node&) = delete;
     ~folder_node() { stop(); }
@@ -79,11 +74,7 @@ public:
     /// Opens the state directory, the Raft log and the listening port. Calls `started` once; after an error, nothing is
     /// left running. Replication starts automatically once the cluster has a leader.
     void start(unique_function<void(start_result)> started) {
-        rendezvous_.start(std::move(started), [this] {
-            auto check = [&fs = fs_, options = options_] { return state_locks(fs, options).check(); };
-            start_.identify(options_.join, std::move(check),
-                            [this](const state_request& request) { open_state(request); });
-        });
+        start_.identify(std::move(started), [this](const state_request& request) { open_state(request); });
     }
     /// Valid once the node has started.
     node_id id() const noexcept { return options_.id; }
@@ -102,9 +93,7 @@ public:
         barriers_.stop();
         locks_.stop();
         explainer_.stop();
-        rendezvous_.stop();
         start_.stop();
-        former_members_.reset();
         if (has_mirror()) mirror_->stop();
         watcher_.stop();
         member_.stop();
@@ -194,43 +183,22 @@ public:
     /// Call it about once a second, since the durations in the status are measured from these calls.
     void ask_peers() {
         if (!member_.core()) return;
-        stand_in_.check();
-        peer_disks_.ask(member_.members().known().peers(), member_.log().commit_index(), rt_.now(),
-                        [this](node_id to, const synced_query& query) { member_.send(to, query, channel::urgent); });
-        peer_disks_.answered(
-            options_.id, {peer_disks::progress_query, condition_.synced_index(), condition_.blocked_by()}, rt_.now());
-        if (const auto note = board_.is_due(rt_.now()) ? board_.update(status(), rt_.now()) : std::nullopt)
-            for (const node_id peer : member_.members().peers()) member_.send(peer, *note, channel::urgent);
+        reporter_.ask_peers();
+        if (reporter_.is_note_due()) reporter_.send_note(status());
     }
 
     node_status status() const {
-        node_status s = status_of_member(member_, peer_disks_, rt_.now());
-        s.set_state(condition_.state());
-        s.waiting_for = condition_.waiting_for();
-        s.synced = condition_.synced_index();
-        if (s.works() && s.synced < missed_up_to_ && rt_.now() < ready_by_) {
-            s.set_state(node_state::starting);
-            s.waiting_for = "the edits that it has missed to be written";
-        }
-        s.stand_in_waits_for = stand_in_.waits_for();
-        s.behind = peer_disks_.behind(options_.id, rt_.now());
-        s.blocked = peer_disks_.blocked(options_.id, rt_.now());
-        s.on_one_disk = single_disk_.holds_edits();
-        if (s.on_one_disk) s.members.may_fail = std::min(s.members.may_fail, 0);
-        s.commands = commands_;
-        s.conflicts = conflicts_;
-        s.leader_changes = leader_changes_;
+        node_status s = reporter_.status();
         s.commit_durations = session_.commit_durations();
         fill_status(s, tree_);
         fill_status(s, watcher_.counters());
-        conflict_copies_.fill(s, committed(), fs_.clock_ns());
         barriers_.fill(s);
-        rendezvous_.fill(s);
+        start_.fill(s);
         if (has_mirror()) mirror_->fill(s);
         budget_.fill(s, tree_.spares().status());
         s.damaged = tree_.spares().damaged();
         s.damages_found = tree_.spares().damage_found();
-        board_.fill(s, rt_.now());
+        reporter_.add_notes(s);
         return s;
     }
 
@@ -259,8 +227,6 @@ public:
     }
 
 private:
-    /// A node counts as starting until its directory has the edits that it has missed, but no longer than this.
-    static constexpr duration first_writes_max = std::chrono::seconds(2);
     /// How long hand_over() waits for paced saves to be committed.
     static constexpr duration last_saves_max = std::chrono::seconds(5);
     /// How long hand_over() lets the withdrawal of waiters travel.
@@ -299,7 +265,7 @@ private:
         callbacks.peer_interrupted = [this](node_id peer) { tree_.exchange().interrupted(peer); };
         callbacks.leader_elected = [this] {
             sometimes(probe::election_while_change_undecided, has_mirror() && !mirror_->tracker().proposals().empty());
-            ++leader_changes_;
+            reporter_.leader_elected();
             session_.leader_elected();
             member_.turn_soon();
         };
@@ -339,7 +305,7 @@ private:
     folder_mirror_callbacks callbacks_for_mirror() {
         folder_mirror_callbacks callbacks;
         callbacks.submit = [this](const folder::command& command) {
-            board_.names().see(command);
+            reporter_.submitted(command);
             session_.submit(command);
         };
         callbacks.read_content = [this](log_index index, const content::chunk_ref& content, auto done) {
@@ -376,8 +342,7 @@ private:
     void open_state(const state_request& request) {
         options_.id = request.id;
         barriers_.number_from(request.run);
-        start_.open([&fs = fs_, options = options_, request] { return state_type::open(fs, options, request); },
-                    [this](typename state_type::opened opened) { state_opened(std::move(opened)); });
+        start_.open_state(request, [this](typename state_type::opened opened) { state_opened(std::move(opened)); });
     }
 
     void state_opened(typename state_type::opened opened) {
@@ -387,31 +352,13 @@ private:
         recovery_.open(directory_, std::move(opened.disk), std::move(opened.proposed));
         for (std::string& text : opened.warnings) observe(report::level::warning, std::move(text));
         member_start with = opened.start();
-        with.has_files = true;
         with.see_logged = [this](const shared_bytes& command) { session_.see_logged(command); };
-        if (!options_.found_anew_unasked)
-            with.may_leave = [this](former_cluster former, unique_function<void(start_result)> done) {
-                former_members_.emplace(member_.options(), std::move(former), rt_, streams_).ask(std::move(done));
-            };
-        tree_.open(opened.snapshot, opened.writer(),
-                   [this, with = std::move(with)]() mutable { recall_commits(std::move(with)); });
-    }
-
-    void recall_commits(member_start with) {
-        const bool is_raised = with.files.members && with.files.members->value.log_format >= shapes_log_format;
-        if (!with.identity.founding || (!is_raised && options_.spare_max == all_spares))
-            return join_cluster(std::move(with));
-        const cluster_id cluster = with.identity.founding->cluster;
-        tree_.recall(cluster, [this, start = std::move(with)](log_position last) mutable {
-            start.committed = last;
-            join_cluster(std::move(start));
-        });
+        start_.open_tree(opened, std::move(with), [this](member_start ready) { join_cluster(std::move(ready)); });
     }
 
     void join_cluster(member_start with) {
         LOCKSTEP_ASSERT(phase_ == folder_phase::starting && directory_);
-        conflict_copies_.find_in(committed());
-        conflict_copies_.start(member_.log().last_index());
+        reporter_.log_opened();
         recovery_.log_ends_at(member_.log().last_index());
         watcher_callbacks watch;
         watch.hints = alive_.guard([this](const std::vector<hint>& hints) {
@@ -448,8 +395,7 @@ private:
 
     void begin_work(folder_phase phase) {
         phase_ = phase;
-        missed_up_to_ = member_.log().applied_index();
-        ready_by_ = rt_.now() + first_writes_max;
+        reporter_.work_begun();
         renewal_.begin(directory_);
         guard_.check_now();  // recovery has replaced the journal, which the guard keeps open
         if (node_identity identity = member_.records().identity(); std::exchange(identity.unmatched, false))
@@ -485,13 +431,8 @@ private:
         recovery_.before(command, committed());
         const folder::outcome outcome = tree_.apply(index, command);
         recovery_.after(index, command, outcome);
-        const bool is_new = !conflict_copies_.is_replayed(index);
-        if (is_new) ++commands_;
-        board_.names().see(command);
         if (feed_ && !outcome.touched.empty()) feed_->applied(index, command.session.node, outcome.touched);
-        if (is_new && outcome.kind == folder::outcome_kind::conflict_copy) ++conflicts_;
-        for (auto& line : conflict_copies_.applied(index, outcome.touched, committed(), fs_.clock_ns()))
-            observe(report::level::warning, std::move(line));
+        reporter_.applied(index, command, outcome);
         if (replicates() && !outcome.touched.empty()) {
             mirror_->stale(outcome.touched, index);
             if (command.type == folder::entry_type::symlink && !command.content.empty())
@@ -514,7 +455,7 @@ private:
     /// Called after another node's snapshot has replaced the committed tree. The snapshot shows how many of this
     /// session's commands were applied, but not their outcomes.
     void installed(const std::vector<entry_id>& changed, log_position at) {
-        conflict_copies_.find_in(committed());
+        reporter_.installed();
         if (feed_) feed_->queue().add_gap();
         locks_.installed();
         if (on_installed) on_installed(at, committed());
@@ -536,8 +477,8 @@ private:
     // --- messages of other members -----------------------------------------------------------------------------------
 
     void handle(node_id from, const synced_report& r) {
-        if (locks_.takes(from, r) || board_.heard(from, r, rt_.now())) return;
-        if (!tree_.takes(from, r) && !peer_disks_.answered(from, r, rt_.now())) barriers_.handle(from, r);
+        if (locks_.takes(from, r) || reporter_.takes_note(from, r)) return;
+        if (!tree_.takes(from, r) && !reporter_.takes_progress(from, r)) barriers_.handle(from, r);
     }
     void handle(node_id from, const synced_query& q) {
         if (!tree_.takes(from, q)) barriers_.handle(from, q);
@@ -569,13 +510,13 @@ private:
         if (recovery_.is_due(now)) recovery_.begin(committed(), root_location());
         locks_.turn();
         mirror_options_.proposal_bytes_max = std::min(options_.proposal_bytes_max, locks_.edit_bytes_max());
-        stand_in_.turn();
+        reporter_.watch_contact();
         if (directory_ && kind() == member_kind::reader) aside_room_.turn(root_location());
         if (!member_.core()) return barriers_.expire();
         renewal_.turn(now);
         budget_.turn();
         budget_.watch_disk(condition_.disk_trouble() == errc::no_space, tree_.spares());
-        single_disk_.turn(member_, peer_disks_);
+        reporter_.watch_witness();
         if (replicates() && contact_.turn(mirror_->has_ignore_rules())) mirror_->in_touch();
         tree_.turn_history(replicates() && mirror_->disk_trouble() == errc::no_space);
         // Do not resend commands while fetching a snapshot: the node cannot see whether they are already committed. The
@@ -592,7 +533,6 @@ private:
     mirror_options mirror_options_ = mirror_options_of(options_);
     runtime_type& rt_;
     file_system_type& fs_;
-    typename P::byte_streams& streams_;
     typename P::observer& observer_;
     member_type member_;
     spared_directory<condition_type> spared_{&condition_};
@@ -603,9 +543,7 @@ private:
     folder_session<member_type, runtime_type, file_system_type> session_;
     recovery_type recovery_;
     identity_renewal<member_type, runtime_type, state_type> renewal_;
-    node_start<P> start_;
-    folder_rendezvous<P> rendezvous_{member_, rt_, fs_, streams_, options_};
-    std::optional<former_members<P>> former_members_;
+    detail::folder_start<P, tree_type> start_;
     folder_readiness readiness_;
     spare_budget<member_type> budget_{member_, options_};
     cluster_contact<member_type, runtime_type, file_system_type> contact_{member_, rt_, fs_};
@@ -615,24 +553,16 @@ private:
     std::unique_ptr<mirror_type> mirror_;
     folder_phase phase_ = folder_phase::starting;
     const condition_type condition_{options_, member_, tree_, recovery_, phase_, mirror_};
-    log_index missed_up_to_;  ///< the applied index when the mirror began
-    time_point ready_by_{};
     barriers<member_type, runtime_type, condition_type> barriers_{member_, rt_, condition_,
                                                                   options_.formation_interval};
     lock_calls<member_type, runtime_type, condition_type, decltype(session_)> locks_{member_, rt_, condition_, session_,
                                                                                      tree_.committed()};
     std::unique_ptr<folder_change_feed> feed_;  ///< null until somebody asks for changes
 
-    conflict_copies conflict_copies_;
-    peer_disks peer_disks_;
-    single_disk single_disk_;
-    stand_in<member_type, condition_type> stand_in_{member_, condition_};
+    detail::folder_reporter<member_type, runtime_type, file_system_type, condition_type> reporter_{member_, rt_, fs_,
+                                                                                                   condition_};
     aside_room<member_type, runtime_type, file_system_type, condition_type> aside_room_{member_, rt_, fs_, condition_};
-    status_board board_{options_.machine_name};
     path_explainer<folder_node, runtime_type> explainer_{*this, rt_};
-    std::uint64_t commands_ = 0;
-    std::uint64_t conflicts_ = 0;
-    std::uint64_t leader_changes_ = 0;
     lifetime alive_;
 };
 
