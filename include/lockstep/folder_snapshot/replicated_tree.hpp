@@ -15,6 +15,7 @@
 #include <lockstep/folder_transfer/newer_entries.hpp>
 #include <lockstep/folder_transfer/payload_gate.hpp>
 #include <lockstep/folder_transfer/tree_roots.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/newer_format.hpp>
 #include <lockstep/snapshot/snapshot_keeper.hpp>
 
@@ -74,7 +75,9 @@ public:
           contents_(member, state_, exchange(), options.cache_bytes),
           spares_(member, state_, rt, fs, keeper_, mirror, options.spares),
           history_(member, state_, rt, fs, keeper_, spares(), options.history, options.root,
-                   std::move(callbacks_.history)) {}
+                   std::move(callbacks_.history)) {
+        static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> && detail::offers_log<Member>);
+    }
     replicated_tree(const replicated_tree&) = delete;
     replicated_tree& operator=(const replicated_tree&) = delete;
 
@@ -82,7 +85,7 @@ public:
     void open(const snapshot_record& snapshot, snapshot_record_writer write, unique_function<void()> opened) {
         keeper_.open(snapshot, std::move(write), [this, then = std::move(opened)]() mutable {
             spares_.open(callbacks_.root());
-            history().start(member_.log_end(), std::move(then));
+            history().start(member_.log().last_index(), std::move(then));
         });
     }
     /// See tree_spares::recall().
@@ -146,7 +149,8 @@ public:
     /// Passes a message to the consensus core once the chunks that it references are in the local store.
     void pass(raft::message m) {
         if (const auto newer = newer_entry_in(m, options_.log_format))
-            return member_.fail(unreadable_entry_text(*newer, make_error_code(errc::newer_format)), errc::newer_format);
+            return member_.life().fail(unreadable_entry_text(*newer, make_error_code(errc::newer_format)),
+                                       errc::newer_format);
         drop_newer_commands(m, options_.log_format);
         if (const auto* append = std::get_if<raft::append_request>(&m.body)) copies_.look_for(*append, committed());
         spares_.expect(m);

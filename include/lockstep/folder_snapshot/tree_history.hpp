@@ -7,6 +7,7 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/folder_transfer/tree_store.hpp>
 #include <lockstep/history/service.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/raft/entry.hpp>
 #include <lockstep/spares/service.hpp>
 #include <lockstep/transfer/holdings_server.hpp>
@@ -39,7 +40,10 @@ public:
         : member_(member), state_(state), rt_(rt), fs_(fs), keeper_(keeper), spares_(spared),
           callbacks_(std::move(callbacks)),
           service_(*this, std::make_unique<history::files_on<FileSystem>>(fs, member.options().directory), limits,
-                   directory) {}
+                   directory) {
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member> &&
+                      detail::offers_storage<Member> && detail::offers_monitors<Member>);
+    }
     tree_history(const tree_history&) = delete;
     tree_history& operator=(const tree_history&) = delete;
     ~tree_history() = default;
@@ -101,7 +105,7 @@ private:
 
     void turn_purges() {
         const time_point began = now();
-        const std::set<node_id> reachable = without_witness(member_.reachable());
+        const std::set<node_id> reachable = without_witness(member_.links().reachable());
         while (const auto due = service_.purging().advance(began, reachable)) {
             if (due->proposal) member_.propose({*due->proposal});
             for (const node_id peer : due->asked)
@@ -182,11 +186,11 @@ private:
     const folder::tree& committed() const override { return state_.committed(); }
     log_index applied() const override { return state_.applied().index; }
     log_index snapshot() const override { return state_.newest_snapshot().at.index; }
-    log_index log_base() const override { return member_.log_base(); }
+    log_index log_base() const override { return member_.log().base_index(); }
 
     void read_logged(log_index index, unique_function<void(std::optional<shared_bytes>)> done) override {
         if (!member_.core()) return rt_.post(alive_.guard([then = std::move(done)] { then(std::nullopt); }));
-        member_.read_log(index, index, 0, [then = std::move(done)](const std::vector<raft::entry>& entries) {
+        member_.log().read(index, index, 0, [then = std::move(done)](const std::vector<raft::entry>& entries) {
             if (entries.empty() || entries.front().kind != raft::entry_kind::command) return then(std::nullopt);
             const auto command = decode_command(entries.front().data);
             then(command ? std::optional(command->content) : std::nullopt);
@@ -222,13 +226,13 @@ private:
     node_id self() const override { return member_.id(); }
     std::set<node_id> peers() const override { return without_witness(member_.members().peers()); }
     std::set<node_id> without_witness(std::set<node_id> nodes) const {
-        for (const node_id witness : member_.peers_of(member_kind::witness)) nodes.erase(witness);
+        for (const node_id witness : member_.members().peers_of(member_kind::witness)) nodes.erase(witness);
         return nodes;
     }
     std::string why_no_purge() const override {
         if (member_.kind() != member_kind::data) return refusal_of(member_.kind());
-        if (!member_.core()) return "this node waits for " + member_.waiting_for();
-        std::set<node_id> older = member_.peers();
+        if (!member_.core()) return "this node waits for " + member_.condition().waiting_for();
+        std::set<node_id> older = member_.members().data_peers();
         std::erase_if(older, [this](node_id peer) { return member_.members().reads_configurations(peer); });
         if (member_.options().log_format < members_log_format) older.insert(member_.id());
         return older.empty() ? std::string() : "a purge needs " + nodes_text(older) + " to be upgraded and connected";
@@ -248,8 +252,8 @@ private:
     std::uint64_t old_bytes_of(const content_hash& chunk) const override {
         return spares_.covers(chunk) ? 0 : std::max(bytes_of(chunk), spares_.bytes_of(chunk));
     }
-    std::set<node_id> data_peers() const override { return member_.peers(); }
-    bool is_connected(node_id peer) const override { return member_.is_connected(peer); }
+    std::set<node_id> data_peers() const override { return member_.members().data_peers(); }
+    bool is_connected(node_id peer) const override { return member_.links().is_connected(peer); }
     void find_holdings(const holdings_query& query, unique_function<void(holdings_answer)> done) override {
         holdings_.find(query, std::move(done));
     }

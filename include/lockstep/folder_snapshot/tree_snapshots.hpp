@@ -6,10 +6,11 @@
 #include <lockstep/base/slices.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/content/plain_files.hpp>
-#include <lockstep/mirror/local/local_source.hpp>
-#include <lockstep/snapshot/missing_contents.hpp>
 #include <lockstep/folder_transfer/log_contents.hpp>
 #include <lockstep/folder_transfer/tree_store.hpp>
+#include <lockstep/member/member_concepts.hpp>
+#include <lockstep/mirror/local/local_source.hpp>
+#include <lockstep/snapshot/missing_contents.hpp>
 
 #include <algorithm>
 #include <functional>
@@ -45,7 +46,9 @@ public:
     tree_snapshots(Member& member, State& state, Runtime& rt, FileSystem& fs, Exchange& exchange, options_type options)
         : member_(member), state_(state), rt_(rt), fs_(fs), exchange_(exchange), options_(std::move(options)),
           trees_(rt, exchange, options_.cuts, options_.piece_bytes),
-          logged_(member, state, rt, exchange, options_.piece_bytes) {}
+          logged_(member, state, rt, exchange, options_.piece_bytes) {
+        static_assert(detail::offers_log<Member>);
+    }
 
     /// A snapshot encodes the whole tree. A large tree is saved less often, so that an edit costs no more in it.
     std::uint64_t log_bytes_due(std::uint64_t log_bytes_max) const noexcept {
@@ -78,7 +81,7 @@ public:
                 if (!exchange_.has(ref.hash)) wanted.insert(ref.hash);
             });
         });
-        logged_.keep(std::move(wanted), state_.newest_snapshot().at.index + 1, member_.log_end(),
+        logged_.keep(std::move(wanted), state_.newest_snapshot().at.index + 1, member_.log().last_index(),
                      [this, snapshot, then = std::move(done)](const std::set<content_hash>& missing) mutable {
                          options_.save_history(&snapshot,
                                                [this, tree = snapshot.tree, missing, last = std::move(then)]() mutable {

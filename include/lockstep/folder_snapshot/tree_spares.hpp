@@ -2,9 +2,10 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/folder_codec/command.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/raft/message.hpp>
 #include <lockstep/spares/files_on.hpp>
 #include <lockstep/spares/service.hpp>
@@ -23,6 +24,8 @@ public:
                 const spares::settings& limits)
         : member_(member), state_(state), rt_(rt), fs_(fs), keeper_(keeper),
           service_(spares::make_service(*this, mirror, limits)) {
+        static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> && detail::offers_log<Member> &&
+                      detail::offers_peers<Member> && detail::offers_storage<Member>);
         keeper_.exchange().use_files(*service_);
     }
     tree_spares(const tree_spares&) = delete;
@@ -40,8 +43,8 @@ public:
         service_->recall(of_cluster, [this, then = std::move(done)](const std::vector<log_position>& recorded) {
             log_position last;
             for (log_position at : recorded) {
-                at.index = std::min(at.index, member_.log_end());
-                if (at.index > std::max(last.index, member_.log_base()) && member_.log_has(at)) last = at;
+                at.index = std::min(at.index, member_.log().last_index());
+                if (at.index > std::max(last.index, member_.log().base_index()) && member_.log().had(at)) last = at;
             }
             then(last);
         });
@@ -98,7 +101,7 @@ private:
     void offload(lane on, task job, task done) override { rt_.offload(on, std::move(job), std::move(done)); }
     void turn_soon() override { member_.turn_soon(); }
     void observe(report r) override { member_.observe(r.severity, std::move(r.text)); }
-    void fail(std::string why) override { member_.fail(std::move(why), errc::io_error); }
+    void fail(std::string why) override { member_.life().fail(std::move(why), errc::io_error); }
 
     const folder::tree& committed() const override { return state_.committed(); }
     log_position applied() const override { return state_.applied(); }
@@ -131,10 +134,12 @@ private:
     void collect_soon() override { keeper_.collector().hurry(); }
 
     node_id self() const override { return member_.id(); }
-    cluster_id cluster() const override { return member_.identity().founding.value_or(founding_record{}).cluster; }
+    cluster_id cluster() const override {
+        return member_.records().identity().founding.value_or(founding_record{}).cluster;
+    }
     const raft::configuration_at& committed_members() const override { return member_.members().known().committed(); }
     const raft::configuration& newest_members() const override { return member_.members().known().newest(); }
-    bool is_connected(node_id other) const override { return member_.is_connected(other); }
+    bool is_connected(node_id other) const override { return member_.links().is_connected(other); }
     void ask_synced(node_id peer) override { member_.send(peer, synced_query{spares_query, {}}, channel::urgent); }
 
     Member& member_;

@@ -30,6 +30,27 @@
 
 namespace lockstep {
 
+namespace detail {
+
+/// What barriers need of a lockstep::member.
+template <class M>
+concept barrier_member = requires(M& m, node_id peer, const envelope_body& message, void (*done)(bool, log_index)) {
+    m.id();
+    m.kind();
+    m.turn_soon();
+    m.leader();
+    m.is_leader();
+    m.read_barrier(done);
+    m.send(peer, message, channel::urgent);
+    m.members().data_peers();
+    m.members().peers_of(member_kind::reader);
+    m.members().joining();
+    m.links().reachable();
+    m.links().round_trip(peer);
+};
+
+}  // namespace detail
+
 /// `Member` is a lockstep::member. `Disk` is a node_condition, which tells how far this node's directory is, and has its
 /// mirror. Runs on the event loop. All objects passed by reference must outlive it.
 template <class Member, class Runtime, class Disk>
@@ -42,7 +63,9 @@ public:
 
     /// Repeats unanswered queries every `retry`.
     barriers(Member& member, Runtime& rt, const Disk& disk, duration retry)
-        : member_(member), rt_(rt), disk_(disk), retry_(retry) {}
+        : member_(member), rt_(rt), disk_(disk), retry_(retry) {
+        static_assert(detail::barrier_member<Member>);
+    }
     /// No `done` is called afterwards.
     void stop() noexcept { alive_.end(); }
 
@@ -115,7 +138,7 @@ public:
             at = next;
         }
         if (!keeps_desk() || desk_.empty()) return desk_.clear();
-        for (const auto& verdict : desk_.verdicts(member_.reachable(), now, member_.members().joining())) {
+        for (const auto& verdict : desk_.verdicts(member_.links().reachable(), now, member_.members().joining())) {
             if (verdict.origin == member_.id()) answered(verdict.id, verdict.what, verdict.missing, verdict.waited_for);
             else answer(verdict);
         }
@@ -175,9 +198,9 @@ private:
     bool keeps_desk() const { return member_.is_leader() || member_.kind() == member_kind::reader; }
     std::set<node_id> peers_in(barrier_scope scope) const {
         if (member_.kind() == member_kind::reader && !has_all_members(scope)) return {};
-        std::set<node_id> nodes = member_.peers();
+        std::set<node_id> nodes = member_.members().data_peers();
         if (has_readers(scope))
-            for (const node_id reader : member_.peers_of(member_kind::reader)) nodes.insert(reader);
+            for (const node_id reader : member_.members().peers_of(member_kind::reader)) nodes.insert(reader);
         return nodes;
     }
 
@@ -193,7 +216,8 @@ private:
 
     duration longest_round_trip() const {
         duration longest{};
-        for (const node_id peer : member_.peers()) longest = std::max(longest, member_.round_trip(peer));
+        for (const node_id peer : member_.members().data_peers())
+            longest = std::max(longest, member_.links().round_trip(peer));
         return longest;
     }
 
@@ -249,7 +273,8 @@ private:
             open.ask_at = now + retry_;
             if (open.answer) ask_directly(at);
             const node_id leader = member_.leader();
-            const bool with_readers = has_readers(open.scope) && !member_.peers_of(member_kind::reader).empty();
+            const bool with_readers =
+                has_readers(open.scope) && !member_.members().peers_of(member_kind::reader).empty();
             const barrier_query query{at->first, *open.index, with_readers};
             if (keeps_desk()) ask_all(member_.id(), query);
             else if (leader != no_node) send(leader, query);
@@ -301,7 +326,9 @@ private:
         for (node_id node : nodes)
             text += (text.empty() ? "node " : "; node ") + std::to_string(node.value) +
                     " is unreachable or not in sync yet";
-        const auto is_reader = [this](node_id node) { return member_.peers_of(member_kind::reader).contains(node); };
+        const auto is_reader = [this](node_id node) {
+            return member_.members().peers_of(member_kind::reader).contains(node);
+        };
         if (std::ranges::any_of(nodes, is_reader))
             text += ". A reader with an empty volume joins under a new id: remove the member with its old id";
         return text;

@@ -7,6 +7,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/path.hpp>
 #include <lockstep/history/host.hpp>
+#include <lockstep/member/member_concepts.hpp>
 #include <lockstep/mirror/local/root.hpp>
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/write/unwritable.hpp>
@@ -30,6 +31,9 @@ enum class folder_phase : std::uint8_t {
 /// A view of the parts of a node. Lifetime: the parts must outlive the view.
 template <class Member, class Tree, class Recovery, class Mirror>
 struct node_condition {
+    static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> && detail::offers_log<Member> &&
+                  detail::offers_peers<Member> && detail::offers_storage<Member> && detail::offers_monitors<Member>);
+
     const node_options& options;
     const Member& member;
     const Tree& tree;
@@ -44,9 +48,9 @@ struct node_condition {
     bool works() const { return phase >= folder_phase::replicating; }
 
     node_state state() const {
-        if (member.stopped()) return node_state::stopped;
+        if (member.life().stopped()) return node_state::stopped;
         if (member.disk().hangs()) return node_state::disk_failing;
-        if (!member.core() && !member.waits_for_room())
+        if (!member.core() && !member.records().waits_for_room())
             return member.members().is_open() ? node_state::waiting : node_state::starting;
         if (const error_code why = disk_trouble())
             return why == errc::no_space              ? node_state::disk_full
@@ -61,7 +65,7 @@ struct node_condition {
     /// count as a disk error.
     error_code disk_trouble() const {
         if (mirror() && mirror()->root_missing()) return {};
-        if (member.waits_for_room()) return errc::no_space;
+        if (member.records().waits_for_room()) return errc::no_space;
         const error_code why = mirror() ? mirror()->disk_trouble() : recovery.error();
         if (is_disk_trouble(why)) return why;
         return tree.is_full() ? tree.why_full() : error_code{};
@@ -70,13 +74,13 @@ struct node_condition {
     /// What the node waits for, for messages. Empty if it waits for nothing.
     std::string waiting_for() const {
         if (member.disk().hangs()) return "the disk of " + hanging_path() + ", which hangs";
-        if (!member.core()) return member.waiting_for();
-        if (member.waits_for_room()) return full_state();
+        if (!member.core()) return member.condition().waiting_for();
+        if (member.records().waits_for_room()) return full_state();
         if (recovery.error()) return recovery.explain();
         if (tree.is_full()) return tree.explain_full();
         if (const error_code why = disk_trouble()) return "the disk of " + options.directory + ": " + why.message();
         if (tree.is_catching_up()) return "a snapshot from another node";
-        if (auto why = member.without_majority(); !why.empty()) return why;
+        if (auto why = member.condition().without_majority(); !why.empty()) return why;
         if (!works())
             return member.leader() == no_node ? "a leader" : "the entries that were committed before it started";
         if (mirror() && mirror()->root_missing()) return "its directory, which is gone";
@@ -91,7 +95,7 @@ struct node_condition {
 
     /// The log index up to which all edits have been written to this node's directory.
     log_index synced_index() const {
-        const log_index applied = member.applied_index();
+        const log_index applied = member.log().applied_index();
         if (!mirror()) return works() ? applied : log_index{};
         const auto first = mirror()->first_behind();
         return first && *first <= applied ? *first - 1 : applied;
@@ -100,7 +104,7 @@ struct node_condition {
     /// Like synced_index(), but passes over the entries that wait for a person.
     history::arrivals arrived() const {
         if (!mirror()) return {};
-        history::arrivals out{member.applied_index()};
+        history::arrivals out{member.log().applied_index()};
         if (const auto first = mirror()->first_awaited(out.unwritten); first && *first <= out.index)
             out.index = *first - 1;
         return out;
@@ -121,7 +125,7 @@ struct node_condition {
     std::string unwritable_at(log_index index) const {
         if (tree.is_full() && index > synced_index()) return tree.explain_full();
         if (mirror()) return mirror()->unwritable_at(index);
-        if (member.waits_for_room()) return full_state();
+        if (member.records().waits_for_room()) return full_state();
         const error_code why = recovery.error();
         return is_disk_trouble(why) ? recovery.failed_path() + ": " + why.message() : std::string{};
     }
