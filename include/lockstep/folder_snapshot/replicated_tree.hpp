@@ -189,7 +189,8 @@ public:
             yield_again_at_ = now + yield_pause;
             member_.yield_leadership();
         }
-        spares().turn();
+        const bool has_lost_chunks = spares_.turn();
+        if (has_lost_chunks) callbacks_.damaged();
         if (spares_.allows_thin_files()) blocked_leader_.doubt();
         blocked_leader_.turn(now);
         audit_.turn(now);

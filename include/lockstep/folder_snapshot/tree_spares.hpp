@@ -50,6 +50,20 @@ public:
         });
     }
 
+    /// Returns whether a file has lost chunks that an undecided edit may need.
+    [[nodiscard]] bool turn() {
+        if (!is_active_ && allows_thin_files()) {
+            is_active_ = true;
+            service_->activate(rt_.random());
+        }
+        const auto& founding = member_.records().identity().founding;
+        const spares::detail::output out = service_->turn(founding ? founding->cluster : cluster_id{});
+        for (const node_id peer : out.asked) member_.send(peer, synced_query{spares_query, {}}, channel::urgent);
+        keeper_.released(out.released_bytes);
+        if (out.wants_collection) keeper_.collector().hurry();
+        return out.doubts_edits;
+    }
+
     /// Call before the contents that a message names are fetched.
     void expect(const raft::message& m) {
         if (const auto* append = std::get_if<raft::append_request>(&m.body))
@@ -97,7 +111,6 @@ private:
 
     time_point now() const override { return rt_.now(); }
     std::int64_t wall_ms() const override { return fs_.clock_ns() / 1'000'000; }
-    std::uint64_t random() override { return rt_.random(); }
     void offload(lane on, task job, task done) override { rt_.offload(on, std::move(job), std::move(done)); }
     void turn_soon() override { member_.turn_soon(); }
     void observe(report r) override { member_.observe(r.severity, std::move(r.text)); }
@@ -130,17 +143,11 @@ private:
     std::optional<std::uint64_t> free_bytes() const override { return keeper_.chunks().status().free_bytes; }
     bool is_full() const override { return keeper_.exchange().is_full(); }
     void set_lacks_room(bool lacks_room) override { keeper_.exchange().set_lacks_room(lacks_room); }
-    void released(std::uint64_t bytes) override { keeper_.released(bytes); }
-    void collect_soon() override { keeper_.collector().hurry(); }
 
     node_id self() const override { return member_.id(); }
-    cluster_id cluster() const override {
-        return member_.records().identity().founding.value_or(founding_record{}).cluster;
-    }
     const raft::configuration_at& committed_members() const override { return member_.members().known().committed(); }
     const raft::configuration& newest_members() const override { return member_.members().known().newest(); }
     bool is_connected(node_id other) const override { return member_.links().is_connected(other); }
-    void ask_synced(node_id peer) override { member_.send(peer, synced_query{spares_query, {}}, channel::urgent); }
 
     Member& member_;
     State& state_;
@@ -148,6 +155,7 @@ private:
     FileSystem& fs_;
     Keeper& keeper_;
     std::unique_ptr<spares::service> service_;
+    bool is_active_ = false;
 };
 
 }  // namespace lockstep

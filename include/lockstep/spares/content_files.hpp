@@ -247,8 +247,8 @@ private:
                 known_content& old = known_.add(manifest);
                 known_.add_extra(*shelved, old, role::shelved);
                 known_.remove_extra(j.at);
-                context_.node.released(old.size);
-                if (j.is_shared || may_be_purged(old)) context_.node.collect_soon();
+                context_.out.released_bytes += old.size;
+                if (j.is_shared || may_be_purged(old)) context_.out.wants_collection = true;
             });
     }
 
@@ -262,7 +262,7 @@ private:
         const sync::retired_file old{j.at.volume, j.at.name, c.hash, c.manifest, c.size};
         known_.remove_extra(j.at);
         context_.vanishing.insert(j.at);
-        if (!j.collects && j.at.in != area::staging) context_.node.released(c.size);  // the history has shrunk
+        if (!j.collects && j.at.in != area::staging) context_.out.released_bytes += c.size;  // the history has shrunk
         if (!j.collects && retired_) {
             // The running collection has not seen that other files now stand in for this one.
             for (const content::chunk_ref& chunk : chunks) known_.use(chunk.hash);

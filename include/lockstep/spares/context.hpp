@@ -22,6 +22,7 @@ struct context {
     std::set<place> vanishing{};     ///< files that are being deleted; a sweep may still find them
     bool is_active = false;          ///< the cluster allows thin files
     bool follows_mirror = false;
+    detail::output out{};  ///< since the last turn
     lifetime alive{};
 
     time_point now() const { return node.now(); }

@@ -20,6 +20,18 @@ struct settings : options {
     std::size_t piece_bytes = 4 << 20;
 };
 
+namespace detail {
+
+/// What the node must do after a turn of the service.
+struct output {
+    std::vector<node_id> asked{};  ///< the peers to ask for their versions; the answers go to service::peer_synced()
+    std::uint64_t released_bytes = 0;  ///< a collection may find this many more bytes unused
+    bool wants_collection = false;
+    bool doubts_edits = false;  ///< a file has lost chunks that an undecided edit may need
+};
+
+}  // namespace detail
+
 /// The replicated directory. Until the mirror works, local() has the records of the last run.
 class directory {
 public:
@@ -37,8 +49,6 @@ public:
     /// Offers a file that is about to be deleted. After `true`, the mirror owns it.
     virtual bool adopt_twin(const sync::retired_file& file) = 0;
     virtual void drop_twins() = 0;
-    /// A file has lost chunks that an undecided edit may need.
-    virtual void doubt_edits() = 0;
 
 protected:
     ~directory() = default;
@@ -50,7 +60,6 @@ public:
     // --- the runtime ---
     virtual time_point now() const = 0;
     virtual std::int64_t wall_ms() const = 0;
-    virtual std::uint64_t random() = 0;
     virtual void offload(lane on, task job, task done) = 0;
     virtual void turn_soon() = 0;
     virtual void observe(report r) = 0;
@@ -81,20 +90,14 @@ public:
     virtual bool is_full() const = 0;
     /// While this is set, the disk counts as full.
     virtual void set_lacks_room(bool lacks_room) = 0;
-    /// A collection may find this many bytes unused.
-    virtual void released(std::uint64_t bytes) = 0;
-    virtual void collect_soon() = 0;
 
     // --- the members ---
     /// Whether the consensus core runs, and the cluster's log format allows thin files. The rest needs that.
     virtual bool allows_thin_files() const = 0;
     virtual node_id self() const = 0;
-    virtual cluster_id cluster() const = 0;
     virtual const raft::configuration_at& committed_members() const = 0;
     virtual const raft::configuration& newest_members() const = 0;
     virtual bool is_connected(node_id member) const = 0;
-    /// The answer comes to service::peer_synced().
-    virtual void ask_synced(node_id peer) = 0;
 
 protected:
     ~host() = default;

@@ -231,7 +231,8 @@ private:
         known_content& c = known_.add(has_manifest ? sha256(content::encode(built->what)) : *found.hash, *found.hash);
         weigh(c, found.chunks, /*must_list=*/true);
         if (what && !context_.vanishing.contains(at)) known_.add_extra(at, c, *what);
-        if (what) context_.node.collect_soon();  // a purge may have taken its manifest while its disk was absent
+        // A purge may have taken its manifest while its disk was absent.
+        if (what) context_.out.wants_collection = true;
     }
 
     void forget_unused() {

@@ -86,7 +86,7 @@ public:
         if (std::exchange(held_[member], versions) != versions) context_.known.fresh.has_changed = true;
     }
 
-    void turn() {
+    void turn(const cluster_id& cluster) {
         if (const log_index members = context_.node.committed_members().index; members != wanted_.members) {
             wanted_.members = members;
             wanted_.settled = {};
@@ -96,7 +96,7 @@ public:
         if (awaited_ > wanted_.settled && is_of_present_members()) settle();
         const bool is_due = wanted_.committed != written_.committed || !waiting_.empty() ||
                             (wanted_.settled != log_index{} && wanted_ != written_);
-        if (is_due && write_at_ <= context_.now()) write();
+        if (is_due && write_at_ <= context_.now()) write(cluster);
     }
 
 private:
@@ -160,7 +160,7 @@ private:
             for (const auto& [id, member] : context_.node.newest_members().members) {
                 if (member.kind != member_kind::data || held_[id].complete_up_to() >= awaited_) continue;
                 if (id == context_.node.self()) heard(id, held());
-                else context_.node.ask_synced(id);
+                else context_.out.asked.push_back(id);
             }
         }
         const log_index settled = detail::settled_up_to(context_.node.newest_members(), held_);
@@ -169,13 +169,10 @@ private:
         context_.known.fresh.has_changed = true;
     }
 
-    void write() {
+    void write(const cluster_id& cluster) {
         write_at_ = never;
         context_.run(
-            lane::chunks,
-            [bytes = encode(wanted_, context_.node.cluster())](files& disk) {
-                return disk.write_note(file_name, bytes);
-            },
+            lane::chunks, [bytes = encode(wanted_, cluster)](files& disk) { return disk.write_note(file_name, bytes); },
             [this, wrote = wanted_, count = waiting_.size()](const result<>& outcome) {
                 write_at_ = outcome ? time_point{} : context_.now() + pause_max;
                 if (!outcome) return;

@@ -23,7 +23,9 @@ public:
     /// Call before the consensus core starts. `done` gets the positions that earlier runs knew as committed.
     virtual void recall(cluster_id cluster, unique_function<void(std::vector<log_position>)> done) = 0;
     virtual void close() = 0;
-    virtual void turn() = 0;
+    /// Call once, before the first turn in which the host allows thin files. `salt` is a random number.
+    virtual void activate(std::uint64_t salt) = 0;
+    [[nodiscard]] virtual detail::output turn(const cluster_id& cluster) = 0;
     /// Call when another program may have removed files of the node.
     virtual void doubt_files() = 0;
     /// Call when the packs have lost damaged chunks. The files of the affected spares then become sources.

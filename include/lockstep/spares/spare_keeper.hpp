@@ -297,7 +297,7 @@ private:
                 sometimes(probe::spare_dropped);
                 c->is_released = c->is_spread = true;
                 c->is_packed = false;
-                context_.node.released(c->size);
+                context_.out.released_bytes += c->size;
             });
     }
 

@@ -31,9 +31,6 @@ public:
     void drop_twins() override {
         if (works()) node_->mirror()->builder().drop_twins();
     }
-    void doubt_edits() override {
-        if (works()) node_->mirror()->content_damaged();
-    }
 
 private:
     const Condition* node_;

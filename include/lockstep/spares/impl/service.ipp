@@ -28,27 +28,14 @@ public:
     }
     void doubt_packs() override { inventory_.weigh_spares_soon(); }
 
-    void turn() override {
-        if (!context_.is_active && node_.allows_thin_files()) {
-            context_.is_active = true;
-            known_.index.set_salt(node_.random());
-        }
-        context_.follow();
-        damaged_.turn();
-        turn_verifications();
-        if (context_.is_active) progress_.turn();
-        inventory_.turn();
-        for (const place& part : inventory_.take_parts()) drafts_.found(part);
-        if (node_.is_full()) context_.mirror.drop_twins();
-        if (context_.is_active && !inventory_.is_loaded()) return;
-        pass_on_losses();
-        drafts_.remove_idle(node_.is_full() ? duration() : context_.limits.draft_kept_for);
-        drafts_.turn();  // before new drafts begin: a fetch that may go without its draft ends first
-        if (inventory_.knows_drafts()) arrivals_.turn();
-        if (drafts_.are_growing()) keeper_.postpone_refill();
-        keeper_.turn();
-        files_.turn();
-        if (context_.is_active) check_.turn(/*is_quiet=*/!drafts_.are_growing());
+    void activate(std::uint64_t salt) override {
+        LOCKSTEP_ASSERT(!context_.is_active);
+        context_.is_active = true;
+        known_.index.set_salt(salt);
+    }
+    output turn(const cluster_id& cluster) override {
+        turn_parts(cluster);
+        return std::exchange(context_.out, {});
     }
 
     void added(const folder::entry* e) override {
@@ -236,6 +223,25 @@ private:
 
     bool stands_in(const known_content& c) const { return c.is_released && c.list != 0 && known_.is_in_directory(c); }
 
+    void turn_parts(const cluster_id& cluster) {
+        context_.follow();
+        damaged_.turn();
+        turn_verifications();
+        if (context_.is_active) progress_.turn(cluster);
+        inventory_.turn();
+        for (const place& part : inventory_.take_parts()) drafts_.found(part);
+        if (node_.is_full()) context_.mirror.drop_twins();
+        if (context_.is_active && !inventory_.is_loaded()) return;
+        pass_on_losses();
+        drafts_.remove_idle(node_.is_full() ? duration() : context_.limits.draft_kept_for);
+        drafts_.turn();  // before new drafts begin: a fetch that may go without its draft ends first
+        if (inventory_.knows_drafts()) arrivals_.turn();
+        if (drafts_.are_growing()) keeper_.postpone_refill();
+        keeper_.turn();
+        files_.turn();
+        if (context_.is_active) check_.turn(/*is_quiet=*/!drafts_.are_growing());
+    }
+
     void turn_verifications() {
         std::erase_if(verifications_, [](const auto& run) { return run.expired(); });
         for (const auto& watched : std::vector(verifications_))  // a handler may begin another one
@@ -249,7 +255,7 @@ private:
         }
         if (doubt_edits_at_ > node_.now()) return;
         doubt_edits_at_ = never;
-        context_.mirror.doubt_edits();
+        context_.out.doubts_edits = context_.mirror.works();
     }
 
     context context_;
