@@ -71,4 +71,5 @@ moved_headers(node/state cluster/state applied_notes copied_state enrolment enro
 moved_headers(mirror/local concepts subdirectory)
 
 merged_headers(mirror/folder_mirror mirror/disk_turns mirror/large_files mirror/large/large_files)
+merged_headers(spares/drafts mirror/large/draft_files)
 merged_headers(mirror/write/folder_writer mirror/batch_contents mirror/write/batch_contents)

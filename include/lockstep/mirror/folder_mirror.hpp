@@ -72,7 +72,6 @@ public:
         for (entry_id id : recovered.unsynced) writer_.confirm(id, log_index{1});
         context_.proposals.start(std::move(proposals), std::move(recovered.unsynced));
         reader_.hold_removals(recovered.emptied);
-        builder_.begin_drafts();
         if (recovered.has_retired) context_.staged(context_.root.thin_bytes_min);
         started_ = true;
         reader_.scan_everything();

@@ -42,6 +42,7 @@ public:
             draft* d = find_announced(source, file.path);
             if (d && std::ranges::mismatch(d->chunks, chunks).in1 != d->chunks.end())
                 remove(*std::exchange(d, nullptr));
+            sometimes(probe::draft_continued, d != nullptr && d->written != 0);
             if (!d) d = &begin(source, file, volume);
             d->manifest = manifest;
             d->chunks = chunks;

@@ -151,7 +151,6 @@ public:
                     const content::file_label& file = {}) {
         preparer_.send_ahead(chunks, first, label_to_send(file));
     }
-    void on_announced(announced_handler handler) { preparer_.on_announced(std::move(handler)); }
     void stop_preparing(id ticket) { preparer_.stop_preparing(ticket); }
     void hint(const shared_bytes& manifest, node_id from) { preparer_.hint(manifest, from); }
     void applied(const shared_bytes& manifest) { preparer_.applied(manifest); }

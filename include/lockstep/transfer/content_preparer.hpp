@@ -25,8 +25,6 @@
 
 namespace lockstep {
 
-using announced_handler = unique_function<void(node_id peer, std::uint64_t first, std::span<const content::chunk_ref>)>;
-
 /// `Member` is a lockstep::member and `Fetcher` a chunk_fetcher. Runs on the event loop.
 template <class Member, runtime Runtime, class Fetcher>
 class content_preparer {
@@ -64,8 +62,6 @@ public:
             if (first) *first += part.size();
         }
     }
-    /// Sets the function that learns of the chunks which a peer sends ahead with their number.
-    void on_announced(announced_handler handler) { announced_ = std::move(handler); }
 
     /// Call if the content will not be proposed. Peers are not told: garbage collection removes the chunks there.
     void stop_preparing(id ticket) { preparations_.erase(ticket); }
@@ -186,7 +182,6 @@ private:
         if (for_peers_.size() >= fetches_ahead_max || !ahead_.add(peer, chunks, rt_.now(), q.file.path)) return;
         const auto key = std::pair(peer, sha256(content::encode_piece(chunks)));
         fetch(key, chunks, std::nullopt, [this, key] { for_peers_.erase(key); });
-        if (first && announced_) announced_(peer, *first, chunks);
     }
     /// Starts or prolongs a fetch for a peer. `done` must remove it from for_peers_.
     template <class What>
@@ -253,7 +248,6 @@ private:
     std::map<content_hash, time_point> pins_;  ///< manifests fetched for peers, and until when they must be kept
     std::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< contents being fetched at a peer's request
     chunks_ahead ahead_;
-    announced_handler announced_;
     time_point forget_peers_at_ = never;
     time_point ask_again_at_ = never;
 };

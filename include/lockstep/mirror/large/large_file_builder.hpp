@@ -6,7 +6,6 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/cutter.hpp>
-#include <lockstep/mirror/large/draft_files.hpp>
 #include <lockstep/mirror/large/file_builder.hpp>
 #include <lockstep/mirror/large/twins.hpp>
 #include <lockstep/mirror/local/options.hpp>
@@ -40,7 +39,6 @@ template <class Context>
 class large_file_builder {
     using exchange_type = typename Context::exchange_type;
     using builder_type = sync::file_builder<typename Context::file_system_type>;
-    using drafts_type = draft_files<typename Context::runtime_type, typename Context::file_system_type, exchange_type>;
 
 public:
     /// `built` is called whenever a build ends. If there is no error, take() returns the finished file.
@@ -48,12 +46,6 @@ public:
         : context_(context), built_(std::move(built)), nonce_(context.rt.random()) {}
     large_file_builder(const large_file_builder&) = delete;
     large_file_builder& operator=(const large_file_builder&) = delete;
-
-    /// Lets files be built before they are committed. Call after recovery, which clears staging.
-    void begin_drafts() {
-        context_.exchange.on_announced(alive_.guard(
-            [this](node_id peer, std::uint64_t first, auto chunks) { drafts_.announced(peer, first, chunks); }));
-    }
 
     /// If the wanted version is built, returns its file name in staging; the caller then owns the file. Otherwise
     /// starts the build if necessary and returns nullopt: call again once it has ended. Discards a build of any
@@ -115,7 +107,6 @@ private:
         std::string taken;                      ///< if not empty, this file in staging stands in for that of `builder`
         std::optional<typename exchange_type::id> mending;  ///< the running fetch of damaged or missing chunks
     };
-    using draft = typename drafts_type::begun_file;
     using building_at = typename std::map<entry_id, building>::iterator;
 
     void start_waiting() {
@@ -135,7 +126,7 @@ private:
                     if (!chunks) return lacks_chunks(*b);
                     b->chunks = std::move(*chunks);
                     if (context_.may_be_thin(b->what.size)) take_draft(*b);
-                    else continue_guess(*b);
+                    else begin_writing(*b);
                 }));
         }
     }
@@ -148,7 +139,7 @@ private:
             if (!found) return not_built(entry, found.error());
             if (found->lacks_chunks) return lacks_chunks(same);
             same.equal_file = found->equal_file;
-            if (found->name.empty()) return continue_guess(same);
+            if (found->name.empty()) return begin_writing(same);
             same.taken = found->name;
             complete(same, found->checksum);
         };
@@ -156,28 +147,12 @@ private:
                                                     alive_.guard(std::move(taken)));
     }
 
-    void continue_guess(const building& b) {
-        drafts_.take(b.chunks, alive_.guard([this, entry = b.what.entry, number = b.number](draft found) {
-            begin_writing(still(entry, number), std::move(found));
-        }));
-    }
-
-    /// `b` is null if the build has ended while it waited for the draft.
-    void begin_writing(building* b, draft found) {
-        if (found.builder && b && b->what.volume.empty()) {
-            sometimes(probe::draft_continued, found.chunks != 0);
-            b->builder = std::exchange(found.builder, nullptr);
-            b->builder->set_size(b->what.size);
-            b->next = found.chunks;
-            b->written = b->builder->bytes();
-        }
-        if (found.builder) remove(found.builder);
-        if (!b) return;
-        if (b->next == 0 && begin_with_twin(*b)) return;
-        b->builder->expect_data(data_bytes(std::span(b->chunks).subspan(b->next)));
-        if (!b->equal_file.empty()) b->builder->start_from(b->equal_file);
-        else if (b->what.size > options_.piece_bytes) b->builder->start_from(b->what.path);
-        write_piece(*b);
+    void begin_writing(building& b) {
+        if (b.next == 0 && begin_with_twin(b)) return;
+        b.builder->expect_data(data_bytes(std::span(b.chunks).subspan(b.next)));
+        if (!b.equal_file.empty()) b.builder->start_from(b.equal_file);
+        else if (b.what.size > options_.piece_bytes) b.builder->start_from(b.what.path);
+        write_piece(b);
     }
 
     /// Returns false if the file has no twin.
@@ -201,7 +176,7 @@ private:
                 if (!kept) return check_twin(*at, check);
                 sometimes(probe::twin_extended, *kept != 0);
                 at->next = *kept;
-                begin_writing(at, {});
+                begin_writing(*at);
             }));
     }
 
@@ -311,10 +286,7 @@ private:
         } else {
             const wanted_large_file failed = at->second.what;
             drop(at);
-            if (why == errc::no_space) {
-                drafts_.discard_all();
-                twins_.drop_all();
-            }
+            if (why == errc::no_space) twins_.drop_all();
             if (why != errc::halted) built_(failed, why);
         }
         start_waiting();
@@ -371,8 +343,6 @@ private:
     const mirror_options& options_ = context_.options;
     unique_function<void(const wanted_large_file&, error_code)> built_;
     std::uint64_t nonce_;  ///< part of the file names in staging; unique for each run
-    drafts_type drafts_{context_.rt,   context_.fs,          context_.exchange,
-                        context_.root, name_prefix("draft"), options_.piece_bytes};
     twins<Context> twins_{context_, name_prefix("twin")};
     std::map<entry_id, building> buildings_;
     std::deque<entry_id> waiting_;

@@ -286,7 +286,7 @@ private:
         return e && e->size == readings_.at(k).disk.size ? e->manifest : content_hash{};
     }
 
-    /// Whether peers should build the file while it arrives (draft_files.hpp). They can follow one file at a time. A
+    /// Whether peers may build the file while it arrives (spares/drafts.hpp). They can follow one file at a time. A
     /// new version of a known file is better built from the old one.
     bool is_worth_a_draft(const reading& r) const {
         return !r.known && r.disk.size / options_.piece_bytes >= pieces_worth_a_draft &&
