@@ -109,7 +109,8 @@ public:
             t.lock_ttl = 8s;
             t.lock_work = 10s;
             t.links.bytes_per_second = 125'000;
-            add_copy(5s, any_node(), random_.between(20, 40), 30'000);
+            const std::uint64_t files = random_.between(20, 40);
+            add_copy(5s, any_node(), files, 30'000);
         }
     }
 
