@@ -209,9 +209,14 @@ private:
     void peek(const std::vector<content_hash>& chunks, chunks_handler done) override {
         auto job = [&fs = fs_, where = keeper_.chunks().peek(chunks)] {
             typename Keeper::store_type::reader from(fs, where);
-            std::vector<std::optional<shared_bytes>> read(where.items.size());
-            for (std::size_t i = 0; i < read.size(); ++i)
-                if (auto bytes = from.read(i)) read[i] = std::move(*bytes);
+            std::vector<result<shared_bytes>> read;
+            for (std::size_t i = 0; i < where.size(); ++i) {
+                result<shared_bytes> bytes = from.read(i);
+                const bool is_damaged = bytes.error() == errc::corrupt || bytes.error() == errc::io_error;
+                if (!bytes)
+                    bytes = make_error_code(is_damaged || !where.found(i) ? errc::not_found : errc::would_block);
+                read.push_back(std::move(bytes));
+            }
             return read;
         };
         lockstep::offload(rt_, lane::reads, std::move(job), alive_.guard(std::move(done)));

@@ -5,7 +5,6 @@
 #include <lockstep/history/host.hpp>
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -17,18 +16,19 @@ struct chunk_list {
     bool may_be_thin = false;
 };
 
-/// `done` gets nothing unless the store has the whole content. If that may be thin, its lists are enough.
-inline void list_chunks(host& node, const content_hash& manifest,
-                        unique_function<void(std::optional<chunk_list>)> done) {
-    auto finish = [&node, then = std::move(done)](std::optional<chunk_list> list) {
+/// `done` gets an error unless the store has the whole content. If that may be thin, its lists are enough.
+/// After would_block, the store may have the content, but cannot be read now.
+inline void list_chunks(host& node, const content_hash& manifest, unique_function<void(result<chunk_list>)> done) {
+    auto finish = [&node, then = std::move(done)](result<chunk_list> list) {
         const auto is_missing = [&node](const content::chunk_ref& c) { return node.bytes_of(c.hash) == 0; };
-        then(list && (list->may_be_thin || std::ranges::none_of(list->data, is_missing)) ? std::move(list)
-                                                                                         : std::nullopt);
+        if (list && !list->may_be_thin && std::ranges::any_of(list->data, is_missing))
+            return then(make_error_code(errc::not_found));
+        then(std::move(list));
     };
     node.peek({manifest}, [&node, manifest, end = std::move(finish)](const auto& read) mutable {
-        const auto top = read.front() ? content::decode_manifest(read.front()->view())
-                                      : result<content::manifest>(make_error_code(errc::not_found));
-        if (!top) return end(std::nullopt);
+        if (!read.front()) return end(read.front().error());
+        const auto top = content::decode_manifest(read.front()->view());
+        if (!top) return end(top.error());
         const bool may_be_thin = node.may_be_thin(top->bytes);
         if (top->level == 1) return end(chunk_list{{manifest}, top->refs, may_be_thin});
         std::vector<content_hash> pieces;
@@ -37,9 +37,9 @@ inline void list_chunks(host& node, const content_hash& manifest,
                            last = std::move(end)](const auto& parts) mutable {
             list.lists.push_back(manifest);
             for (const auto& part : parts) {
-                if (!part) return last(std::nullopt);
+                if (!part) return last(part.error());
                 const auto refs = content::decode_piece(part->view());
-                if (!refs) return last(std::nullopt);
+                if (!refs) return last(refs.error());
                 list.data.insert(list.data.end(), refs->begin(), refs->end());
             }
             last(std::move(list));

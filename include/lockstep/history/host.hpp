@@ -1,6 +1,7 @@
 // What a history needs of its node. All functions run on the event loop, and no callback runs inside its call.
 #pragma once
 
+#include <lockstep/base/result.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/observer.hpp>
@@ -30,7 +31,7 @@ struct kept_file {
 
 class host {
 public:
-    using chunks_handler = unique_function<void(std::vector<std::optional<shared_bytes>>)>;
+    using chunks_handler = unique_function<void(std::vector<result<shared_bytes>>)>;
     using all_chunks_handler = unique_function<void(std::optional<std::vector<shared_bytes>>)>;
 
     struct store_usage {
@@ -64,6 +65,7 @@ public:
     /// 0 if the store lacks the chunk.
     virtual std::uint64_t bytes_of(const content_hash& chunk) const = 0;
     /// Neither protects the chunks from a collection, nor fetches missing ones.
+    /// Errors: not_found if a chunk is missing or damaged; would_block if a later read may succeed.
     virtual void peek(const std::vector<content_hash>& chunks, chunks_handler done) = 0;
     virtual bool lacks_room() const = 0;
 

@@ -20,7 +20,7 @@ public:
     void open(const folder::entry& file, unique_function<void(past_content)> done) {
         if (file.size == 0) return done(in_one_piece(shared_bytes{}));
         if (file.manifest.empty()) return open_small(file, /*tries_log=*/true, std::move(done));
-        list_chunks(host_, file.manifest, alive_.guard([this, then = std::move(done)](std::optional<chunk_list> list) {
+        list_chunks(host_, file.manifest, alive_.guard([this, then = std::move(done)](result<chunk_list> list) {
             if (!list) return then({refusal::not_kept});
             auto rest = std::make_shared<reading>(reading{std::move(list->data)});
             then({refusal::none, alive_.guard([this, rest](piece_handler next) { read_on(*rest, std::move(next)); })});

@@ -23,7 +23,7 @@ public:
     void close() { alive_.end(); }
 
     /// `needed` are the sorted chunks that stay anyway. `done` gets the sorted others to keep, or nothing if the
-    /// records cannot be read now.
+    /// records or the lists of chunks cannot be read now.
     LOCKSTEP_DECL void choose(std::vector<content_hash> needed, chosen_handler done);
     /// Call regularly. `is_directory_full`: the replicated directory lacks room, and is on the history's disk.
     /// Returns whether a collection is due.

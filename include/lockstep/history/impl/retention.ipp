@@ -109,7 +109,8 @@ LOCKSTEP_DECL void retention::choose_on(const std::shared_ptr<choice>& c) {
         const old_content& old = c->contents[c->next++];
         if (old.manifest.empty()) keep_if_it_fits(*c, chunk_list{{old.hash}});
         else if (host_.bytes_of(old.manifest) != 0 && !std::ranges::binary_search(c->needed, old.manifest))
-            return list_chunks(host_, old.manifest, alive_.guard([this, c](std::optional<chunk_list> list) {
+            return list_chunks(host_, old.manifest, alive_.guard([this, c](const result<chunk_list>& list) {
+                if (list.error() == errc::would_block) return c->done(std::nullopt);
                 if (list) keep_if_it_fits(*c, *list);
                 choose_on(c);
             }));
