@@ -160,8 +160,10 @@ public:
     /// Call when a garbage collection begins. Adds the manifests and chunks of transfers in progress, which must be
     /// kept.
     void begin_collection(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) {
-        fetcher_.begin_collection(manifests, chunks);
         preparer_.add_roots(manifests, chunks);
+        // A repeated proposal must find its content complete, however often collections begin.
+        const auto stays = [this](const content_hash& manifest) { return preparer_.expects_proposal(manifest); };
+        fetcher_.begin_collection(manifests, chunks, stays);
     }
 
     // --- other members -----------------------------------------------------------------------------------------------

@@ -92,8 +92,12 @@ public:
     void add_roots(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) {
         ahead_.add_roots(chunks, rt_.now());
         for (const auto& [ticket, p] : preparations_) manifests.push_back(sha256(p.manifest.view()));
-        std::erase_if(pins_, [now = rt_.now()](const auto& pin) { return pin.second <= now; });
-        for (const auto& [manifest, until] : pins_) manifests.push_back(manifest);
+        std::erase_if(pins_, [now = rt_.now()](const auto& pin) { return pin.second.until <= now; });
+        for (const auto& [manifest, pin] : pins_) manifests.push_back(manifest);
+    }
+    /// Whether the content is pinned because of a hint(). Its proposal was dropped, and the peer will repeat it.
+    bool expects_proposal(const content_hash& manifest) const {
+        return pins_.contains(manifest) && pins_.at(manifest).is_hinted;
     }
 
     void reachable(node_id peer) {
@@ -151,6 +155,10 @@ private:
     /// While the disk is full, fetching a content stops this long after the peer's last request for it.
     static constexpr duration stale_after = std::chrono::seconds(5);
 
+    struct content_pin {
+        time_point until;
+        bool is_hinted = false;
+    };
     struct peer_wish {
         id ticket{};
         time_point until;
@@ -171,7 +179,8 @@ private:
         fetch(key, manifest, question, [this, key, path, bytes = content::decode_manifest(manifest.view())->bytes] {
             const auto had = for_peers_.extract(key);
             ahead_.arrived(key.first, bytes, path);
-            if (pins_.size() < pins_max) pins_[key.second] = rt_.now() + pinned_for;
+            if (pins_.size() < pins_max)
+                pins_[key.second] = {.until = rt_.now() + pinned_for, .is_hinted = had.mapped().questions.empty()};
             for (const id q : had.mapped().questions) member_.send(key.first, prepare_answer{q}, channel::urgent);
         });
     }
@@ -245,7 +254,7 @@ private:
     Runtime& rt_;
     Fetcher& fetcher_;
     std::map<id, preparation> preparations_;
-    std::map<content_hash, time_point> pins_;  ///< manifests fetched for peers, and until when they must be kept
+    std::map<content_hash, content_pin> pins_;  ///< the manifests that were fetched for peers, and must be kept
     std::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< contents being fetched at a peer's request
     chunks_ahead ahead_;
     time_point forget_peers_at_ = never;
