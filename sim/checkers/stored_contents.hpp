@@ -213,13 +213,19 @@ private:
     }
 
     /// A node that keeps all spares never relies on a file. Others learn of a change by an event, a poll or a rescan.
+    /// Their record of the file changes only once the edit is decided, which takes a majority.
     bool has_noticed(node_id id, time_point changed) const {
         if (budget_of(tuned_, id) == all_spares) return true;
         const kernel_event_options& events = tuned_.kernel_events;
         const bool loses_events = events.dropped_one_in != 0 || events.halved_one_in != 0;
         const time_point since =
             world_.now() - change_noticed_within - (loses_events ? tuned_.node.rescan_interval : duration::zero());
-        return changed < since && !faults_.troubles(id, since);
+        return changed < since && !faults_.troubles(id, since) && has_sound_majority(since);
+    }
+    bool has_sound_majority(time_point since) const {
+        const raft::voter_set& voters = members_.committed().voters;
+        const auto is_sound = [&](const auto& voter) { return !faults_.troubles(voter.first, since); };
+        return 2 * std::ranges::count_if(voters, is_sound) > std::ssize(voters);
     }
 
     bool is_own(node_id id, const raft::entry& e) const {
