@@ -83,7 +83,6 @@ public:
         const node_id id = m.id();
         watched& w = machines_[id];
         w.box = &m;
-        w.state = state;
         w.log = std::make_unique<wal_image>(m.disk(), state + "/wal",
                                             [this, id](const durable_write& what) { seen_.persisted(id, what); });
         w.snapshot = std::make_unique<snapshot_image>(m.disk(), state,
@@ -103,7 +102,6 @@ public:
 private:
     struct watched {
         machine* box = nullptr;
-        std::string state;
         std::set<disk_id> disks;  ///< the disk ids with which its processes ended
         std::set<disk_id> wiped;  ///< those of them from before the last wipe; a backup may bring one back
         std::unique_ptr<wal_image> log;
@@ -116,7 +114,7 @@ private:
     }
 
     disk_id disk_of(const watched& w) const {
-        return identity_on(w.box->disk(), w.state).value_or(node_identity{}).disk;
+        return identity_in(w.snapshot->directory()).value_or(node_identity{}).disk;
     }
     disk_id new_disk_of(node_id id) const {
         const watched& w = machines_.at(id);

@@ -39,6 +39,8 @@ public:
         const inode_ptr file = record();
         return file ? read(file->content).value_or(log_position{}) : log_position{};
     }
+    /// The state directory, also while it is moved away. Null if there is none.
+    inode_ptr directory() const { return directory_.get(); }
 
 private:
     inode_ptr record() const {
