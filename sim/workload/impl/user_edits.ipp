@@ -279,7 +279,7 @@ LOCKSTEP_DECL void sim_user::decay(const std::string& path) {
         if (!file || file->type != file_type::regular) return false;
         give_up(*file, file->content);
         disk_.decay(*file);
-        history_.decayed({node_, path, sha256(file->content)});
+        if (!file->content.empty()) history_.decayed({node_, path, sha256(file->content)});
         history_.stood(file->content);
         return true;
     });
