@@ -233,14 +233,14 @@ private:
         return true;
     }
 
-    /// Stops a node as SIGTERM does.
+    /// Stops a node as SIGTERM does. If the faults end meanwhile, the node starts again at once.
     bool hand_over(node_id id, duration down) {
         node_type* const node = site_.node_at(id);
         if (!node) return false;
         node->hand_over([this, id, down, who = site_.at(id).system()->who] {
             world_.schedule({}, trace_kind::fault, who, id.value, [this, id, down] {
-                if (world_.now() >= plan_.end()) return;
                 if (node_type* const stopping = site_.node_at(id)) stopping->stop();
+                if (world_.now() >= plan_.end()) return site_.at(id).crash_loop(1, duration(1), crash_kind::process);
                 site_.at(id).crash(crash_kind::process);
                 site_.start_after(id, down);
             });
