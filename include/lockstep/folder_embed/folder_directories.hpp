@@ -1,9 +1,9 @@
 // Creates the directories that a shared_folder needs for its start. Blocking.
 #pragma once
 
-#include <lockstep/node/options.hpp>
 #include <lockstep/cluster/state/member_files.hpp>
 #include <lockstep/cluster/state/rescued_state.hpp>
+#include <lockstep/node/options.hpp>
 
 #include <string>
 #include <vector>

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <lockstep/embed/call.hpp>
-#include <lockstep/folder_embed/hosted_locks.hpp>
 #include <lockstep/embed/hosted_node.hpp>
 #include <lockstep/folder/tree_path.hpp>
+#include <lockstep/folder_embed/hosted_locks.hpp>
 #include <lockstep/node/any_folder_node.hpp>
 
 #include <optional>

@@ -1,13 +1,13 @@
 // Makes the node of a shared_folder from its policies.
 #pragma once
 
+#include <lockstep/cluster/state/founding_guard.hpp>
 #include <lockstep/embed/fitting_policies.hpp>
+#include <lockstep/embed/hosting.hpp>
 #include <lockstep/folder_embed/folder_directories.hpp>
 #include <lockstep/folder_embed/folder_option_checks.hpp>
 #include <lockstep/folder_embed/hosted_folder.hpp>
-#include <lockstep/embed/hosting.hpp>
 #include <lockstep/folder_embed/real_folder.hpp>
-#include <lockstep/cluster/state/founding_guard.hpp>
 
 #include <memory>
 #include <string>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <lockstep/folder/apply.hpp>
-#include <lockstep/snapshot/kept_snapshot.hpp>
 #include <lockstep/folder_transfer/tree_store.hpp>
+#include <lockstep/snapshot/kept_snapshot.hpp>
 
 #include <utility>
 #include <vector>

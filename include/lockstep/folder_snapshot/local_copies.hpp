@@ -5,10 +5,10 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/unique_function.hpp>
-#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/plain_files.hpp>
 #include <lockstep/folder/apply.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/mirror/local/local_source.hpp>
 #include <lockstep/raft/message.hpp>
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
-#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/folder/apply.hpp>
+#include <lockstep/folder_codec/command.hpp>
 
 #include <optional>
 

@@ -4,8 +4,8 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/unique_function.hpp>
-#include <lockstep/raft/message.hpp>
 #include <lockstep/folder_transfer/named_manifest.hpp>
+#include <lockstep/raft/message.hpp>
 
 #include <algorithm>
 #include <cstddef>

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <lockstep/folder_codec/command.hpp>
-#include <lockstep/raft/entry.hpp>
-#include <lockstep/transfer/content_roots.hpp>
 #include <lockstep/folder_transfer/log_contents.hpp>
 #include <lockstep/folder_transfer/tree_store.hpp>
+#include <lockstep/raft/entry.hpp>
+#include <lockstep/transfer/content_roots.hpp>
 
 #include <optional>
 #include <vector>

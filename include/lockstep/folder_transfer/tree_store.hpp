@@ -3,8 +3,8 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/folder_codec/tree_snapshot.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/folder_codec/tree_snapshot.hpp>
 #include <lockstep/raft/configuration.hpp>
 #include <lockstep/transfer/snapshot_writer.hpp>
 

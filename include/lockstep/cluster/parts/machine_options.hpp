@@ -1,10 +1,10 @@
 // Turns the options of a machine_node into those of its parts.
 #pragma once
 
+#include <lockstep/cluster/cluster_options.hpp>
 #include <lockstep/machine/mark_format.hpp>
 #include <lockstep/member/commands/command_origin.hpp>
 #include <lockstep/member/member_options.hpp>
-#include <lockstep/cluster/cluster_options.hpp>
 #include <lockstep/snapshot/snapshot_keeper.hpp>
 
 #include <algorithm>

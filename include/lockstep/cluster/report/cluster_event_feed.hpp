@@ -4,8 +4,8 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/unique_function.hpp>
-#include <lockstep/concepts/runtime.hpp>
 #include <lockstep/cluster/report/status_events.hpp>
+#include <lockstep/concepts/runtime.hpp>
 
 #include <cstddef>
 #include <cstdint>

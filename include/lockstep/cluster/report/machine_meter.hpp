@@ -3,9 +3,9 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/time.hpp>
+#include <lockstep/cluster/cluster_metrics.hpp>
 #include <lockstep/machine/command_calls.hpp>
 #include <lockstep/machine/read_calls.hpp>
-#include <lockstep/cluster/cluster_metrics.hpp>
 
 #include <cstddef>
 #include <cstdint>

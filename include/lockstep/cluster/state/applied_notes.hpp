@@ -7,8 +7,8 @@
 
 #include <lockstep/base/byte_reader.hpp>
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/concepts/runtime.hpp>
 #include <lockstep/cluster/state/member_state.hpp>
+#include <lockstep/concepts/runtime.hpp>
 
 #include <chrono>
 #include <functional>

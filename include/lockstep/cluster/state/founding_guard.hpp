@@ -5,10 +5,10 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/concepts/policies.hpp>
 #include <lockstep/cluster/state/copied_state.hpp>
 #include <lockstep/cluster/state/member_files.hpp>
 #include <lockstep/cluster/state/rescued_state.hpp>
+#include <lockstep/concepts/policies.hpp>
 #include <lockstep/transport/member_listener.hpp>
 
 #include <algorithm>

@@ -2,13 +2,13 @@
 // Decides whether a node may use them, and with which disk id. Blocking: runs outside the event loop.
 #pragma once
 
-#include <lockstep/member/member_options.hpp>
-#include <lockstep/member/node_names.hpp>
-#include <lockstep/member/roster.hpp>
 #include <lockstep/cluster/state/copied_state.hpp>
 #include <lockstep/cluster/state/member_files.hpp>
 #include <lockstep/cluster/state/state_files.hpp>
 #include <lockstep/cluster/state/verdict_file.hpp>
+#include <lockstep/member/member_options.hpp>
+#include <lockstep/member/node_names.hpp>
+#include <lockstep/member/roster.hpp>
 #include <lockstep/storage/reserve.hpp>
 
 #include <memory>

@@ -2,12 +2,12 @@
 // the file `machine`, which tells the two apart. Blocking: runs outside the event loop.
 #pragma once
 
-#include <lockstep/machine/spool_file.hpp>
-#include <lockstep/machine/store_directory.hpp>
 #include <lockstep/cluster/cluster_options.hpp>
 #include <lockstep/cluster/state/applied_notes.hpp>
 #include <lockstep/cluster/state/member_state.hpp>
 #include <lockstep/cluster/state/state_files.hpp>
+#include <lockstep/machine/spool_file.hpp>
+#include <lockstep/machine/store_directory.hpp>
 #include <lockstep/storage/make_directories.hpp>
 
 #include <string>

@@ -2,8 +2,8 @@
 // state_directory.hpp is the counterpart for folder_node. Blocking: runs outside the event loop.
 #pragma once
 
-#include <lockstep/member/start/new_cluster.hpp>
 #include <lockstep/cluster/state/identity_store.hpp>
+#include <lockstep/member/start/new_cluster.hpp>
 
 #include <memory>
 #include <string>

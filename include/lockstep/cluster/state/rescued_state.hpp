@@ -3,11 +3,11 @@
 // to `rescued/`, a name that the running program has not listed. Format: docs/formats/commands.md. Blocking.
 #pragma once
 
-#include <lockstep/codec/state.hpp>
-#include <lockstep/concepts/subdirectory.hpp>
 #include <lockstep/cluster/state/copied_state.hpp>
 #include <lockstep/cluster/state/member_files.hpp>
 #include <lockstep/cluster/state/state_files.hpp>
+#include <lockstep/codec/state.hpp>
+#include <lockstep/concepts/subdirectory.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
 #include <cstdint>

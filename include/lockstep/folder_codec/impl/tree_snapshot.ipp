@@ -3,8 +3,8 @@
 #include <lockstep/folder_codec/tree_snapshot.hpp>
 
 #include <lockstep/codec/archive.hpp>
-#include <lockstep/folder_codec/impl/command.ipp>
 #include <lockstep/folder/path.hpp>
+#include <lockstep/folder_codec/impl/command.ipp>
 
 #include <algorithm>
 #include <optional>
