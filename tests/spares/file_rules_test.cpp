@@ -6,7 +6,10 @@
 
 #include <algorithm>
 
-namespace lockstep::spares::detail {
+using namespace lockstep;
+using namespace lockstep::spares;
+using namespace lockstep::spares::detail;
+
 namespace {
 
 /// A random file, after its judgement. The size of a chunk is its number plus one.
@@ -128,4 +131,3 @@ TEST_CASE("an incomplete draft goes only after it was idle") {
 }
 
 }  // namespace
-}  // namespace lockstep::spares::detail

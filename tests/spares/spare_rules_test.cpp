@@ -4,7 +4,10 @@
 
 #include <tests/catch.hpp>
 
-namespace lockstep::spares::detail {
+using namespace lockstep;
+using namespace lockstep::spares;
+using namespace lockstep::spares::detail;
+
 namespace {
 
 constexpr std::uint64_t last_version = 6;
@@ -74,4 +77,3 @@ TEST_CASE("a spare goes once all that it awaits has happened, and no earlier") {
 }
 
 }  // namespace
-}  // namespace lockstep::spares::detail
