@@ -1,7 +1,8 @@
 // Checks that a follower's commit index exceeds neither its leader's nor the verified part of its own log. A
 // heartbeat's commit index must not exceed the follower's acknowledgements in that term. A follower may apply an entry
 // only if it is on its disk, and a leader whose messages reached that index reported it committed.
-// After a restart, it may also apply what an earlier process was allowed to, of the entries that it found on its disk.
+// After a restart, it may also apply what an earlier process was allowed to. After a wipe, that covers only the
+// entries of a restored backup.
 // Source: Ongaro 3.5; docs/traps.md 18 (etcd-io/raft #139).
 #pragma once
 
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace lockstep::sim {
@@ -19,12 +21,13 @@ public:
     follower_commit(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void started(node_id node, log_position snapshot) override {
-        inherited_[node] = std::max(inherited_[node], nodes_[node].told);
-        nodes_[node] = {std::max(snapshot.index, applied_[node]), false, {}, {}};
+        log_index told = nodes_[node].told;
+        if (wiped_.erase(node) != 0) told = std::min(told, record_.log(node).last());
+        nodes_[node] = {std::max({snapshot.index, applied_[node], told}), false, {}, {}};
     }
-    void wiped(node_id node) override { applied_.erase(node); }
-    void persisted(const seen_write& w) override {
-        if (!w.what.entries.empty()) inherited_[w.node] = std::min(inherited_[w.node], w.what.first - 1);
+    void wiped(node_id node) override {
+        applied_.erase(node);
+        wiped_.insert(node);
     }
 
     void said(const seen_message& m) override {
@@ -67,7 +70,7 @@ public:
         if (a.entry.index > disk.last())
             return wrong(a.node, "applied an entry that is not on its own disk", a.entry.index);
         const bool leads = node.led || record_.won(a.node, disk.term());
-        if (!leads && a.entry.index > std::max(node.told, inherited_[a.node]))
+        if (!leads && a.entry.index > node.told)
             wrong(a.node, "applied beyond its known commit index " + std::to_string(node.told.value) + ",",
                   a.entry.index);
     }
@@ -92,8 +95,8 @@ private:
     };
     const raft_record& record_;
     std::map<node_id, seen> nodes_;
-    std::map<node_id, log_index> inherited_;  ///< what earlier processes of the node were told
-    std::map<node_id, log_index> applied_;    ///< the highest index that any process of the node has applied
+    std::set<node_id> wiped_;               ///< since their last start
+    std::map<node_id, log_index> applied_;  ///< the highest index that any process of the node has applied
     std::map<std::pair<node_id, node_id>, acknowledged> acks_;  ///< by (leader, follower)
 };
 
