@@ -52,11 +52,12 @@ public:
     /// Optional. Tells whether the node must know by now of a user's change at that time.
     std::function<bool(time_point)> has_noticed;
     /// Whether the disk may lack the chunk. That begins when its own user changes a file with the chunk. It ends once
-    /// the disk has the chunk, and the node must have noticed the change.
+    /// the disk has the chunk outside the writer's builds, and the node must have noticed the change.
     bool is_excused(const content_hash& chunk) {
         const auto found = changed_at_.find(chunk);
         if (found == changed_at_.end()) return false;
         if (found->second == never || !has(chunk) || !has_noticed || !has_noticed(found->second)) return true;
+        if (is_only_in_builds(chunk)) return true;
         changed_at_.erase(found);
         return false;
     }
@@ -105,12 +106,21 @@ private:
         return file.content.size() >= thin_bytes_min_ && !as_text(file.content).starts_with("LSTEP");
     }
 
+    /// The writer assembles a build from the node's other copies, and deletes it if a newer version is committed first.
+    bool is_only_in_builds(const content_hash& chunk) {
+        return std::ranges::all_of(files(), [&](const auto& file) {
+            return builds_.contains(file.first) || file.second.in == reach::twins ||
+                   std::ranges::count(file.second.chunks, chunk) == 0;
+        });
+    }
+
     void survey() {
         if (!is_stale_ && power_losses_ == disk_.power_losses()) return;
         is_stale_ = false;
         power_losses_ = disk_.power_losses();
         ++surveys_;
         parts_.clear();
+        builds_.clear();
         walk(*disk_.root(), reach::everything);
         disk_.for_each_hidden([this](const disk_inode& top) { walk(top, reach::everything); });
         for (auto& [serial, file] : files_)
@@ -120,6 +130,7 @@ private:
 
     void walk(const disk_inode& directory, reach in) {
         for (const auto& [name, inode] : directory.entries) {
+            if (in == reach::private_copies && name.starts_with("new-large-")) builds_.insert(inode->serial);
             if (inode->is_directory() && (name == ".lockstep" || (&directory == disk_.root().get() && name == "state")))
                 walk_own(*inode);
             else if (inode->is_directory()) walk(*inode, reach::everything);
@@ -192,6 +203,7 @@ private:
     map_by_hash<std::array<std::size_t, 5>> counts_;  ///< for each reach
     map_by_hash<time_point> changed_at_;              ///< by chunk, while it is excused
     std::set<std::uint64_t> users_files_;             ///< the serial numbers of the files that users have changed
+    std::set<std::uint64_t> builds_;                  ///< the serial numbers of the writer's large files in staging
     std::vector<const disk_inode*> parts_;
     std::uint64_t surveys_ = 0, power_losses_ = 0, user_changes_ = 0;
     bool is_stale_ = true;
