@@ -214,12 +214,16 @@ private:
 
     /// A node that keeps all spares never relies on a file. Others learn of a change by an event, a poll or a rescan.
     /// Their record of the file changes only once the edit is decided, which takes a majority.
+    /// A lost chunk query or answer holds up the node's log, and so that decision, until the query expires.
     bool has_noticed(node_id id, time_point changed) const {
         if (budget_of(tuned_, id) == all_spares) return true;
         const kernel_event_options& events = tuned_.kernel_events;
         const bool loses_events = events.dropped_one_in != 0 || events.halved_one_in != 0;
-        const time_point since =
-            world_.now() - change_noticed_within - (loses_events ? tuned_.node.rescan_interval : duration::zero());
+        const bool loses_messages =
+            tuned_.messages && (tuned_.frames.lost_one_in != 0 || tuned_.frames.bulk_lost_one_in != 0);
+        time_point since = world_.now() - change_noticed_within;
+        if (loses_events) since -= tuned_.node.rescan_interval;
+        if (loses_messages) since -= tuned_.node.pulls.answer_within;
         return changed < since && !faults_.troubles(id, since) && has_sound_majority(since);
     }
     bool has_sound_majority(time_point since) const {
