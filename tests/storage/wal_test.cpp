@@ -215,6 +215,22 @@ TEST_CASE("a segment is removed once all its records are dropped") {
     CHECK(f.recovered.last_index.value == 40);
 }
 
+TEST_CASE("a log that fails while it drops segments counts only those that exist") {
+    for (unsigned call = 1; call <= 10; ++call) {
+        INFO("call " << call);
+        wal_fixture f;
+        REQUIRE_FALSE(f.open().code);
+        fill_segments(f, 1, 20);
+        f.files().fail_at(f.files().calls() + call, errc::io_error);
+        f.log().drop_prefix({log_index(13), term(1)});
+        f.loop().run_until_idle();
+        std::uint64_t bytes = 0;
+        for (std::uint64_t segment = 1; segment <= 5; ++segment)
+            if (there(f, segment)) bytes += std::filesystem::file_size(f.segment(segment));
+        CHECK(f.log().bytes() == bytes);
+    }
+}
+
 TEST_CASE("appends and removals of segments alternate") {
     wal_fixture f;
     REQUIRE_FALSE(f.open().code);

@@ -130,6 +130,7 @@ public:
         if (is_wanted && fs_.rename(dir_, name, dir_, spare, rename_mode::replace)) spares_.push_back(spare);
         else if (auto removed = fs_.remove_file(dir_, name); !removed)
             return failure(removed.error(), name, "cannot remove");
+        segments_.front().size = 0;  // bytes() must not count the removed file, even if the sync fails
         if (auto synced = fs_.sync_directory(dir_); !synced) return {synced.error(), "cannot sync " + path_};
         segments_.erase(segments_.begin());
         return {};
