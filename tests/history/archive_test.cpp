@@ -1,5 +1,7 @@
 #include <tests/catch.hpp>
 
+#include <lockstep/history/record_pages.hpp>
+
 #include <tests/history/recorded_log.hpp>
 
 using namespace lockstep;
@@ -131,6 +133,22 @@ TEST_CASE("a prepared gap counts only if a start finds its snapshot installed") 
         a.start(log_index{}, a.index_of(32));
     }
     CHECK((a.read_all() == expected));
+}
+
+TEST_CASE("a page does not move a follower into a gap") {
+    filled_archive a;
+    const log_index from = a.index_of(30), to = a.index_of(80);
+    auto records = a.part(0, 31);
+    records.push_back(
+        {a.log.point_at(to), from, no_node, from, 0, 0, edits_between(a.log.tree_at(from), a.log.tree_at(to))});
+    a.records->append(records);
+    const auto next_of = [&](log_index after, log_index last) {
+        return record_pages::page_of(*a.records, {.after = after, .before = last + 1, .newest_first = false}, {}).next;
+    };
+    CHECK(next_of(a.index_of(29), to - 1) == from);
+    CHECK(next_of(from, to - 1) == from);
+    CHECK(next_of(from + 1, to - 1) == from + 1);
+    CHECK(next_of(from, to) == to);
 }
 
 TEST_CASE("a record may be larger than a part of a journal") {

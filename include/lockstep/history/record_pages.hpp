@@ -42,42 +42,23 @@ public:
         std::erase_if(followers_, [](const auto& f) { return !f->done; });
         for (const auto& f : followers_) {
             if (f->is_reading) continue;
-            const bool has_news = f->after < std::min(arrived.index, records_.end().index);
+            const bool has_news = std::max(f->after, f->searched) < std::min(arrived.index, records_.end().index);
             if (has_news || f->after < records_.range().oldest || host_.now() >= f->deadline) read_for(f, arrived);
         }
     }
 
-private:
-    struct follower {
-        log_index after;
-        std::string path;
-        time_point deadline;
-        unique_function<void(record_page)> done;  ///< empty once it has ended
-        bool is_reading = false;
-    };
-
-    void read_for(const std::shared_ptr<follower>& f, const arrivals& arrived) {
-        f->is_reading = true;
-        read({f->path, f->after, arrived.index + 1, /*newest_first=*/false}, arrived.unwritten,
-             [this, f](record_page page) {
-                 f->is_reading = false;
-                 if (!f->done) return;
-                 if (page.refused != refusal::none || !page.records.empty() || host_.now() >= f->deadline)
-                     return std::exchange(f->done, {})(std::move(page));
-                 f->after = page.next;
-                 host_.turn_soon();
-             });
-    }
-
+    /// Blocking.
     static record_page page_of(archive& records, const record_query& q, const std::set<entry_id>& unwritten) {
         auto read = q.newest_first ? records.read_up_to(q.before - 1) : records.read_after(q.after);
         if (!read && read.error() != errc::not_found) return {refusal::busy};
         if (!read) return {q.newest_first ? refusal::none : refusal::too_old};
         if (q.newest_first) std::ranges::reverse(*read);
         record_page page{.next = q.newest_first ? q.after + 1 : std::max(q.after, q.before - 1), .names = q.names};
-        const log_index end = page.next;
+        log_index end = page.next;
         for (const stored_record& stored : *read) {
             page.is_last = stored.at.index <= q.after || stored.at.index >= q.before;
+            // A client that resumed inside the gap on another node would miss the changes up to there.
+            if (page.is_last && stored.gap_from && !q.newest_first) end = std::clamp(*stored.gap_from, q.after, end);
             if (page.is_last) break;
             page.next = stored.at.index;
             record r = describe(stored, page.names ? std::string_view() : q.path, unwritten);
@@ -92,6 +73,30 @@ private:
         }
         if (page.is_last) page.next = end;
         return page;
+    }
+
+private:
+    struct follower {
+        log_index after;
+        std::string path;
+        time_point deadline;
+        unique_function<void(record_page)> done;  ///< empty once it has ended
+        bool is_reading = false;
+        log_index searched{};  ///< no record is due up to here; beyond `after` only inside a gap
+    };
+
+    void read_for(const std::shared_ptr<follower>& f, const arrivals& arrived) {
+        f->is_reading = true;
+        read({f->path, f->after, arrived.index + 1, /*newest_first=*/false}, arrived.unwritten,
+             [this, f, last = arrived.index](record_page page) {
+                 f->is_reading = false;
+                 if (!f->done) return;
+                 if (page.refused != refusal::none || !page.records.empty() || host_.now() >= f->deadline)
+                     return std::exchange(f->done, {})(std::move(page));
+                 f->after = page.next;
+                 if (page.is_last) f->searched = last;
+                 host_.turn_soon();
+             });
     }
 
     host& host_;
