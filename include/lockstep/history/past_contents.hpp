@@ -21,7 +21,7 @@ public:
         if (file.size == 0) return done(in_one_piece(shared_bytes{}));
         if (file.manifest.empty()) return open_small(file, /*tries_log=*/true, std::move(done));
         list_chunks(host_, file.manifest, alive_.guard([this, then = std::move(done)](result<chunk_list> list) {
-            if (!list) return then({refusal::not_kept});
+            if (!list) return then({refusal_for(list.error())});
             auto rest = std::make_shared<reading>(reading{std::move(list->data)});
             then({refusal::none, alive_.guard([this, rest](piece_handler next) { read_on(*rest, std::move(next)); })});
         }));
@@ -36,11 +36,13 @@ private:
         std::size_t next = 0;
     };
 
+    static refusal refusal_for(error_code why) { return why == errc::would_block ? refusal::busy : refusal::not_kept; }
+
     /// A compaction may move the content from the log to the store meanwhile.
     void open_small(const folder::entry& file, bool tries_log, unique_function<void(past_content)> done) {
         if (host_.bytes_of(file.hash) != 0)
             return host_.peek({file.hash}, alive_.guard([this, then = std::move(done)](const auto& read) {
-                then(read.front() ? in_one_piece(*read.front()) : past_content{refusal::not_kept});
+                then(read.front() ? in_one_piece(*read.front()) : past_content{refusal_for(read.front().error())});
             }));
         if (!tries_log || file.content_version <= host_.log_base()) return done({refusal::not_kept});
         host_.read_logged(file.content_version,

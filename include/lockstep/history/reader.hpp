@@ -25,7 +25,7 @@ enum class refusal : std::uint8_t {
     in_gap,    ///< this node skipped that index when it installed a snapshot; another node may have it
     not_yet,   ///< this node has not applied that index
     not_kept,  ///< the content has expired, was thinned out or was purged
-    busy,      ///< the node has not started, or too many requests wait
+    busy,      ///< the node has not started, cannot read its state now, or has too many requests
 };
 
 /// With neither field: now. A time means the last record that is not after it.
