@@ -8,6 +8,7 @@
 #include <deque>
 #include <memory>
 #include <mutex>
+#include <vector>
 
 namespace lockstep::embed {
 
@@ -43,7 +44,7 @@ LOCKSTEP_DECL void post_delivery(const boost::asio::any_io_executor& to, deliver
 class delivery_queue : public std::enable_shared_from_this<delivery_queue> {
 public:
     /// Empties `batch`. `to` may be a part of a delivery.
-    LOCKSTEP_DECL void add(const boost::asio::any_io_executor& to, std::deque<delivery::ready>& batch);
+    LOCKSTEP_DECL void add(const boost::asio::any_io_executor& to, std::vector<delivery::ready>& batch);
 
 private:
     struct turn;

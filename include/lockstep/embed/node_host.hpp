@@ -84,7 +84,7 @@ private:
     LOCKSTEP_DECL void finish();
 
     const std::shared_ptr<delivery_queue> deliveries_ = std::make_shared<delivery_queue>();
-    std::deque<delivery::ready> completed_;  ///< in this turn of the loop
+    std::vector<delivery::ready> completed_;  ///< in this turn of the loop
     const boost::asio::any_io_executor* completed_for_ = nullptr;
     node_factory make_;
     report_handler reports_;

@@ -22,7 +22,6 @@
 #include <lockstep/raft/entry.hpp>
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <set>
@@ -58,8 +57,8 @@ struct applied_batch {
     std::vector<own_command> own;
     std::vector<digest_report> digests;  ///< of the windows before the first mark
     std::uint32_t version_reached = 1;
-    storage_error failure;             ///< `detail` is the message with which the node stops
-    std::deque<ended_window> windows;  ///< from the first mark on
+    storage_error failure;              ///< `detail` is the message with which the node stops
+    std::vector<ended_window> windows;  ///< from the first mark on
     mark_state marks;
     std::uint64_t commands = 0;  ///< calls of the machine's apply()
 };

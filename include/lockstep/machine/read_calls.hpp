@@ -12,7 +12,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -84,7 +83,7 @@ public:
     /// Gives the readers that are ready to the lane.
     void run_ready() {
         if (ready_.empty()) return;
-        std::deque<reading> batch;
+        std::vector<reading> batch;
         for (const std::uint64_t ticket : std::exchange(ready_, {})) {
             call& c = calls_.at(ticket);
             batch.push_back({ticket, c.kind, std::move(c.reader)});
@@ -94,7 +93,7 @@ public:
             if (note && std::ranges::any_of(readings, &reading::shows_local_state)) note(state.position());
             return std::move(readings);
         };
-        machine_.run(std::move(job), [this](std::deque<reading> readings) {
+        machine_.run(std::move(job), [this](std::vector<reading> readings) {
             for (reading& r : readings) has_read(r);
         });
     }

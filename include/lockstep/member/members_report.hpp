@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <bit>
 #include <cstddef>
-#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -79,7 +78,7 @@ inline void add_reported_witness(const raft::configuration& c, standing_map& con
 /// Returns how many of these voters may fail, and marks those that are needed.
 inline int judge_voters(const raft::voter_set& voters, const standing_map& connected, std::vector<member_status>& all) {
     std::vector<const member_status*> working;
-    std::deque<member_status*> failed;
+    std::vector<member_status*> failed;
     for (member_status& member : all) {
         if (!voters.contains(member.id)) continue;
         const auto said = connected.find(member.id);

@@ -27,7 +27,7 @@ struct progress {
     /// Unacknowledged appends for a reader. One that has frozen costs the leader no more sends than these.
     static constexpr std::size_t reader_appends_max = 2;
 
-    explicit progress(node_id id_) noexcept : id(id_) {}
+    explicit progress(node_id id_) : id(id_) {}
 
     node_id id;
     bool counts = true;  ///< its disk is a voter; false: only receives entries

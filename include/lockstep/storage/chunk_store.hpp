@@ -17,6 +17,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <vector>
 
 namespace lockstep::storage {
 
@@ -287,7 +288,7 @@ private:
             busy_ = false;
             take(result);
             catalog_.seal_active();
-            std::deque<std::pair<put_handler, storage_error>> answers;
+            std::vector<std::pair<put_handler, storage_error>> answers;
             answers.push_back({std::exchange(sealed_, {}), result.error});
             finish(std::move(answers));
         }));
@@ -323,7 +324,7 @@ private:
         busy_ = false;
         for (const placed_chunk& chunk : result.durable) catalog_.set(chunk);
         take(result);
-        std::deque<std::pair<put_handler, storage_error>> answers;
+        std::vector<std::pair<put_handler, storage_error>> answers;
         std::deque<put_call> again;
         auto group = std::exchange(writing_, {});
         for (put_call& call : group) {
@@ -346,7 +347,7 @@ private:
 
     /// Starts the next job or, after a fatal error, fails all pending calls. Then runs the callbacks, which may
     /// destroy this object.
-    void finish(std::deque<std::pair<put_handler, storage_error>> answers) {
+    void finish(std::vector<std::pair<put_handler, storage_error>> answers) {
         collected_handler collected;
         if (failed_.code) {
             for (put_call& call : waiting_) answers.push_back({std::move(call.done), failed_});
@@ -499,7 +500,7 @@ private:
     std::uint64_t damaged_ = 0;
     std::size_t queued_bytes_ = 0;
     std::deque<put_call> waiting_;
-    std::deque<put_call> writing_;
+    std::vector<put_call> writing_;
     std::optional<collection> collection_;
     storage_error failed_;
     bool asked_to_open_ = false;

@@ -345,7 +345,7 @@ private:
     }
 
     /// Stops the log after a failed write. Moves all waiting appends into `group`, whose callbacks the caller runs.
-    void fail(const storage_error& error, std::deque<append_wait>& group) {
+    void fail(const storage_error& error, std::vector<append_wait>& group) {
         failed_ = error;
         for (auto& call : waiting_) group.push_back({log_index(), 0, {}, std::move(call.done)});
         waiting_.clear();
@@ -448,7 +448,7 @@ private:
     std::uint64_t begun_segment_ = 0;       ///< the segment that the last begin_segment() began
     std::optional<log_index> appended_;     ///< the last index, counting pending appends; empty before any append
     std::deque<append_call> waiting_;
-    std::deque<append_wait> writing_;
+    std::vector<append_wait> writing_;
     std::uint64_t bytes_ = 0;
     storage_error failed_;
     bool asked_to_open_ = false;

@@ -198,7 +198,7 @@ private:
                                       std::to_string(batch->number));
             }
             std::uint64_t end = at + wal_format::batch_header_size;
-            std::deque<std::pair<lockstep::term, wal_format::record_place>> records;
+            std::vector<std::pair<lockstep::term, wal_format::record_place>> records;
             std::optional<wal_format::base_record> base;
             for (std::uint32_t i = 0; i < batch->count; ++i) {
                 const auto record = wal_format::read_record(bytes.subspan(static_cast<std::size_t>(end)), end, seed);
@@ -232,7 +232,7 @@ private:
 
     /// Adds the records of a batch to the index. Returns false if there is a gap before them.
     bool take(const wal_format::batch_header& batch,
-              const std::deque<std::pair<lockstep::term, wal_format::record_place>>& records) {
+              const std::vector<std::pair<lockstep::term, wal_format::record_place>>& records) {
         auto& runs = wal_.log.runs;
         if (batch.first <= wal_.log.base.index) return false;
         if (first_.value == 0 || batch.first < first_) first_ = batch.first;  // earlier records are in removed segments
@@ -352,7 +352,7 @@ private:
         std::uint64_t offset;
     };
     std::deque<batch_start> unsynced_;  ///< batches of the last segment that may not be fsynced
-    std::deque<extent> torn_;
+    std::vector<extent> torn_;
 };
 
 }  // namespace lockstep::storage

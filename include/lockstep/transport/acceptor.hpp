@@ -66,7 +66,7 @@ public:
 
     /// Closes the connections that the hub's list no longer admits.
     void peers_changed() {
-        std::deque<way> barred;
+        std::vector<way> barred;
         for (const auto& [from, l] : members_)
             if (!l->is_admitted()) barred.push_back(from);
         for (const way& from : barred) replace(from, nullptr);

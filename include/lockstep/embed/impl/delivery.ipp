@@ -8,9 +8,9 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 
-#include <deque>
 #include <typeinfo>
 #include <utility>
+#include <vector>
 
 namespace lockstep::embed {
 
@@ -36,9 +36,10 @@ struct delivery_queue::turn {
     boost::asio::any_io_executor executor;
 };
 
-LOCKSTEP_DECL void delivery_queue::add(const boost::asio::any_io_executor& to, std::deque<delivery::ready>& batch) {
+LOCKSTEP_DECL void delivery_queue::add(const boost::asio::any_io_executor& to, std::vector<delivery::ready>& batch) {
     std::unique_lock hold(mutex_);
-    for (; !batch.empty(); batch.pop_front()) waiting_.push_back(std::move(batch.front()));
+    for (delivery::ready& each : batch) waiting_.push_back(std::move(each));
+    batch.clear();
     unlock_with_turn(hold, to);
 }
 

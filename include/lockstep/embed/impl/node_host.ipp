@@ -13,6 +13,7 @@
 #include <exception>
 #include <memory>
 #include <utility>
+#include <vector>
 
 namespace lockstep::embed {
 
@@ -92,7 +93,7 @@ LOCKSTEP_DECL std::string node_host::failure() const {
 
 LOCKSTEP_DECL void node_host::deliver(const boost::asio::any_io_executor& to, delivery::ready d) {
     if (phase_ >= phase::ending) {
-        std::deque<delivery::ready> alone;
+        std::vector<delivery::ready> alone;
         alone.push_back(std::move(d));
         return deliveries_->add(to, alone);
     }
