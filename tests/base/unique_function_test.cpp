@@ -116,3 +116,16 @@ TEST_CASE("assignment destroys the old target after the new one is in place", "[
     f = [] { return 2; };
     CHECK(seen == 2);
 }
+
+TEST_CASE("a null function pointer makes an empty function") {
+    int (*const none)() = nullptr;
+    CHECK_FALSE(lockstep::unique_function<int()>(none));
+}
+
+TEST_CASE("a function that is moved to itself keeps its target") {
+    lockstep::unique_function<int()> f = [] { return 7; };
+    auto& same = f;
+    f = std::move(same);
+    REQUIRE(f);
+    CHECK(f() == 7);
+}

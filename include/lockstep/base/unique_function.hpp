@@ -27,9 +27,13 @@ public:
 
     unique_function() = default;
     unique_function(std::nullptr_t) {}
+    /// A null pointer makes an empty function. Wrap a pointer to a member in std::mem_fn.
     /// Throws what the allocation or the move of `f` throws.
     template <class F>
-    requires(!std::is_same_v<F, unique_function> && std::is_invocable_r_v<R, F&, Args...>) unique_function(F f) {
+    requires(!std::is_same_v<F, unique_function> && !std::is_member_pointer_v<F> &&
+             std::is_invocable_r_v<R, F&, Args...>) unique_function(F f) {
+        if constexpr (std::is_pointer_v<F>)
+            if (f == nullptr) return;
         void* const place = place_;
         if constexpr (!fits_in_place<F>()) {
             ::new (place) F*(new F(std::move(f)));
@@ -42,6 +46,7 @@ public:
     }
     unique_function(unique_function&& other) noexcept { take(other); }
     unique_function& operator=(unique_function&& other) noexcept {
+        if (this == &other) return *this;
         // The destructor of the old target may access this function, so assign the new target first.
         unique_function old;
         old.take(*this);
