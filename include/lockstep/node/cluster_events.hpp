@@ -1,0 +1,1 @@
+#include <lockstep/cluster/cluster_events.hpp>  // the header has moved

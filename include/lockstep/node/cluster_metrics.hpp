@@ -1,0 +1,1 @@
+#include <lockstep/cluster/cluster_metrics.hpp>  // the header has moved

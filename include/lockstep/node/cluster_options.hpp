@@ -1,0 +1,1 @@
+#include <lockstep/cluster/cluster_options.hpp>  // the header has moved

@@ -1,0 +1,1 @@
+#include <lockstep/cluster/cluster_status.hpp>  // the header has moved
