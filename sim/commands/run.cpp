@@ -305,8 +305,9 @@ int run_many(const run_request& r) {
     const double seconds = seconds_since(found.begin);
     if (r.json) tell_object(json_of(all, seconds));
     else std::printf("%s", lines_of(all, seconds).c_str());
+    const bool is_endless = r.draws_all() && r.to == number_max - 1;
     // Runs are missing after a time limit, a signal or, without --keep-going, a failure.
-    if (!r.json && all.runs < all.wanted && (r.keep_going || !found.first))
+    if (!r.json && !is_endless && all.runs < all.wanted && (r.keep_going || !found.first))
         std::printf("stopped by %s: %" PRIu64 " of %" PRIu64 " runs\n",
                     told_to_end != 0 ? "a signal" : "the time limit", all.runs, all.wanted);
     if (!r.json && (r.draws_all() || r.verbose)) std::printf("%s", judgements_of(all).c_str());
