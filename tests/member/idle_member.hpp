@@ -22,6 +22,9 @@ struct idle_member {
     static void open_log(log_position, const unique_function<void()>&) {}
     static void refuse_start(const start_result&) {}
     static void fail(const std::string&, error_code) {}
+    static void fail_with(const start_result&) {}
+    static void fail_writing(const std::string&, error_code) {}
+    static void fail_writing_log(const storage_error&) {}
     static bool stopped() { return false; }
 
     static const raft::core* core() { return nullptr; }
@@ -43,6 +46,9 @@ struct idle_member {
     static log_index commit_index() { return {}; }
     static log_index durable_index() { return {}; }
     static log_index last_index() { return {}; }
+    static bool had(log_position) { return false; }
+    static std::uint64_t bytes() { return 0; }
+    static duration_histogram sync_durations() { return {}; }
     static void read(log_index, log_index, std::size_t, const unique_function<void(std::vector<raft::entry>)>&) {}
 
     static bool send(node_id, const envelope_body&, channel = channel::control) { return false; }

@@ -41,7 +41,7 @@ public:
           callbacks_(std::move(callbacks)),
           service_(*this, std::make_unique<history::files_on<FileSystem>>(fs, member.options().directory), limits,
                    directory) {
-        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member> &&
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_membership<Member> &&
                       detail::offers_storage<Member> && detail::offers_monitors<Member>);
     }
     tree_history(const tree_history&) = delete;

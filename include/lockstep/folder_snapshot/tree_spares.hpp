@@ -25,7 +25,7 @@ public:
         : member_(member), state_(state), rt_(rt), fs_(fs), keeper_(keeper),
           service_(spares::make_service(*this, mirror, limits)) {
         static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> && detail::offers_log<Member> &&
-                      detail::offers_peers<Member> && detail::offers_storage<Member>);
+                      detail::offers_membership<Member> && detail::offers_storage<Member>);
         keeper_.exchange().use_files(*service_);
     }
     tree_spares(const tree_spares&) = delete;

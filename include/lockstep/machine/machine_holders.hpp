@@ -19,7 +19,7 @@ public:
     static constexpr duration notice_lifetime = std::chrono::seconds(5);
 
     explicit machine_holders(const Member& member) : member_(member) {
-        static_assert(detail::offers_core<Member> && detail::offers_peers<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_membership<Member>);
     }
 
     void lacks_machine(node_id peer, time_point now) {

@@ -18,7 +18,7 @@ class mark_proposer {
 public:
     mark_proposer(Member& member, const machine_kind& kind, duration window_time_max, duration resend_after)
         : member_(member), gate_(kind), window_time_max_(window_time_max), resend_after_(resend_after) {
-        static_assert(detail::offers_core<Member> && detail::offers_peers<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_membership<Member>);
     }
 
     shape_gate& gate() noexcept { return gate_; }

@@ -24,7 +24,7 @@ class divergence_checks {
 public:
     explicit divergence_checks(Member& member) : member_(member) {
         static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> &&
-                      detail::offers_peers<Member> && detail::offers_storage<Member>);
+                      detail::offers_membership<Member> && detail::offers_storage<Member>);
     }
 
     /// Both are for digests that name no snapshot. A node that a majority contradicts stops.

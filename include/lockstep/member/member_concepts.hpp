@@ -4,7 +4,9 @@
 // early: a member that holds the part as a field is still an incomplete type there.
 #pragma once
 
+#include <lockstep/base/duration_histogram.hpp>
 #include <lockstep/codec/envelope.hpp>
+#include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/member_options.hpp>
@@ -17,6 +19,10 @@
 #include <string>
 #include <utility>
 #include <vector>
+
+namespace lockstep {
+class membership;
+}  // namespace lockstep
 
 namespace lockstep::detail {
 
@@ -36,6 +42,9 @@ concept offers_life_cycle = basic_member<M> && requires(M& m, std::string text, 
     m.open_log(log_position{}, done);
     m.life().refuse_start(start_result{});
     m.life().fail(text, error_code{});
+    m.life().fail_with(start_result{});
+    m.life().fail_writing(text, error_code{});
+    m.life().fail_writing_log(storage_error{});
     { m.life().stopped() } -> std::same_as<bool>;
 };
 
@@ -63,6 +72,9 @@ concept offers_log = basic_member<M> && requires(M& m, log_index index, void (*d
     { m.log().commit_index() } -> std::same_as<log_index>;
     { m.log().durable_index() } -> std::same_as<log_index>;
     { m.log().last_index() } -> std::same_as<log_index>;
+    { m.log().had(log_position{}) } -> std::same_as<bool>;
+    { m.log().bytes() } -> std::same_as<std::uint64_t>;
+    { m.log().sync_durations() } -> std::same_as<duration_histogram>;
     m.log().read(index, index, std::size_t{}, done);
 };
 
@@ -72,15 +84,32 @@ concept offers_peers = basic_member<M> && requires(M& m, node_id peer, const env
     m.send(peer, message, on);
     { m.relies_on_witness() } -> std::same_as<bool>;
     { m.members().data_peers() } -> std::same_as<std::set<node_id>>;
+    { m.members().peers_of(member_kind{}) } -> std::convertible_to<std::set<node_id>>;
     { m.members().is_quorum(std::set<node_id>{}) } -> std::same_as<bool>;
     { m.links().round_trip(peer) } -> std::same_as<duration>;
     { m.links().arriving_at(peer, on) } -> std::same_as<time_point>;
+};
+
+/// Also shows the whole membership, and the state of each connection.
+template <class M>
+concept offers_membership = offers_peers<M> && requires(M& m, node_id peer, bool beats) {
+    { m.members() } -> std::same_as<const membership&>;
+    { m.links().is_connected(peer) } -> std::same_as<bool>;
+    { m.links().reachable() } -> std::same_as<std::set<node_id>>;
+    { m.links().silence_of(peer) } -> std::same_as<duration>;
+    { m.links().why_unreachable(peer, beats) } -> std::same_as<std::string>;
+    { m.links().own_address() } -> std::same_as<std::string>;
+    m.links().malformed_frames();
+    m.links().transport();
 };
 
 /// Keeps this node's identity and other durable state, and knows their disk. `records()` is like a member_records.
 template <class M>
 concept offers_storage = basic_member<M> && requires(M& m, void (*done)(), void (*written)(error_code)) {
     m.write_identity(m.records().identity(), done);
+    m.records().files();
+    { m.records().is_writing_identity() } -> std::same_as<bool>;
+    { m.records().waits_for_room() } -> std::same_as<bool>;
     m.verdict();
     m.write_verdict(digest_report{}, written);
     m.session_of(node_id{});
@@ -107,6 +136,8 @@ concept offers_changes = basic_member<M> && requires(M& m, std::string address, 
 template <class M>
 concept offers_monitors = basic_member<M> && requires(M& m) {
     { m.condition().waiting_for() } -> std::same_as<std::string>;
+    { m.condition().without_majority() } -> std::same_as<std::string>;
+    { m.condition().why_unreachable(node_id{}) } -> std::same_as<std::string>;
     m.standings().of(node_id{});
     m.divergence();
     m.status_of_members();

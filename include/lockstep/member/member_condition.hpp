@@ -17,7 +17,8 @@ template <class Member>
 class member_condition {
 public:
     explicit member_condition(Member& member) : member_(member) {
-        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_storage<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_membership<Member> &&
+                      detail::offers_storage<Member>);
     }
 
     /// What the member waits for, for messages. Empty if it takes part in the cluster.

@@ -26,7 +26,8 @@ public:
     static constexpr duration repeat_after = std::chrono::seconds(5);
 
     explicit peer_standings(Member& member) : member_(member) {
-        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_storage<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_membership<Member> &&
+                      detail::offers_storage<Member>);
     }
 
     /// What a member, which may be this one, has last reported: no links before its first report. Returns nothing for

@@ -23,7 +23,8 @@ public:
     /// Whether too few data voters can take entries. Call a few times a second. `member` is a lockstep::member that leads.
     template <class Member>
     bool is_needed(const Member& member, time_point now) {
-        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_monitors<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_membership<Member> &&
+                      detail::offers_monitors<Member>);
         const raft::core& core = *member.core();
         if (!core.configuration().value.has_voting_witness()) return false;
         sample(core, now);

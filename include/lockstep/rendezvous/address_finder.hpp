@@ -18,7 +18,7 @@ class address_finder {
 public:
     address_finder(Member& member, Runtime& rt, Streams& streams, const settings& own)
         : member_(member), rt_(rt), own_(own), prober_(rt, streams, own), timer_(rt) {
-        static_assert(lockstep::detail::offers_peers<Member> && lockstep::detail::offers_changes<Member>);
+        static_assert(lockstep::detail::offers_membership<Member> && lockstep::detail::offers_changes<Member>);
     }
 
     /// From this call on, probes whenever a peer or the member's own name is missing.

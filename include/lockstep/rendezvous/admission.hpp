@@ -25,7 +25,7 @@ inline change_request addition_for(const public_key& key, const probe_query& que
 template <class Member>
 void answer_probe(Member& member, const settings& own, const public_key& key, const shared_bytes& bytes,
                   unique_function<void(shared_bytes)> send) {
-    static_assert(lockstep::detail::offers_core<Member> && lockstep::detail::offers_peers<Member> &&
+    static_assert(lockstep::detail::offers_core<Member> && lockstep::detail::offers_membership<Member> &&
                   lockstep::detail::offers_changes<Member>);
     const roster& known = member.members().known();
     const probe_query query = decode_query(bytes.view()).value_or(probe_query{});

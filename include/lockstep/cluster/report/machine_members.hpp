@@ -16,7 +16,7 @@ namespace lockstep {
 /// Leaves the addresses empty, which are costly to find.
 template <class Member>
 std::vector<member_info> brief_members_of(const Member& member) {
-    static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member>);
+    static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_membership<Member>);
     std::vector<member_info> all;
     if (!member.members().founded()) return all;
     const raft::configuration& newest = member.members().known().newest();

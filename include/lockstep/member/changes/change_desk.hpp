@@ -25,7 +25,7 @@ template <class Member>
 class change_desk {
 public:
     explicit change_desk(Member& member) : member_(member) {
-        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member> &&
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_membership<Member> &&
                       detail::offers_changes<Member> && detail::offers_monitors<Member>);
     }
 

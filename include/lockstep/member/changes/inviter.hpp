@@ -29,8 +29,8 @@ public:
     using answer_handler = unique_function<void(const join_answer&)>;
 
     explicit inviter(Member& member) : member_(member) {
-        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_changes<Member> &&
-                      detail::offers_monitors<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_membership<Member> &&
+                      detail::offers_changes<Member> && detail::offers_monitors<Member>);
     }
 
     /// The first invitation with a role raises the log format. Until that has ended, the result is early.

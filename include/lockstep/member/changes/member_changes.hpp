@@ -40,7 +40,8 @@ public:
     member_changes(Member& member, Runtime& rt, group_id group, duration transfer_timeout)
         : member_(member), rt_(rt), group_(group), transfer_timeout_(transfer_timeout), desk_(member),
           requests_(member), inviter_(member) {
-        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_changes<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_membership<Member> &&
+                      detail::offers_changes<Member>);
     }
     void stop() noexcept { alive_.end(); }
 

@@ -29,7 +29,8 @@ public:
     using handler = unique_function<void(change_result)>;
 
     explicit open_changes(Member& member) : member_(member) {
-        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_changes<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_membership<Member> &&
+                      detail::offers_changes<Member>);
     }
 
     bool empty() const noexcept { return open_.empty(); }

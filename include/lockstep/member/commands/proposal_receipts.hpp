@@ -26,6 +26,10 @@ public:
 
     explicit proposal_receipts(Member& member) : member_(member) {
         static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member>);
+        static_assert(requires {
+            member_.links().transport();
+            member_.members().reads_configurations(node_id{});
+        });
     }
 
     /// Whether each command that was proposed until `time` is applied or lost. If that is not known yet, call again.

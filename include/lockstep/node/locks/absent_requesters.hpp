@@ -25,7 +25,7 @@ public:
     static constexpr duration answer_max = std::chrono::seconds(2);  ///< beyond the round trip
 
     explicit absent_requesters(Member& member) : member_(member) {
-        static_assert(detail::offers_log<Member> && detail::offers_peers<Member>);
+        static_assert(detail::offers_log<Member> && detail::offers_membership<Member>);
     }
 
     void turn(folder::lock_requests all, time_point now) {

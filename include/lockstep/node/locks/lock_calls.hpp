@@ -42,7 +42,7 @@ public:
     lock_calls(Member& member, Runtime& rt, const Disk& disk, Session& session, const folder::tree& committed)
         : member_(member), rt_(rt), disk_(disk), session_(session), committed_(committed) {
         static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> &&
-                      detail::offers_peers<Member> && detail::offers_changes<Member>);
+                      detail::offers_membership<Member> && detail::offers_changes<Member>);
     }
     /// No listener is called afterwards.
     void stop() noexcept { alive_.end(); }

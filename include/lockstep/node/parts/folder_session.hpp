@@ -48,8 +48,8 @@ public:
     folder_session(Member& member, Runtime& rt, FileSystem& fs, const folder::tree& committed,
                    const folder_session_options& options)
         : member_(member), rt_(rt), fs_(fs), committed_(committed), options_(options), outbox_(options.resend_after) {
-        static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_storage<Member> &&
-                      detail::offers_changes<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_membership<Member> &&
+                      detail::offers_storage<Member> && detail::offers_changes<Member>);
     }
 
     /// The id of the session. Its number is 0 until the session is proposed.

@@ -18,7 +18,7 @@ template <class Member>
 class spare_budget {
 public:
     spare_budget(Member& member, const node_options& options) : member_(member), options_(options) {
-        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member> &&
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_membership<Member> &&
                       detail::offers_changes<Member>);
     }
 

@@ -25,7 +25,7 @@ class folder_reporter {
 public:
     folder_reporter(Member& member, Runtime& rt, FileSystem& fs, const Condition& condition)
         : member_(member), rt_(rt), fs_(fs), condition_(condition) {
-        static_assert(detail::offers_log<Member> && detail::offers_peers<Member>);
+        static_assert(detail::offers_log<Member> && detail::offers_membership<Member>);
     }
 
     /// The status without the figures of the node's other parts.

@@ -32,7 +32,8 @@ enum class folder_phase : std::uint8_t {
 template <class Member, class Tree, class Recovery, class Mirror>
 struct node_condition {
     static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> && detail::offers_log<Member> &&
-                  detail::offers_peers<Member> && detail::offers_storage<Member> && detail::offers_monitors<Member>);
+                  detail::offers_membership<Member> && detail::offers_storage<Member> &&
+                  detail::offers_monitors<Member>);
 
     const node_options& options;
     const Member& member;

@@ -20,7 +20,7 @@ public:
     /// `member` is a lockstep::member whose core runs. Call in each of its turns.
     template <class Member>
     void turn(Member& member, const peer_disks& disks) {
-        static_assert(detail::offers_log<Member> && detail::offers_peers<Member>);
+        static_assert(detail::offers_log<Member> && detail::offers_membership<Member>);
         const raft::configuration& c = member.members().known().newest();
         const bool has_shape = c.has_voting_witness() && c.count(member_kind::data, c.voters) <= 2;
         const bool relies = has_shape && member.relies_on_witness();

@@ -21,7 +21,7 @@ inline std::string role_text(const raft::core* core) {
 
 template <class Member>
 peer_status status_of_peer(const Member& member, const peer_address& peer, const peer_disks& disks, time_point now) {
-    static_assert(detail::offers_core<Member> && detail::offers_peers<Member> && detail::offers_monitors<Member>);
+    static_assert(detail::offers_core<Member> && detail::offers_membership<Member> && detail::offers_monitors<Member>);
     const auto& transport = member.links().transport();
     peer_status s;
     s.id = peer.node;
@@ -46,7 +46,7 @@ peer_status status_of_peer(const Member& member, const peer_address& peer, const
 
 template <class Member>
 node_status status_of_member(const Member& member, const peer_disks& disks, time_point now) {
-    static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member> &&
+    static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_membership<Member> &&
                   detail::offers_monitors<Member>);
     node_status s;
     s.id = member.id();

@@ -29,7 +29,7 @@ public:
     state_guard(Member& member, const Tree& tree, Runtime& rt, FileSystem& fs, const node_options& options)
         : member_(member), tree_(tree), rt_(rt), fs_(fs), options_(options) {
         static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> && detail::offers_log<Member> &&
-                      detail::offers_peers<Member> && detail::offers_storage<Member>);
+                      detail::offers_membership<Member> && detail::offers_storage<Member>);
     }
 
     /// Call once the log and the chunk store are open.
