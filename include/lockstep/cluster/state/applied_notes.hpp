@@ -10,6 +10,7 @@
 #include <lockstep/cluster/state/member_state.hpp>
 #include <lockstep/concepts/runtime.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -61,8 +62,10 @@ public:
     /// Call once the consensus core runs, with the last entry that it knows as committed.
     [[nodiscard]] shown_function begin(const cluster_id& cluster, log_position committed) {
         cluster_ = cluster;
+        // A machine on disk may be ahead of the notes, and may yet lose its files.
+        const auto noted = std::make_shared<log_index>(std::min(at_start_.index, committed.index));
         at_start_ = applied_ = committed;
-        return [state = state_, cluster, noted = std::make_shared<log_index>(committed.index)](log_position at) {
+        return [state = state_, cluster, noted](log_position at) {
             if (at.index <= *noted) return;
             if (state->overwrite(shown_file_name, encode_applied_note(cluster, at))) *noted = at.index;
         };
