@@ -215,6 +215,7 @@ TEST_CASE("a node whose chunk store is full reports it, delays large files, and 
     CHECK(within(seconds(10), [&] { return text_of(nodes.dir[1] / "small") == "small"; }));
     CHECK(within(seconds(10), [&] { return text_of(nodes.dir[3] / "other") == "other"; }));
     CHECK_FALSE(fs::exists(nodes.dir[1] / "mine"));
+    std::size_t pauses_max = 1;
     SECTION("the user removes the large file") {
         fs::remove(nodes.dir[3] / "mine");
         CHECK(within(seconds(15), ready));
@@ -229,6 +230,7 @@ TEST_CASE("a node whose chunk store is full reports it, delays large files, and 
         CHECK(within(seconds(10), [&] { return fs::exists(nodes.dir[2] / "theirs"); }));
         CHECK(full());
         nodes.node[3]->end(SIGKILL);  // after a restart the disk is still full, and nothing is lost
+        pauses_max = 3;               // the new process may find room for a moment, before the disk has grown
         nodes.start(3);
         CHECK(within(seconds(20), full));
         disk.grow(100);
@@ -238,9 +240,11 @@ TEST_CASE("a node whose chunk store is full reports it, delays large files, and 
     const auto ended = nodes.node[3]->end(SIGTERM);
     CHECK(ended.code == 0);
     INFO(ended.out);
-    CHECK(count(ended.out, "replication of large files is paused") == 1);
-    CHECK(count(ended.out, "replication of large files resumes") == 1);
-    CHECK(count(ended.out, "no space left") <= 2);
+    const std::size_t pauses = count(ended.out, "replication of large files is paused");
+    CHECK(pauses >= 1);
+    CHECK(pauses <= pauses_max);
+    CHECK(count(ended.out, "replication of large files resumes") == pauses);
+    CHECK(count(ended.out, "no space left") <= pauses + 1);
 }
 
 TEST_CASE("a file that a majority has no space for stops blocking barriers once it is removed") {
