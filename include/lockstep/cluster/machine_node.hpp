@@ -347,6 +347,8 @@ private:
         member_start with = opened.start();
         with.committed = opened.applied;
         notes_.open(opened.state, opened.applied);
+        if (const auto& founding = opened.state->identity().founding)
+            reads_.note_shown_with(notes_.shown_in(founding->cluster));
         opening_.template begin<TakesStores>(std::move(with), opened.snapshot, opened.writer(),
                                              [this](const member_start& ready) {
                                                  can_read_ = true;

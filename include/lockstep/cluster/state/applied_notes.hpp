@@ -10,7 +10,6 @@
 #include <lockstep/cluster/state/member_state.hpp>
 #include <lockstep/concepts/runtime.hpp>
 
-#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -59,16 +58,21 @@ public:
         state_ = std::move(state);
         at_start_ = noted;
     }
-    /// Call once the consensus core runs, with the last entry that it knows as committed.
-    [[nodiscard]] shown_function begin(const cluster_id& cluster, log_position committed) {
-        cluster_ = cluster;
-        // A machine on disk may be ahead of the notes, and may yet lose its files.
-        const auto noted = std::make_shared<log_index>(std::min(at_start_.index, committed.index));
-        at_start_ = applied_ = committed;
-        return [state = state_, cluster, noted](log_position at) {
+    /// Reads may begin before the consensus core does. A machine on disk may then be ahead of the notes already, and
+    /// may yet lose its files.
+    [[nodiscard]] shown_function shown_in(const cluster_id& cluster) const {
+        return [state = state_, cluster, noted = std::make_shared<log_index>(at_start_.index)](log_position at) {
             if (at.index <= *noted) return;
             if (state->overwrite(shown_file_name, encode_applied_note(cluster, at))) *noted = at.index;
         };
+    }
+    /// Call once the consensus core runs, with the last entry that it knows as committed.
+    [[nodiscard]] shown_function begin(const cluster_id& cluster, log_position committed) {
+        cluster_ = cluster;
+        if (committed.index < at_start_.index) at_start_ = committed;  // the log lacks the noted entry
+        shown_function note = shown_in(cluster);
+        at_start_ = applied_ = committed;
+        return note;
     }
     /// An earlier run may have shown the state up to this index.
     log_index replay_end() const noexcept { return at_start_.index; }
