@@ -21,7 +21,13 @@ add_sim_test(everyday sim_all sim ${sim} all --seeds ${LOCKSTEP_PLAIN_SEEDS} --j
 file(GLOB scenarios CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/scenarios/*.scenario)
 foreach(scenario IN LISTS scenarios)
     cmake_path(GET scenario STEM name)
-    add_sim_test("everyday;address" scenario_${name} scenario ${sim} --scenario ${scenario})
+    # Sanitizers make a scenario many times slower. Each commit runs about half of them so, and asan-all runs all.
+    set(suites everyday)
+    string(SHA1 hash ${name})
+    if(hash MATCHES "^[89a-f]")
+        list(APPEND suites address)
+    endif()
+    add_sim_test("${suites}" scenario_${name} scenario ${sim} --scenario ${scenario})
 endforeach()
 
 add_sim_test(long sim_repeats sim ${sim} --seeds 40..44 --swarm-seeds 210..214 --jobs 2 --check-determinism)
