@@ -131,12 +131,23 @@ private:
         const std::string name = std::to_string(number);
         auto file = fs_.open_file(*dir, name, open_mode::create_new, 0600);
         if (!file) return false;
-        if (!fs_.write_at(*file, 0, noise(number))) {
+        if (!allocate(*dir, name, *file) && !fs_.write_at(*file, 0, noise(number))) {
             (void)fs_.remove_file(*dir, name);
             return false;
         }
         held_.insert(name);
         return true;
+    }
+
+    /// Takes the space of a piece without writing it. ZFS accepts that call and takes none, so the result is checked.
+    bool allocate([[maybe_unused]] directory& dir, [[maybe_unused]] const std::string& name,
+                  [[maybe_unused]] typename FileSystem::file& file) {
+        if constexpr (allocates_space<FileSystem> && requires { fs_.allocated_bytes_at(dir, name); }) {
+            if (!fs_.allocate(file, piece_bytes_)) return false;
+            const auto taken = fs_.allocated_bytes_at(dir, name);
+            return taken && *taken >= piece_bytes_;
+        }
+        return false;
     }
 
     /// Zeros would take no space on a file system that compresses.
