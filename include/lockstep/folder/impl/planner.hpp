@@ -96,17 +96,24 @@ private:
         return is;
     }
 
+    /// Asks once for each entry, since the files of a plan share few ancestors.
+    bool is_busy(entry_id id) {
+        const auto [at, is_new] = busy_.try_emplace(id);
+        if (is_new) at->second = is_busy_(id);
+        return at->second;
+    }
+
     /// Whether the entry or one of its ancestors has an uncommitted edit. Checks the ancestors both in the committed
     /// tree and on the disk, which differ after a move.
-    bool has_uncommitted_edit(entry_id id) const {
-        if (is_busy_(id)) return true;
+    bool has_uncommitted_edit(entry_id id) {
+        if (is_busy(id)) return true;
         const entry* wanted = committed_.find(id);
         for (; wanted; wanted = committed_.find(wanted->where.parent)) {
-            if (is_busy_(wanted->id)) return true;
+            if (is_busy(wanted->id)) return true;
         }
         const local_entry* there = disk_.find(id);
         for (; there; there = disk_.find(there->where.parent)) {
-            if (is_busy_(there->id)) return true;
+            if (is_busy(there->id)) return true;
         }
         return false;
     }
@@ -223,7 +230,7 @@ private:
         deepest_first(out);
         out.push_back(id);
         for (const entry_id other : out) {
-            if (is_busy_(other)) return verdict::blocked;
+            if (is_busy(other)) return verdict::blocked;
         }
         for (const entry_id other : out) park_one(*disk_.find(other));
         return verdict::done;
@@ -399,6 +406,7 @@ private:
     std::uint64_t bytes_ = 0;
     int chain_ = 0;
     std::map<entry_id, state> states_;
+    std::map<entry_id, bool> busy_;
     std::vector<entry_id> working_;
     std::set<entry_id> unfinished_;  ///< entries that are in staging or at a temporary path
     std::set<entry_id> opened_;      ///< directories whose final mode must still be set
