@@ -120,6 +120,25 @@ TEST_CASE("events of one path in a batch are merged into one hint") {
     CHECK(w.delivered() == hints_t{name("a/f", true)});
 }
 
+TEST_CASE("the events of a burst are read together, and the first one after it at once") {
+    world w;
+    w.start();
+    const auto a = w.add("a", "a");
+    const auto create = [&](int number) {
+        w.give(a, event_kind::created, std::to_string(number));
+        w.kernel.deliver();
+    };
+    int reads = 0;
+    w.told = [&] { ++reads; };
+    for (int number = 0; number < 100; ++number) create(number);
+    w.rt.advance(std::chrono::milliseconds(5));
+    CHECK(w.hints.size() == 100);
+    CHECK(reads < 20);
+    w.rt.advance(std::chrono::milliseconds(5));
+    create(100);
+    CHECK(w.hints.size() == 101);
+}
+
 TEST_CASE("add() returns whether the directory is new at that path") {
     world w;
     w.start();

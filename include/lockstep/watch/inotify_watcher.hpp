@@ -148,12 +148,17 @@ public:
         for (auto& [number, waits] : flushes_) rt_.cancel(waits.timer);
         flushes_.clear();
         rt_.cancel(poll_timer_);
+        rt_.cancel(burst_timer_);
         kernel_.stop();
         marks_.reset();
         root_.reset();
     }
 
 private:
+    /// A burst is this many events within one interval. A single save causes far fewer.
+    static constexpr std::size_t burst_events_min = 16;
+    static constexpr duration burst_interval = std::chrono::milliseconds(5);
+
     struct pending_flush {
         unique_function<void(error_code)> done;
         timer_id timer = 0;
@@ -206,8 +211,24 @@ private:
         post_hints(std::move(hints));
     }
 
+    /// During a burst, events wait for the end of the current interval. They then share one wake-up and one scan.
     void ready() {
+        if (recent_events_ < burst_events_min || rt_.now() >= interval_ends_) return read_events();
+        rt_.cancel(burst_timer_);
+        burst_timer_ = rt_.schedule(interval_ends_, guarded([this] { read_events(); }));
+    }
+
+    void count_recent(std::size_t events) {
+        if (const time_point now = rt_.now(); now >= interval_ends_) {
+            interval_ends_ = now + burst_interval;
+            recent_events_ = 0;
+        }
+        recent_events_ += events;
+    }
+
+    void read_events() {
         const auto events = kernel_.read();
+        count_recent(events.size());
         std::vector<hint> hints;
         std::map<std::pair<std::string, hint::kind>, std::size_t> positions;  // positions in `hints`
         std::vector<std::uint64_t> reached;
@@ -378,6 +399,9 @@ private:
     std::uint64_t last_mark_ = 0;
     bool told_shared_ = false;
     bool broken_ = false;  ///< no more events arrive, and nothing can be watched
+    time_point interval_ends_{};
+    std::size_t recent_events_ = 0;  // in the current interval
+    timer_id burst_timer_ = 0;
     timer_id poll_timer_ = 0;
     std::shared_ptr<int> alive_;
 };

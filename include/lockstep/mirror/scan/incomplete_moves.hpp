@@ -21,7 +21,11 @@ public:
     template <class Directory>
     void scanned(const sync::scan_result<Directory>& result, const std::vector<sync::scan_target>& targets,
                  time_point now) {
-        std::erase_if(missed_, [now](const auto& missed) { return now - missed.second > remembered; });
+        // The removal of a tree misses thousands of paths, which not every scan should visit.
+        if (now - pruned_at_ > remembered / 8) {
+            std::erase_if(missed_, [now](const auto& missed) { return now - missed.second > remembered; });
+            pruned_at_ = now;
+        }
         for (const auto& target : result.unreachable) missed_[place_of(target)] = now;
         scanned_.clear();
         whole_.clear();
@@ -62,6 +66,7 @@ private:
     }
 
     std::map<std::string, time_point> missed_;
+    time_point pruned_at_{};
     std::set<std::string> scanned_;   ///< the targets of the last scan
     std::vector<std::string> whole_;  ///< directories that the last scan was to list recursively
 };

@@ -85,6 +85,7 @@ public:
     /// Requests a scan at `when`. If a delayed scan of the path exists, the two merge and run at the earlier time. That
     /// never shortens a grace period: if the merged scan runs before the period ends, a second scan follows at its end.
     void add_at(time_point when, scan_target target, std::uint64_t generation) {
+        if (delayed_.size() >= crowd_min && when != never) when = std::chrono::ceil<crowd_step>(when);
         key k{target.path, target.inside};
         const time_point grace_over = std::exchange(target.grace_over, false) ? when : never;
         auto [at, fresh] = delayed_.try_emplace(k);
@@ -236,6 +237,10 @@ public:
     }
 
 private:
+    /// Among this many delayed scans, times are rounded up to a step. Otherwise each path would get a job of its own.
+    static constexpr std::size_t crowd_min = 64;
+    using crowd_step = std::chrono::duration<std::int64_t, std::centi>;
+
     /// Whether a recursive scan of an ancestor of `directory` is ready. Background scans do not count.
     bool is_below_deep_scan(const std::string& directory) const {
         for (std::string above = directory; !above.empty();) {
