@@ -82,8 +82,9 @@ struct tunables {
     std::uint64_t no_spares = 0, few_spares = 0;
     std::uint64_t spare_max = 10'000;
     std::uint64_t disks_without_clones = 0;  ///< the first N machines have no reflinks
-    bool state_disk = false;                 ///< with `state_apart`: the state has a file system of its own
-    duration commit_within{};                ///< the limit of checkers/timely_edits.hpp; 0: none
+    std::uint64_t many_files = disk_options{}.many_files;
+    bool state_disk = false;   ///< with `state_apart`: the state has a file system of its own
+    duration commit_within{};  ///< the limit of checkers/timely_edits.hpp; 0: none
 };
 
 inline bool lists(std::uint64_t digits, node_id machine) {
@@ -310,6 +311,7 @@ void for_each_tunable(T& t, F f) {
     number("disks-without-clones", t.disks_without_clones, 0, 9);
     flag("state-disk", t.state_disk);
     time("commit-within", t.commit_within, duration::zero(), seconds(60));
+    number("many-files", t.many_files, 1, 1'000);
 }
 
 /// Disables random faults.
@@ -331,6 +333,7 @@ inline disk_options first_disk(const tunables& t, node_id node) {
     disk_options disk;
     disk.exchanges = node.value > t.disks_without_exchange;
     disk.clones = node.value > t.disks_without_clones;
+    disk.many_files = t.many_files;
     disk.shared = node.value <= t.shared_disks;
     disk.tells_case = node.value > t.disks_without_case;
     if (node.value > t.coarse_disks) return disk;

@@ -72,6 +72,7 @@
 #include <lockstep/os/impl/posix_attributes.ipp>
 #include <lockstep/os/impl/posix_file_system.ipp>
 #include <lockstep/os/impl/posix_file_system_files.ipp>
+#include <lockstep/os/impl/posix_many_files.ipp>
 #include <lockstep/os/impl/posix_open_files.ipp>
 #include <lockstep/os/impl/posix_owners.ipp>
 #include <lockstep/os/impl/trusted_path.ipp>

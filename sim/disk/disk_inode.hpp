@@ -90,6 +90,7 @@ struct disk_inode {
     std::uint64_t links = 0;    ///< number of hard links
     std::uint64_t open = 0;     ///< number of open descriptors
     std::uint64_t writers = 0;  ///< descriptors open for writing
+    std::uint64_t times_opened = 0;
     bool locked = false;
     bool top = false;            ///< the root of its file system
     bool out_of_use = false;     ///< users avoid this directory, because a missing or extra mount hides their files

@@ -91,6 +91,11 @@ public:
     /// Marks `f` as being synced, so that a power failure interrupts that sync. 0 clears the mark.
     void set_being_synced(fd f) { being_synced_ = inode_of(f); }
     LOCKSTEP_DECL result<> sync_failing(fd f);  ///< returns io_error; a random part of the changes is durable
+    /// syncfs: all contents and names on the file system of `dir` become durable.
+    LOCKSTEP_DECL void sync_volume_of(fd dir);
+    /// A failed syncfs. Acts like sync_failing() on the closed files in `dir`; no descriptor would hear of those again.
+    LOCKSTEP_DECL void sync_volume_failing(fd dir);
+    void wait_for_tick(volume& v) const noexcept { v.wait_for_tick(clock_ ? clock_->wall_ns() : world_.wall_ns()); }
     LOCKSTEP_DECL result<bool> has_writers(fd f) const;
     LOCKSTEP_DECL result<bool> is_open_elsewhere(fd f) const;
     LOCKSTEP_DECL bool is_open_by_user(const disk_inode& file) const;

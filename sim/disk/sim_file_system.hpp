@@ -26,11 +26,15 @@ enum class fs_call : std::uint8_t {
     write,
     resize,
     sync_file,
+    sync_volume,
+    check_untouched,
 };
 
 inline bool is_any(fs_call) noexcept { return true; }
 inline bool is_write(fs_call c) noexcept { return c == fs_call::write; }
-inline bool is_sync(fs_call c) noexcept { return c == fs_call::sync_directory || c == fs_call::sync_file; }
+inline bool is_sync(fs_call c) noexcept {
+    return c == fs_call::sync_directory || c == fs_call::sync_file || c == fs_call::sync_volume;
+}
 inline bool changes(fs_call c) noexcept {
     switch (c) {
         case fs_call::open_directory:
@@ -38,6 +42,7 @@ inline bool changes(fs_call c) noexcept {
         case fs_call::list:
         case fs_call::status:
         case fs_call::read_symlink:
+        case fs_call::check_untouched:
         case fs_call::read: return false;
         default: return true;
     }
@@ -234,8 +239,48 @@ public:
     }
     result<std::vector<open_inode>> open_files() const { return disk_.open_files(); }
 
+    bool prefers_volume_sync(const directory& d, std::size_t files) const {
+        return !volume_sync_failed_ && are_many(d, files);
+    }
+    result<> sync_volume(const directory& d) {
+        if (const error_code stop = enter(fs_call::sync_volume, {})) {
+            if (who_->alive) disk_.sync_volume_failing(d.fd_);
+            volume_sync_failed_ = true;
+            return stop;
+        }
+        disk_.sync_volume_of(d.fd_);
+        return {};
+    }
+
+    struct files_watch {
+        std::shared_ptr<volume> pool;
+        std::vector<std::pair<std::weak_ptr<disk_inode>, std::uint64_t>> times_opened;
+    };
+    result<files_watch> watch_files(const directory& d, std::span<const std::string> names) const {
+        if (!are_many(d, names.size())) return make_error_code(errc::unsupported);
+        files_watch watch{disk_.inode_of(d.fd_)->pool, {}};
+        for (const std::string& name : names) {
+            const inode_ptr inode = disk_.inode_at(d.fd_, name);
+            if (!inode) return make_error_code(errc::not_found);
+            watch.times_opened.emplace_back(inode, inode->times_opened);
+        }
+        return watch;
+    }
+    result<> check_untouched(const files_watch& watch, std::int64_t) {
+        if (watch.pool->options.stamp_grain_ns != 1) return make_error_code(errc::unsupported);
+        return call(fs_call::check_untouched, {}, [&]() -> result<> {
+            disk_.wait_for_tick(*watch.pool);
+            for (const auto& [inode, times] : watch.times_opened)
+                if (inode.expired() || inode.lock()->times_opened != times) return make_error_code(errc::busy);
+            return {};
+        });
+    }
+
 private:
     std::uint64_t owner() const noexcept { return who_->number; }
+    bool are_many(const directory& d, std::size_t files) const {
+        return who_->alive && sharing(d).empty() && files >= disk_.inode_of(d.fd_)->pool->options.many_files;
+    }
     /// Whether to include a write's data in the trace hash. Large writes are skipped, since preallocation writes only
     /// zeros.
     static bool world_tracing(byte_view in) noexcept { return in.size() <= (std::size_t{1} << 16); }
@@ -296,8 +341,10 @@ private:
     call_hook& hook_;
     std::pair<sim_disk::fd, std::string> at_hand_;
     disk_damage* damage_;
+    bool volume_sync_failed_ = false;
 };
 
-static_assert(file_system<sim_file_system> && clones_files<sim_file_system> && tells_other_handles<sim_file_system>);
+static_assert(file_system<sim_file_system> && clones_files<sim_file_system> && tells_other_handles<sim_file_system> &&
+              syncs_volumes<sim_file_system> && watches_files<sim_file_system>);
 
 }  // namespace lockstep::sim

@@ -24,6 +24,7 @@ struct disk_options {
     bool shared = false;  ///< a network file system: its users are other clients, whose changes cause no events
     bool ignores_rename_flags = false;  ///< exchange and no_replace report success, and replace the target
     bool clones = true;                 ///< it has reflinks
+    std::uint64_t many_files = 16;      ///< from this many on, files share one sync and one watch
 };
 
 struct volume {
@@ -36,8 +37,15 @@ struct volume {
     }
     /// Returns the timestamp of a change made at wall-clock time `wall_ns`.
     std::int64_t stamp(std::int64_t wall_ns) const noexcept {
-        return stored(wall_ns - wall_ns % options.clock_grain_ns +
-                      1);  // no tick of a real clock falls on a whole second
+        const std::int64_t tick = tick_of(wall_ns);
+        return stored(tick == waited_tick ? tick + waits : tick);
+    }
+    /// No tick of a real clock falls on a whole second.
+    std::int64_t tick_of(std::int64_t wall_ns) const noexcept { return wall_ns - wall_ns % options.clock_grain_ns + 1; }
+    /// Stands for a wait until the next tick, since no time passes within a job: later changes get a later timestamp.
+    void wait_for_tick(std::int64_t wall_ns) noexcept {
+        waits = tick_of(wall_ns) == waited_tick ? waits + 1 : 1;
+        waited_tick = tick_of(wall_ns);
     }
 
     disk_options options;
@@ -48,6 +56,8 @@ struct volume {
     std::uint64_t used_bytes = 0;   ///< total size of all contents
     std::uint64_t descriptors = 0;  ///< number of open descriptors
     bool detached = false;          ///< unmounted with open descriptors; the volume closes with the last of them
+    std::int64_t waited_tick = 0;
+    std::int64_t waits = 0;  ///< calls of wait_for_tick() during that tick
 };
 
 }  // namespace lockstep::sim

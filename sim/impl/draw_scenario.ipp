@@ -124,6 +124,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "check-every",
                                           "disks-without-clones",
                                           "state-disk",
+                                          "many-files",
                                           "commit-within",
                                           "round-trip"};
     return std::ranges::find(apart, name) != std::end(apart);
@@ -143,6 +144,7 @@ inline void draw_history(const world& w, const drawing& how, tunables& t) {
 inline void draw_limits(const world& w, tunables& t) {
     if (random_generator random = w.fork("limits"); random.one_in(3))
         t.node.cuts.listed_max = static_cast<std::uint32_t>(random.between(1, 8));
+    if (random_generator random = w.fork("many files"); random.one_in(3)) t.many_files = random.between(1, 3);
 }
 
 /// Draws a random subset of the tunables. Each stays unchanged in most runs, so runs vary different ones.

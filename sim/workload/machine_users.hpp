@@ -42,10 +42,10 @@ public:
             note_all(m.disk(), history);
         });
         m.set_before_call([this, one_in = tuned.users_at_calls_one_in,
-                           chance = w.fork("calls with users", m.id().value)](fs_call) mutable {
+                           chance = w.fork("calls with users", m.id().value)](fs_call call) mutable {
             if (chance.one_in(one_in)) user.act();
             user.before_call();
-            racer.before_call();
+            racer.before_call(call);
         });
     }
     machine_users(const machine_users&) = delete;

@@ -29,11 +29,15 @@ public:
     racing_user& operator=(const racing_user&) = delete;
 
     /// Called before each file-system call of the node.
-    void before_call() {
+    void before_call(fs_call call) {
         if (stopped_ || one_in_ == 0) return;
         look();
         if (!user_.idle()) {
             if (chance_.one_in(2)) user_.act();
+        } else if (call == fs_call::check_untouched && world_.now() >= next_ && is_new_file() && chance_.one_in(4)) {
+            ++races_;
+            next_ = world_.now() + pause;
+            user_.edit([this] { user_.patch(path_); });
         } else if (world_.now() >= next_ && !path_.empty() && chance_.one_in(one_in_)) {
             ++races_;
             next_ = world_.now() + pause;
@@ -50,6 +54,12 @@ private:
     static user_options as_racer(user_options o) {
         o.author = "racing on";
         return o;
+    }
+
+    /// Whether the file was made in this tick of the clock. An edit that keeps its mtime then changes no timestamp.
+    bool is_new_file() const {
+        const inode_ptr file = machine_.disk().find(root_ + "/" + path_);
+        return file && file->type == file_type::regular && file->birth_ns == machine_.disk().clock_ns();
     }
 
     /// Remembers the last user path that the node accessed. Later calls in its control directory concern that path.

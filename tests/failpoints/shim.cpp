@@ -128,6 +128,10 @@ int fdatasync(int fd) {
     static const auto next = real<int(int)>("fdatasync");
     return fails(call::sync, fd) ? -1 : next(fd);
 }
+int syncfs(int fd) noexcept {
+    static const auto next = real<int(int)>("syncfs");
+    return fails(call::sync, fd) ? -1 : next(fd);
+}
 int fsync(int fd) {
     static const auto next = real<int(int)>("fsync");
     return fails(call::sync, fd) ? -1 : next(fd);

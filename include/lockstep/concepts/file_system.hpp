@@ -8,6 +8,7 @@
 #include <compare>
 #include <concepts>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -266,6 +267,26 @@ concept watches_writes = requires(F& fs, const typename F::directory& dir, std::
     // Waits for a tick of the clock, and returns a status whose ctime any later write changes. Fails if a program may
     // have written to the file since the watch began, or has it open for writing.
     { fs.unwritten_status(watch) } -> std::same_as<result<file_status>>;
+};
+
+/// Optional: a `file_system` may prove for many files at once that no program has opened or changed any of them.
+template <class F>
+concept watches_files = requires(F& fs, const typename F::directory& dir, std::span<const std::string> names,
+                                 const typename F::files_watch& watch, std::int64_t ctime_ns) {
+    // The watch follows the files through renames. Fails with `unsupported` if reading so few files is quicker.
+    { fs.watch_files(dir, names) } -> std::same_as<result<typename F::files_watch>>;
+    // Waits until each change gets a ctime after `ctime_ns`. Fails if a program may have touched a file before that.
+    { fs.check_untouched(watch, ctime_ns) } -> std::same_as<result<>>;
+};
+
+/// Optional: a `file_system` may make all files on the device of a directory durable with one call.
+template <class F>
+concept syncs_volumes = requires(F& fs, const typename F::directory& dir, std::size_t files) {
+    // Whether sync_volume() is reliable there, and quicker now than this many calls of sync_file().
+    { fs.prefers_volume_sync(dir, files) } -> std::same_as<bool>;
+    // Open `dir` before the writes. An error may be that of another program's file. Later calls would not report it
+    // again, so prefers_volume_sync() is false from then on.
+    { fs.sync_volume(dir) } -> std::same_as<result<>>;
 };
 
 /// A file that a program has open, by the numbers of its file_status.

@@ -94,18 +94,35 @@ public:
     /// without CAP_SYS_PTRACE those of other users. Empty if /proc is not mounted.
     LOCKSTEP_DECL result<std::vector<open_inode>> open_files() const;
 
+    // --- many files at once ---
+
+    /// True for 16 files or more on ext4, XFS and Btrfs, unless other data would delay the sync. Needs Linux 5.17 and
+    /// /proc.
+    LOCKSTEP_DECL bool prefers_volume_sync(const directory& dir, std::size_t files) const;
+    LOCKSTEP_DECL result<> sync_volume(const directory& dir);
+    struct files_watch {
+        descriptor events;  ///< an inotify instance of its own
+    };
+    /// Needs /proc, a local file system, and 32 names or more.
+    LOCKSTEP_DECL result<files_watch> watch_files(const directory& dir, std::span<const std::string> names) const;
+    /// Fails with `unsupported` if timestamps are no finer than a millisecond.
+    LOCKSTEP_DECL result<> check_untouched(const files_watch& watch, std::int64_t ctime_ns) const;
+
 private:
     LOCKSTEP_DECL result<descriptor> open_beneath(int dir, const std::string& path);
+    LOCKSTEP_DECL result<> wait_for_tick_after(std::int64_t ctime_ns) const;
 
     std::atomic<bool> use_openat2_;
     std::atomic<bool> guards_states_ = false;
+    std::atomic<bool> volume_sync_failed_ = false;
     std::atomic<std::uint64_t> imposed_owner_ = 0;  ///< device and user of the last file system that kept no owners
 };
 
 static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_system> && finds_data<posix_file_system> &&
               clones_files<posix_file_system> && knows_users<posix_file_system> &&
               tells_other_handles<posix_file_system> && releases_cache<posix_file_system> &&
-              watches_writes<posix_file_system>);
+              watches_writes<posix_file_system> && watches_files<posix_file_system> &&
+              syncs_volumes<posix_file_system>);
 
 }  // namespace lockstep::os
 
@@ -113,6 +130,7 @@ static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_syst
 #include <lockstep/os/impl/posix_attributes.ipp>
 #include <lockstep/os/impl/posix_file_system.ipp>
 #include <lockstep/os/impl/posix_file_system_files.ipp>
+#include <lockstep/os/impl/posix_many_files.ipp>
 #include <lockstep/os/impl/posix_open_files.ipp>
 #include <lockstep/os/impl/posix_owners.ipp>
 #endif

@@ -45,6 +45,7 @@ public:
         run("has_writers()", [this] { writers(); });
         run("is_open_elsewhere()", [this] { other_handles(); });
         run("open_files()", [this] { open_files(); });
+        run("watch_files()", [this] { watched_files(); });
         run("special files are not opened", [this] { others(); });
         run("syncing and space", [this] { syncing(); });
         return std::move(base::failures_);
@@ -300,6 +301,27 @@ private:
         }
     }
 
+    void watched_files() {
+        if constexpr (watches_files<std::remove_reference_t<decltype(fs())>>) {
+            constexpr std::size_t many = 64;
+            std::vector<std::string> files;
+            for (std::size_t i = 0; i < many; ++i) make(root(), files.emplace_back(std::to_string(i)), "x");
+            const auto watch = fs().watch_files(root(), files);
+            if (!watch) return fails(watch, errc::unsupported, "watch_files");
+            works(fs().rename(root(), files.back(), root(), "f", rename_mode::replace), "rename");
+            const auto placed = fs().status_at(root(), "f");
+            if (!works(placed, "status_at")) return;
+            const auto untouched = fs().check_untouched(*watch, placed->ctime_ns);
+            if (!untouched) return fails(untouched, errc::unsupported, "check_untouched");
+            auto f = fs().open_file(root(), "f", open_mode::read_write, 0);
+            if (!works(f, "open")) return;
+            works(fs().write_at(*f, 0, as_bytes("y")), "write_at");
+            const auto written = fs().status(*f);
+            expect(written && written->ctime_ns > placed->ctime_ns, "a write after the check left the ctime as it was");
+            expect(!fs().check_untouched(*watch, placed->ctime_ns), "the watch missed a write");
+        }
+    }
+
     void syncing() {
         make(root(), "f", "x");
         auto f = fs().open_file(root(), "f", open_mode::read_write, 0);
@@ -307,6 +329,8 @@ private:
         works(fs().sync_data(*f), "sync_data");
         works(fs().sync_file(*f), "sync_file");
         works(fs().sync_directory(root()), "sync_directory");
+        if constexpr (syncs_volumes<std::remove_reference_t<decltype(fs())>>)
+            works(fs().sync_volume(root()), "sync_volume");
         const auto space = fs().available_bytes(root());
         expect(space ? *space > 0 : space.error() == errc::unsupported, "available_bytes returned 0");
     }

@@ -9,6 +9,7 @@ namespace lockstep::sim {
 
 LOCKSTEP_DECL sim_disk::fd sim_disk::add_descriptor(descriptor d) {
     ++d.inode->open;
+    ++d.inode->times_opened;
     ++d.inode->pool->descriptors;
     if (d.writable) ++d.inode->writers;
     descriptors_.emplace(++last_fd_, std::move(d));

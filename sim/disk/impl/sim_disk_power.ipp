@@ -22,6 +22,31 @@ LOCKSTEP_DECL result<> sim_disk::sync_failing(fd f) {
     return make_error_code(errc::io_error);
 }
 
+LOCKSTEP_DECL void sim_disk::sync_volume_of(fd dir) {
+    const std::shared_ptr<volume> pool = inode_of(dir)->pool;
+    const auto other = std::ranges::find(volumes_, pool, &disk_inode::pool);
+    std::vector<inode_ptr> inodes{other == volumes_.end() ? root_ : *other};
+    for (std::size_t i = 0; i < inodes.size(); ++i) {
+        inodes[i]->sync(true);
+        for (const auto& [name, entry] : inodes[i]->entries) {
+            inode_ptr below = entry;
+            while (below->covered) below = below->covered;
+            inodes.push_back(std::move(below));
+        }
+    }
+    std::erase_if(unsynced_names_, [&](const name_change& c) { return c.edits.front().directory->pool == pool; });
+    for (const inode_ptr& inode : inodes)
+        for (disk_observer* o : observers_) o->synced(*inode);
+}
+
+LOCKSTEP_DECL void sim_disk::sync_volume_failing(fd dir) {
+    for (const auto& [name, inode] : inode_of(dir)->entries) {
+        if (inode->open != 0 || inode->unsynced.empty()) continue;
+        inode->sync_failed(random_, unsynced_);
+        for (disk_observer* o : observers_) o->sync_failed(*inode);
+    }
+}
+
 /// Makes a directory's changes durable, together with the changes that they depend on. A change depends on all earlier
 /// changes in each directory that it touches. Removing a directory depends on emptying it. Moving a directory can
 /// affect any part of the tree, so it depends on all earlier changes.

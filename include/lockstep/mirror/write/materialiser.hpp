@@ -1,7 +1,7 @@
 // Writes committed changes to the disk. Idempotent, atomic for readers and crash-safe. Blocking: runs on a lane.
 //
 // A batch of steps goes through these phases:
-// 1. Build the new files in staging, and fsync them.
+// 1. Build the new files in staging, and make them durable: with an fsync each, or with one sync of the volume.
 // 2. Write intents to the journal: records that announce the steps.
 // 3. Rename files into or out of place, and check each old file for a user's edit.
 // 4. Fsync the directories.
@@ -18,6 +18,7 @@
 #include <lockstep/mirror/local/volumes.hpp>
 #include <lockstep/mirror/write/failed_paths.hpp>
 #include <lockstep/mirror/write/steps/attributes.hpp>
+#include <lockstep/mirror/write/steps/batch_watch.hpp>
 #include <lockstep/mirror/write/steps/confirm.hpp>
 #include <lockstep/mirror/write/steps/directories.hpp>
 #include <lockstep/mirror/write/steps/move.hpp>
@@ -52,11 +53,15 @@ public:
         for (std::size_t i = 0; i < request_.actions.size(); ++i)
             steps_.push_back({request_.actions[i], out_.outcomes[i]});
         if (!open_directories()) return std::move(out_);
+        choose_volume_sync();
         for (std::size_t i = 0; i < steps_.size(); ++i)
             if (steps_[i].is_done()) build(steps_[i], i);
-        if (!write_intents()) return std::move(out_);
+        if (!sync_volume() || !write_intents()) return std::move(out_);
+        detail::batch_watch<FileSystem> watch;
+        if (batch_.staging) watch.begin(fs_, *batch_.staging, steps_);
         for (disk_step& step : steps_) take(step);
         if (!sync_directories() || !restore_rights()) return std::move(out_);
+        watch.trust_untouched(fs_);
         write_records();
         return std::move(out_);
     }
@@ -79,6 +84,13 @@ private:
     }
     static bool builds(const disk_action& action) {
         return action.what == kind::write || action.what == kind::make_directory;
+    }
+    static bool syncs_file(const disk_action& action) {
+        return (action.what == kind::write || action.what == kind::confirm) &&
+               action.record.type == folder::entry_type::file;
+    }
+    static bool adds_or_confirms(const disk_action& action) {
+        return (action.what == kind::write && !action.expected) || action.what == kind::confirm;
     }
 
     /// Opens the root and the staging directory. Returns false if nothing can be done.
@@ -122,6 +134,25 @@ private:
             if (request_.volume.empty() || fs_.sharing(*batch_.staging).empty()) return true;
             const auto able = probe_file_system(fs_, *batch_.staging);
             return !able || refusal(*able).empty();
+        }
+        return true;
+    }
+
+    void choose_volume_sync() {
+        if constexpr (syncs_volumes<FileSystem>) {
+            const auto files = std::ranges::count_if(request_.actions, syncs_file);
+            if (!batch_.staging || !fs_.prefers_volume_sync(*batch_.staging, static_cast<std::size_t>(files))) return;
+            if (const auto staging = fs_.status(*batch_.staging)) batch_.synced_device = staging->device;
+        }
+    }
+
+    /// Makes the new files durable, and the users' edits that the batch confirms. An error need not be one of these
+    /// files, so the node goes on. It builds them anew, and gives each file an fsync of its own.
+    bool sync_volume() {
+        if constexpr (syncs_volumes<FileSystem>) {
+            const result<> synced = batch_.synced_device ? fs_.sync_volume(*batch_.staging) : result<>();
+            if (!synced) give_up(synced.error());
+            return synced.has_value();
         }
         return true;
     }
@@ -191,6 +222,8 @@ private:
             const auto at = latest_.find(step.action.entry);
             if (at != latest_.end() && step.action.expected) step.action.expected->disk = at->second;
             if (step.action.moves_by_copy) batch_.carried.save(*batch_.root, step.action);
+            // Only these steps share an open directory. Others must notice at once that a user has moved it away.
+            if (!adds_or_confirms(step.action)) batch_.last_parent = {};
             perform(step);
             if (step.is_done() && builds(step.action)) batch_.carried.arrived(step.action.entry);
             if (step.placed) latest_[step.action.entry] = *step.placed;
@@ -223,7 +256,8 @@ private:
         // below. A parent sorts before its children, so the loop does not visit the paths that it inserts.
         for (std::string above : touched)
             while (!above.empty()) touched.insert(above = split_path(above).parent);
-        batch_.staging.reset();  // frees a descriptor for the loop, in case the process is at its limit
+        batch_.last_parent = {};
+        batch_.staging.reset();  // frees descriptors for the loop, in case the process is at its limit
         for (const auto& path : touched)
             if (auto synced = sync_directory_at(fs_, *batch_.root, path); !synced)
                 return batch_.stop(synced.error(), path);

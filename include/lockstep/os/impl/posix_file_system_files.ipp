@@ -121,16 +121,21 @@ LOCKSTEP_DECL result<posix_file_system::write_watch> posix_file_system::watch_wr
     return write_watch{std::move(*opened), std::move(events)};
 }
 
-LOCKSTEP_DECL result<file_status> posix_file_system::unwritten_status(const write_watch& watch) {
+LOCKSTEP_DECL result<> posix_file_system::wait_for_tick_after(std::int64_t ctime_ns) const {
     constexpr std::int64_t millisecond_ns = 1'000'000;
     constexpr int waits_max = 25;  // a tick takes 10 ms at most, but the clock may have been set back
-    const auto before = status(watch.watched);
-    if (!before) return before.error();
-    if (before->ctime_ns % millisecond_ns == 0) return make_error_code(errc::unsupported);
-    for (int waits = 0; clock_ns() - millisecond_ns <= before->ctime_ns; ++waits) {
+    if (ctime_ns % millisecond_ns == 0) return make_error_code(errc::unsupported);
+    for (int waits = 0; clock_ns() - millisecond_ns <= ctime_ns; ++waits) {
         if (waits == waits_max) return make_error_code(errc::unsupported);
         ::poll(nullptr, 0, 1);
     }
+    return {};
+}
+
+LOCKSTEP_DECL result<file_status> posix_file_system::unwritten_status(const write_watch& watch) {
+    const auto before = status(watch.watched);
+    if (!before) return before.error();
+    LOCKSTEP_TRY(wait_for_tick_after(before->ctime_ns));
     // Writers come first: the kernel queues the event of a close before it stops counting that writer.
     const auto writers = has_writers(watch.watched);
     if (!writers) return writers.error();

@@ -76,6 +76,24 @@ struct disk_batch {
     std::shared_ptr<directory> staging{};
     std::set<std::string> touched{};  ///< directories to fsync before local records go to the journal
     bool staging_touched = false;     ///< the staging directory needs an fsync too
+    /// Set if one sync of this device, between building and the first step, replaces the fsyncs of single files.
+    std::optional<std::uint64_t> synced_device{};
+
+    struct open_directory {
+        std::string path;
+        std::shared_ptr<directory> handle;
+        bool hands_on_nothing = false;  ///< a new small file has inherited no attributes here
+    };
+    open_directory last_parent{};
+
+    /// Opens a directory once for a run of steps.
+    result<std::shared_ptr<directory>> open_parent(const std::string& path) {
+        if (last_parent.handle && last_parent.path == path) return last_parent.handle;
+        last_parent = {};
+        auto opened = rights.open(path);
+        if (opened) last_parent = {path, *opened};
+        return opened;
+    }
 
     /// Call when an fsync or a journal write failed. Stops the node, since it is unknown which data is durable. Always
     /// returns false.
@@ -119,7 +137,8 @@ struct disk_batch {
 template <file_system FileSystem>
 bool is_as_expected(FileSystem& fs, typename FileSystem::directory& parent, const std::string& name,
                     const disk_action& action) {
-    auto now = fs.status_at(parent, name);
+    const bool is_known = action.expected && action.expected->stamps_trusted;
+    auto now = status_at(fs, parent, name, is_known ? &action.expected->disk : nullptr);
     if (!now) return now.error() == errc::not_found && !action.expected;
     // A local version goes aside with whatever a program has written since.
     if (action.expected && is_local_version(*action.expected)) return same_inode(*now, action.expected->disk);

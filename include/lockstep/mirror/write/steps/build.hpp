@@ -1,5 +1,5 @@
-// Builds a new file, link or directory in staging, and fsyncs it. Also sets the attributes that are not replicated,
-// such as the owner (local_attributes.hpp).
+// Builds a new file, link or directory in staging, and fsyncs it unless the batch syncs the whole volume. Also sets the
+// attributes that are not replicated, such as the owner (local_attributes.hpp).
 #pragma once
 
 #include <lockstep/mirror/local/local_attributes.hpp>
@@ -43,6 +43,7 @@ result<file_status> build_file(disk_batch<FileSystem, Journal>& batch, const dis
     if (*data < action.content.size()) LOCKSTEP_TRY(fs.resize(*file, action.content.size()));
     LOCKSTEP_TRY(fs.set_mode(*file, action.record.mode));
     LOCKSTEP_TRY(fs.set_mtime(*file, action.record.mtime_ns));
+    if (batch.synced_device) return fs.status(*file);
     if (auto synced = fs.sync_file(*file); !synced) {
         batch.stop(synced.error(), action.path);
         return synced.error();
@@ -107,6 +108,10 @@ bool give_attributes_to_staged(disk_batch<FileSystem, Journal>& batch, disk_step
                                typename FileSystem::directory& parent, const std::string& name) {
     const bool was_carried =
         !step.action.expected && batch.carried.give(*batch.root, step.action.record, *batch.staging, step.staged.name);
+    // New small files begin with equal attributes, so the first one in a directory answers for the others.
+    const bool is_plain = !was_carried && !step.action.expected && step.action.built.empty() &&
+                          step.staged.disk.type == file_type::regular;
+    if (is_plain && batch.last_parent.hands_on_nothing) return true;
     const auto given =
         was_carried ? attributes_given{.changed = true}
                     : give_attributes(batch.fs, parent, name, step.action.expected, *batch.staging, step.staged.name);
@@ -115,6 +120,7 @@ bool give_attributes_to_staged(disk_batch<FileSystem, Journal>& batch, disk_step
         batch.drop_and_fail(step, given ? synced.error() : given.error());
         return false;
     }
+    if (is_plain) batch.last_parent.hands_on_nothing = !given->changed;
     step.outcome.rights_dropped = given->rights_dropped;
     return true;
 }

@@ -56,15 +56,17 @@ template <file_system FileSystem, class Journal>
 void confirm(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const disk_action& action = step.action;
     const split_path at(action.path);
-    auto parent = batch.rights.open(at.parent);
+    auto parent = batch.open_parent(at.parent);
     if (!parent) return step.fail(parent.error());
-    auto now = batch.fs.status_at(**parent, at.name);
+    auto now = status_at(batch.fs, **parent, at.name, action.record.stamps_trusted ? &action.record.disk : nullptr);
     if (!now) return step.fail(now.error());
     if (!same_inode(*now, action.record.disk)) return step.retry();
-    if (!sync_content(batch, step, **parent, at.name, action.record.disk)) return;
+    if (batch.synced_device != now->device) {
+        if (!sync_content(batch, step, **parent, at.name, action.record.disk)) return;
+        now = batch.fs.status_at(**parent, at.name);
+    }
     batch.touched.insert(at.parent);
     step.done(action.record.disk);
-    now = batch.fs.status_at(**parent, at.name);
     if (!now || !same_thing(*now, action.record.disk)) {
         // A user has changed the file again. The local record may still go to the journal, since the durable content is
         // at least as new as the committed one. But its stat result is out of date, so a scan must read the file.
