@@ -13,16 +13,18 @@ import plot
 import sides
 import table
 import turns
-from options import Options, file_system_of, parse, size_text
+from options import TREE_ROWS, Options, file_system_of, parse, size_text
 from processes import Failure
 from results import HEADLINES, OWN_SIDES, Measure, Results
 
 
 def measure(options: Options) -> Results:
     sizes = {name: size_text(getattr(options, name)) for name in ("small", "large", "base", "appended")}
-    results = Results({each: each.value.format(**sizes) for each in Measure})
+    results = Results({each: each.value.format(**sizes, copies=options.copies) for each in Measure})
     machine = f"{len(os.sched_getaffinity(0))} cores, {file_system_of(options.directory)}, Linux {platform.release()}"
     results.notes.append(f"{machine}; turns of each side: {options.turns}")
+    if set(options.rows) & set(TREE_ROWS):
+        results.notes.append(f"the tree: {options.tree}")
     try:
         take_all_turns(options, results)
     except KeyboardInterrupt:

@@ -29,12 +29,13 @@ def blocks(size: int) -> Iterator[bytes]:
 
 
 class Folders:
-    """Three directories that a side keeps identical. All edits are made in the first."""
+    """Three directories that a side keeps identical. All edits are made in `source`."""
 
-    def __init__(self, processes: Processes, source: Path, arrivals: Arrivals) -> None:
+    def __init__(self, processes: Processes, source: Path, arrivals: Arrivals, patience_seconds: float) -> None:
         self.processes = processes
         self._source = source
         self._arrivals = arrivals
+        self._patience_seconds = patience_seconds
 
     def add(self, name: str, size: int) -> Arrival | None:
         """Moves a finished file in, so that each side gets one event and none can begin early."""
@@ -52,27 +53,33 @@ class Folders:
             return self._time(name, offset + size, file.close)
 
     def _time(self, name: str, size: int, edit: Callable[[], object]) -> Arrival | None:
-        return self._arrivals.time(name, edit, self.processes.patience_seconds + size / SLOWEST_BYTES_PER_SECOND)
+        return self._arrivals.time(name, edit, self._patience_seconds + size / SLOWEST_BYTES_PER_SECOND)
+
+
+def directories_of(processes: Processes) -> list[Path]:
+    return [processes.directory / f"node{node + 1}" for node in range(NODES)]
 
 
 @contextmanager
 def started(side: FileSide, processes: Processes) -> Iterator[Folders]:
-    source, *copies = directories = [processes.directory / f"node{node + 1}" for node in range(NODES)]
+    source, *copies = directories = directories_of(processes)
     for directory in directories:
         directory.mkdir()
     with closing(Arrivals(source, copies, processes.check)) as arrivals:
         side(processes, directories)
-        folders = Folders(processes, source, arrivals)
+        folders = Folders(processes, source, arrivals, processes.patience_seconds)
         if folders.add("first", 256) is None:
             raise Failure("its first file did not arrive")
         processes.settle()
         yield folders
 
 
-def summary(measure: Measure, outcomes: Sequence[Arrival | None]) -> Sample:
+def summary(
+    measure: Measure, outcomes: Sequence[Arrival | None], pick: Callable[[list[float]], float] = statistics.median
+) -> Sample:
     arrived = [each for each in outcomes if each is not None]
     inspected = [each.durable for each in arrived if each.durable is not None]
-    seconds = statistics.median(each.seconds for each in arrived) if arrived else None
+    seconds = pick([each.seconds for each in arrived]) if arrived else None
     return Sample(measure, seconds, len(outcomes), len(outcomes) - len(arrived), len(inspected), sum(inspected))
 
 

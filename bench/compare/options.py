@@ -12,10 +12,11 @@ from pathlib import Path
 from typing import NoReturn
 
 LIBRARY_ROWS = ("commit", "load", "read", "reads")
-ROWS = (*LIBRARY_ROWS, "small", "large", "tmpfs", "append", "cpu", "bytes", "xfs", "btrfs")
+TREE_ROWS = ("tree", "trees")
+ROWS = (*LIBRARY_ROWS, "small", "large", "tmpfs", "append", "cpu", "bytes", "xfs", "btrfs", *TREE_ROWS)
 PEERS = ("libraft", "etcd", "lsyncd", "syncthing")
 UNITS = {"G": 1 << 30, "M": 1 << 20, "K": 1 << 10, "": 1}
-MAX_BYTES, MAX_TURNS, MAX_SECONDS = 64 << 30, 100, 3600
+MAX_BYTES, MAX_COUNT, MAX_SECONDS = 64 << 30, 100, 3600
 BUILD = Path(__file__).resolve().parents[2] / "build/default"
 
 
@@ -30,6 +31,8 @@ class Options:
     large: int
     base: int
     appended: int
+    tree: Path
+    copies: int
     directory: Path
     tmpfs: Path
     lockstep: Path
@@ -67,9 +70,9 @@ def _size(text: str) -> int:
     return size
 
 
-def _turns(text: str) -> int:
-    if not re.fullmatch(r"[0-9]{1,9}", text) or not 1 <= int(text) <= MAX_TURNS:
-        raise argparse.ArgumentTypeError(f"want a number from 1 to {MAX_TURNS}")
+def _count(text: str) -> int:
+    if not re.fullmatch(r"[0-9]{1,9}", text) or not 1 <= int(text) <= MAX_COUNT:
+        raise argparse.ArgumentTypeError(f"want a number from 1 to {MAX_COUNT}")
     return int(text)
 
 
@@ -103,15 +106,22 @@ def _parser() -> _Parser:
         else:
             parser.add_argument(name, type=parse, default=str(default), help=meaning + " (default: %(default)s)")
 
-    add("--rows", _some_of(ROWS), ",".join(ROWS), "the work to measure")
+    add(
+        "--rows",
+        _some_of(ROWS),
+        ",".join(row for row in ROWS if row != "trees"),
+        "the work to measure; the row trees runs only if named",
+    )
     add("--peers", _some_of(PEERS, may_be_none=True), ",".join(PEERS), "the peers to run, or none")
-    add("--turns", _turns, 3, "how often each side does each work")
+    add("--turns", _count, 3, "how often each side does each work")
     add("--seconds", _seconds, 2, "the length of a turn with commits or small files")
     add("--patience", _seconds, 30, "the seconds after which an edit counts as lost; large files get more")
     add("--small", _size, "1K", "the size of a small file")
     add("--large", _size, "256M", "the size of a large file")
     add("--base", _size, "1G", "the size of the file that is appended to")
     add("--appended", _size, "1M", "the size of the appended part")
+    add("--tree", _path, "/usr/include/boost", "the source tree that is copied")
+    add("--copies", _count, 10, "how many copies of the tree the row trees makes")
     add("--directory", _path, tempfile.gettempdir(), "a directory on the disk to be measured")
     add("--tmpfs", _path, "/dev/shm", "a directory on a tmpfs")
     add("--lockstep", _path, BUILD / "lockstep", "the program, for files")
@@ -137,6 +147,9 @@ def parse(arguments: Sequence[str]) -> Options:
         _refuse(f"--directory {options.directory}: want a writable directory")
     if file_system_of(options.directory) == "tmpfs" and rows - {"tmpfs", "cpu"}:
         _refuse(f"--directory {options.directory}: nothing is durable on a tmpfs; name a directory on a disk")
+    if rows & set(TREE_ROWS):
+        if not os.path.isdir(options.tree) or options.directory.resolve().is_relative_to(options.tree.resolve()):
+            _refuse(f"--tree {options.tree}: want a directory that does not contain --directory")
     if rows & {"tmpfs", "cpu"}:
         if not _is_writable_directory(options.tmpfs) or file_system_of(options.tmpfs) != "tmpfs":
             _refuse(f"--tmpfs {options.tmpfs}: want a writable directory on a tmpfs")

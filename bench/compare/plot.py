@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from xml.sax.saxutils import escape
 
-from results import FLOOR, OWN_SIDES, Measure, Results
+from results import FLOOR, OWN_SIDES, TREE_FLOOR, Measure, Results
 from table import label
 
 COLUMNS, PANEL_WIDTH, NAME_WIDTH, BAR_WIDTH, LINE_HEIGHT, MARGIN = 2, 490, 185, 170, 20, 16
-COLOURS = dict.fromkeys(OWN_SIDES, "#0b62d6") | {FLOOR: "#d0d4da"}
+COLOURS = dict.fromkeys(OWN_SIDES, "#0b62d6") | dict.fromkeys((FLOOR, TREE_FLOOR), "#d0d4da")
 PEER_COLOUR = "#8a929c"
 
 

@@ -17,9 +17,11 @@ OWN_SIDES = (LOCKSTEP, CLUSTER, ON_LOOP, TLS, KEYS, NO_SPARES, ALL_SPARES)
 BASELINE = "Lockstep, baseline"
 LIBRAFT = "libraft"
 TUNED = "libraft, tuned"
+CP = "lsyncd, cp"
 RSYNC = "lsyncd, rsync"
 SYNCTHING = "Syncthing"
 FLOOR = "six bare copies"
+TREE_FLOOR = "rsync and sync"
 
 
 class Measure(Enum):
@@ -37,6 +39,12 @@ class Measure(Enum):
     FIRST_COPY = "the first copy of {base}"
     APPEND = "{appended} appended to {base}"
     SECOND_APPEND = "{appended} appended to {base} again"
+    TREE = "cp -r of the tree"
+    TREE_EDIT = "an edit during cp -r of the tree, longest"
+    TREE_REMOVAL = "rm -r of the tree"
+    TREES = "cp -r of {copies} × the tree"
+    TREES_EDIT = "an edit during cp -r of {copies} × the tree, longest"
+    TREES_REMOVAL = "rm -r of {copies} × the tree"
     CPU = "processor time for a file of {small}, tmpfs"
     STORED = "bytes on a node, for each byte of a file"
     WRITTEN = "bytes that a receiver writes, for each byte of a file"

@@ -9,10 +9,10 @@ from pathlib import Path
 
 import commit_sides
 import file_sides
-from options import Options
+from options import TREE_ROWS, Options
 from processes import Failure
 from results import ALL_SPARES, BASELINE, CLUSTER, KEYS, LIBRAFT, LOCKSTEP, NO_SPARES, ON_LOOP, RSYNC, SYNCTHING
-from results import TLS, TUNED, Results
+from results import CP, TLS, TREE_FLOOR, TUNED, Results
 
 # The Debian packages of each peer. The first gives its version.
 PACKAGES = {
@@ -30,6 +30,7 @@ class Sides:
     commits: dict[str, commit_sides.CommitSide] = field(default_factory=dict)
     files: dict[str, file_sides.FileSide] = field(default_factory=dict)
     reads: dict[str, commit_sides.CommitSide] = field(default_factory=dict)
+    has_rsync: bool = False
 
 
 def installed_version(package: str) -> str | None:
@@ -52,7 +53,9 @@ def _program_version(program: str) -> str | None:
 
 def find(options: Options, directory: Path, results: Results) -> Sides:
     """Notes in `results` the version of each peer, or why it does not run."""
-    sides = Sides()
+    sides = Sides(has_rsync=shutil.which("rsync") is not None)
+    if not sides.has_rsync and set(options.rows) & set(TREE_ROWS):
+        results.notes.append(f"{TREE_FLOOR}: left out, because rsync is not installed")
     sides.commits[LOCKSTEP] = partial(commit_sides.embedded, [options.latency, "--node", "commit"])
     sides.commits[CLUSTER] = partial(commit_sides.embedded, [options.latency, "--node", "cluster"])
     sides.commits[ON_LOOP] = partial(commit_sides.embedded, [options.latency, "--node", "cluster-on-loop"])
@@ -94,7 +97,7 @@ def _add(peer: str, sides: Sides, directory: Path) -> None:
             sides.commits["etcd"] = commit_sides.etcd
             sides.reads["etcd"] = partial(commit_sides.etcd, reads=True)
         case "lsyncd":
-            sides.files["lsyncd, cp"] = partial(file_sides.lsyncd, file_sides.LSYNCD_CP)
+            sides.files[CP] = partial(file_sides.lsyncd, file_sides.LSYNCD_CP)
             sides.files[RSYNC] = partial(file_sides.lsyncd, file_sides.LSYNCD_RSYNC)
         case "syncthing":
             sides.files[SYNCTHING] = file_sides.syncthing

@@ -6,6 +6,7 @@
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -20,16 +21,19 @@ import file_sides
 import options
 import sides
 import table
+import tree_work
 import turns
 from arrivals import Arrival, Arrivals
 from commit_sides import Commits
-from file_work import summary
+from file_work import directories_of, summary
 from processes import Failure, Processes
-from results import ALL_SPARES, CLUSTER, FLOOR, KEYS, LOCKSTEP, NO_SPARES, TUNED, Measure, Results, Sample
+from results import ALL_SPARES, BASELINE, CLUSTER, FLOOR, KEYS, LOCKSTEP, NO_SPARES, TREE_FLOOR, TUNED
+from results import Measure, Results, Sample
 
 PROGRAM, PARENT, *LATENCY = sys.argv[1:]
 SKIPPED = 77
-TINY = "--turns=1 --seconds=0.1 --patience=120 --large=300K --base=400K --appended=4K".split()
+TINY = "--turns=1 --seconds=0.1 --patience=120 --large=300K --base=400K --appended=4K --copies=2".split()
+TREE = f"--tree={Path(__file__).parents[1] / 'many_files'}"
 
 
 def cells(text: str, number: int = 0) -> list[list[str]]:
@@ -45,7 +49,7 @@ class InDirectory(unittest.TestCase):
 
     def compare(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
         command = [sys.executable, str(Path(__file__).parent), f"--lockstep={PROGRAM}", f"--directory={self.directory}"]
-        done = subprocess.run([*command, *TINY, *arguments], capture_output=True, text=True)
+        done = subprocess.run([*command, *TINY, TREE, *arguments], capture_output=True, text=True)
         self.assertEqual(os.listdir(self.directory), [])
         return done
 
@@ -66,6 +70,17 @@ class Program(InDirectory):
             self.assertRegex(lost, "^$" if side == FLOOR else "^0 of [1-9]")
         self.assertEqual([row[0] for row in cells(done.stdout, 2)], ["a new file of 1 KiB, p50", "a file of 300 KiB"])
         self.assertIn("- syncthing: left out by --peers", done.stdout)
+
+    def test_a_tree_is_copied_and_removed_beside_the_baseline_and_the_floor(self) -> None:
+        done = self.compare("--rows=trees", "--peers=none", f"--baseline={PROGRAM}")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        own, floor = [LOCKSTEP, KEYS, BASELINE], [TREE_FLOOR] if shutil.which("rsync") else []
+        rows = cells(done.stdout)
+        self.assertEqual(rows[0][0], "cp -r of 2 × the tree")
+        self.assertEqual([row[1] for row in rows], own + floor + own + own + floor)
+        for *_, durable, lost in rows:
+            self.assertNotEqual(durable, "no")
+            self.assertRegex(lost, "^0 of [1-9]")
 
     def test_spares_show_in_the_bytes_on_a_node(self) -> None:
         done = self.compare("--rows=bytes", "--peers=none", "--large=8M")
@@ -93,9 +108,9 @@ class Program(InDirectory):
         wrong = (
             "--rows=x --large=0 --turns=0 --seconds=nan --lockstep=/ --svg=/none/x --directory=/dev/shm --tmpfs=/proc"
         )
-        for option in wrong.split():
+        for option in (*wrong.split(), "--copies=0", "--tree=/none", f"--tree={self.directory}"):
             with self.subTest(option):
-                done = self.compare("--rows=small,cpu", option)
+                done = self.compare("--rows=small,cpu,tree", option)
                 self.assertEqual((done.returncode, done.stdout), (2, ""))
                 self.assertRegex(done.stderr, rf"\Acompare: [^\n]*{option.partition('=')[0]}[^\n]*\n\Z")
 
@@ -120,6 +135,23 @@ class Judging(InDirectory):
         self.assertIsNotNone(self.arrival(b"new", b"new", os.fsync))
         for second in (None, b"old", b"ne", b"newer"):
             self.assertIsNone(self.arrival(b"new", second, os.fsync))
+
+    def test_a_tree_is_lost_unless_both_copies_follow_it(self) -> None:
+        original = self.directory / "original"
+        original.mkdir()
+        (original / "file").write_bytes(b"new")
+        given = options.parse([f"--lockstep={PROGRAM}", f"--directory={PARENT}", "--rows=tree", f"--tree={original}"])
+        # The played side never removes its copies. So the removal is lost even after a right copy.
+        for second, lost in ((b"new", [0, 1]), (b"old", [1]), (b"ne", [1])):
+            for flush in (None, mock.Mock()):
+                processes = Processes(Path(tempfile.mkdtemp(dir=self.directory)), 0)
+                source, *receivers = directories_of(processes)
+                source.mkdir()
+                for receiver, content in zip(receivers, (b"new", second)):
+                    (receiver / "tree0").mkdir(parents=True)
+                    (receiver / "tree0/file").write_bytes(content)
+                samples = tree_work.turn("tree", processes, given, flush, is_two_way=False)
+                self.assertEqual([each.lost for each in samples], lost)
 
     def test_copies_without_fsync_are_not_durable(self) -> None:
         synced = self.arrival(b"new", b"new", os.fsync)
@@ -170,11 +202,12 @@ class Judging(InDirectory):
 
 class Peers(InDirectory):
     def test_every_side_has_a_figure_in_each_row(self) -> None:
-        timed = [row for row in options.ROWS if row not in ("bytes", *turns.MOUNTED_ROWS)]
+        timed = [row for row in options.ROWS if row not in ("bytes", "trees", *turns.MOUNTED_ROWS)]
         done = self.compare(f"--latency={LATENCY[0]}", "--seconds=0.5", "--rows=" + ",".join(timed))
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         medians = [row[2] for row in cells(done.stdout)]
-        self.assertEqual(len(medians), 3 * 7 + 2 * 2 + 8 * 5 + 4 * 2 + 2)  # commits, reads, files, budgets, floors
+        # Commits, reads, files, budgets, floors, the tree, and edits during its copy.
+        self.assertEqual(len(medians), 3 * 7 + 2 * 2 + 8 * 5 + 4 * 2 + 2 + 2 * 6 + 3)
         self.assertNotIn("none arrived", medians)
 
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from results import BASELINE, CLUSTER, FLOOR, HEADLINES, LOCKSTEP, ON_LOOP, SYNCTHING, TLS, TUNED
-from results import NO_SPARES, RSYNC, Measure, Results, Sample, ratio, rounded, with_unit
+from results import NO_SPARES, RSYNC, TREE_FLOOR, Measure, Results, Sample, ratio, rounded, with_unit
 
 COMMITS = (Measure.COMMIT, Measure.RATE, Measure.TAIL)
 
@@ -37,6 +37,11 @@ GOALS = (
     Goal("at most 1.05", Measure.STORED_XFS, 1.05, None),
     Goal("at most 1.05", Measure.STORED_BTRFS, 1.05, None),
     Goal("at most 1.05 × the baseline", Measure.CPU, 1.05, (Measure.CPU, BASELINE)),
+    Goal("at most 2.5 × rsync and sync", Measure.TREE, 2.5, (Measure.TREE, TREE_FLOOR)),
+    Goal("ahead of lsyncd with rsync", Measure.TREE, 1, (Measure.TREE, RSYNC)),
+    Goal("ahead of Syncthing", Measure.TREE, 1, (Measure.TREE, SYNCTHING)),
+    Goal("at most 0.6 × the copy by rsync and sync", Measure.TREE_REMOVAL, 0.6, (Measure.TREE, TREE_FLOOR)),
+    Goal("up to ten trees: at most 12 × one tree", Measure.TREES, 12, (Measure.TREE, LOCKSTEP)),
 )
 
 

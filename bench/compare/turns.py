@@ -3,19 +3,21 @@
 import os
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from pathlib import Path
 
 import file_work
+import tree_work
 from commit_sides import CommitSide
 from file_sides import FileSide
-from options import Options
+from options import TREE_ROWS, Options
 from processes import Failure, Processes
-from results import ALL_SPARES, FLOOR, LOCKSTEP, NO_SPARES, Measure, Results, Sample
+from results import ALL_SPARES, BASELINE, CP, FLOOR, KEYS, LOCKSTEP, NO_SPARES, RSYNC, TREE_FLOOR
+from results import Measure, Results, Sample
 from sides import Sides
 
-Turn = Callable[[Processes], list[Sample]]
+Turn = Callable[[Processes], Iterable[Sample]]
 FileWork = Callable[[file_work.Folders, Options], list[Sample]]
 
 FILE_WORK: dict[str, FileWork] = {
@@ -73,6 +75,8 @@ def _turns_of(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
     def floor(processes: Processes) -> list[Sample]:
         return [file_work.bare_copies(FLOORS[row], processes.directory, options.large)]
 
+    if row in TREE_ROWS:
+        return _tree_turns(row, sides, options)
     if row in ("read", "reads"):
         return {name: partial(reads, side) for name, side in sides.reads.items()}
     if row not in FILE_WORK:
@@ -80,6 +84,21 @@ def _turns_of(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
         return {name: partial(work, side) for name, side in sides.commits.items()}
     turns: dict[str, Turn] = {name: partial(files, side) for name, side in sides.files.items() if _does(name, row)}
     return turns | {FLOOR: floor} if row in FLOORS else turns
+
+
+def _tree_turns(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
+    programs = {LOCKSTEP: options.lockstep, KEYS: options.lockstep, BASELINE: options.baseline}
+
+    def tree(name: str, processes: Processes) -> Iterator[Sample]:
+        program = programs.get(name)
+        flush = None if program is None else partial(tree_work.Trees.barrier, program=program)
+        with file_work.started(sides.files[name], processes):
+            yield from tree_work.turn(row, processes, options, flush, is_two_way=name not in (CP, RSYNC))
+
+    turns: dict[str, Turn] = {name: partial(tree, name) for name in sides.files if _does(name, row)}
+    if sides.has_rsync:
+        turns[TREE_FLOOR] = partial(tree_work.floor, row, options=options)
+    return turns
 
 
 def _does(side: str, row: str) -> bool:
