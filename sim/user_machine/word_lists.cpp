@@ -75,6 +75,15 @@ word_lists<2>::command draw_word(random_generator& random) {
     return c;
 }
 
+/// The original command would bypass filed_machine::apply(), which notes the version that its file needs.
+drawn_command always_encoded(drawn_command command) {
+    command.apply_original = [sent = command.encoded](any_machine& to, const apply_context& at, byte_sink& answer) {
+        to.apply(at, sent.bytes, sent.version, answer);
+        return true;
+    };
+    return command;
+}
+
 }  // namespace
 
 run_result simulate_word_lists(const scenario& what, const run_hooks& hooks) {
@@ -86,6 +95,7 @@ run_result simulate_word_lists(const scenario& what, const run_hooks& hooks) {
     if (what.tuned.machine_on_disk) {
         subject.kind = filed(subject.kind);
         subject.older = filed(*subject.older);
+        subject.draw = [original = subject.draw](random_generator& random) { return always_encoded(original(random)); };
     }
     return simulate_machine(subject, what, hooks);
 }
