@@ -260,8 +260,17 @@ private:
         return p ? p->core() : nullptr;
     }
 
+    /// Each user of the lock may be queued with a ttl that is too short for the links. They give up one after another.
+    duration lock_queue_time() const {
+        constexpr int commits_per_user = 10;       // the grant, eight late renewals and the expiry
+        constexpr int round_trips_per_commit = 2;  // on a follower
+        const int commits = static_cast<int>(what_.tuned.lock_users) * commits_per_user;
+        return commits * round_trips_per_commit * what_.tuned.links.round_trip;
+    }
+
     void settle(const std::string& when) {
-        const time_point end = w_.now() + what_.calm;
+        const duration allowed = what_.calm + lock_queue_time();
+        const time_point end = w_.now() + allowed;
         quiet_since_ = w_.now();
         if (w_.run_until([this] { return is_settled(); }, end)) return;
         if (are_some_left_out() && needs_left_out()) return;
@@ -270,7 +279,7 @@ private:
         std::string all = standings();
         if (all.ends_with("; ")) all.resize(all.size() - 2);
         w_.fail(exit_class::liveness,
-                "not settled " + to_text(what_.calm) + " " + when + ": " + (why.empty() ? "" : why + ": ") + all, kind);
+                "not settled " + to_text(allowed) + " " + when + ": " + (why.empty() ? "" : why + ": ") + all, kind);
     }
 
     /// After the faults, requires a random majority to elect a leader, commit and converge on its own. The other nodes
