@@ -3,6 +3,7 @@
 
 #include <sim/checkers/needed_chunks.hpp>
 
+#include <lockstep/content/manifest.hpp>
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/folder_codec/command.hpp>
 #include <lockstep/raft/entry.hpp>
@@ -21,6 +22,7 @@ struct chunked_content {
     node_id author;                      ///< of the first command
     log_index first, last;               ///< commands with this content
     std::vector<log_index> versions;     ///< those of them that the tree took
+    std::vector<content_hash> pieces{};  ///< of its chunk list, if that is too long for the manifest
 };
 
 struct cut_content {
@@ -78,6 +80,9 @@ private:
         chunked_content& c = contents_[command.hash];
         if (std::exchange(c.last, at_) != log_index{}) return;
         c = {command.path, command.size, needed_.data_of(command), {}, command.session.node, at_, at_, {}};
+        const auto manifest = content::decode_manifest(command.content.view());
+        if (manifest && manifest->level != 1)
+            for (const content::chunk_ref& piece : manifest->refs) c.pieces.push_back(piece.hash);
         for (const content_hash& chunk : c.data) {
             std::vector<content_hash>& owners = owners_[chunk];
             if (owners.empty()) c.new_data.push_back(chunk);

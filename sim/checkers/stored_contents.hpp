@@ -258,6 +258,14 @@ private:
         return chunks_on(id).has(chunk, disk_chunks::reach::packs);
     }
 
+    /// Whether the node has had the file's manifest and all pieces of its chunk list.
+    bool has_had_list(node_id id, const folder::entry& file) {
+        const auto has_had = [&](const content_hash& chunk) {
+            return holds(id, chunk) || has_held(id, chunk, file.content_version);
+        };
+        return has_had(file.manifest) && std::ranges::all_of(contents_.find(file.hash)->pieces, has_had);
+    }
+
     bool must_keep(node_id id, const content_hash& hash) {
         if (!sound_member(id)) return false;
         bool is_needed = std::ranges::any_of(contents_.find(hash)->versions,
@@ -265,9 +273,9 @@ private:
         if (is_needed) world_.judged(checker_id::never_destroys_undo);
         contents_.tree().for_each([&, applied = machines_.at(id).applied](const folder::entry& e) {
             if (e.hash != hash || e.manifest.empty() || e.content_version > applied) return;
-            // A full disk may have taken the entry without its manifest. It cannot know which chunks that lists.
-            is_needed = is_needed || !machines_.at(id).logged_when_full.contains(e.content_version) ||
-                        holds(id, e.manifest) || has_held(id, e.manifest, e.content_version);
+            // A full disk may have taken the entry without its chunk list. The node cannot know the chunks then.
+            is_needed =
+                is_needed || !machines_.at(id).logged_when_full.contains(e.content_version) || has_had_list(id, e);
         });
         return is_needed;
     }
