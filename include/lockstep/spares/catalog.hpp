@@ -31,6 +31,7 @@ struct known_content {
     std::uint64_t size = 0;
     std::vector<entry_id> entries;  ///< of the committed tree
     log_index version;              ///< the newest content version of an entry
+    std::set<log_index> versions;   ///< its keys in catalog::by_version()
     std::vector<place> extras;
     std::vector<place> failed;       ///< places that count for nothing until they are checked
     std::uint64_t used_at = 0;       ///< catalog::tick() when somebody last relied on it
@@ -115,6 +116,11 @@ public:
         by_age_.erase({c.version, c.manifest});
         c.version = std::max(c.version, e.content_version);
         by_age_.emplace(c.version, c.manifest);
+        if (is_whole(c)) forget_versions(c);
+        for (const log_index version : {e.content_version, c.version}) {
+            c.versions.insert(version);
+            by_version_.emplace(version, c.manifest);
+        }
         touch(c);
     }
     void remove_entry(const folder::entry& e) {
@@ -126,6 +132,7 @@ public:
         LOCKSTEP_ASSERT(c.closed_files <= c.entries.size());
         if (c.entries.empty()) {
             by_age_.erase({c.version, c.manifest});
+            forget_versions(c);
             c.is_packed = c.is_released = false;
         }
         touch(c);
@@ -134,6 +141,8 @@ public:
     using age = std::pair<log_index, content_hash>;
     /// The versions and manifests of the contents of the tree.
     const std::set<age>& by_age() const noexcept { return by_age_; }
+    /// The same, with the earlier versions of contents that this node lacks. A lagging peer knows only those.
+    const std::set<age>& by_version() const noexcept { return by_version_; }
 
     // --- the directory ---
 
@@ -276,6 +285,11 @@ private:
         fresh.needs_sweep = true;
     }
 
+    void forget_versions(known_content& c) {
+        for (const log_index version : c.versions) by_version_.erase({version, c.manifest});
+        c.versions.clear();
+    }
+
     void touch(known_content& c) {
         c.used_at = tick();
         if (c.entries.empty()) fresh.unused.insert(c.manifest);
@@ -287,6 +301,7 @@ private:
     std::map<content_hash, known_content> contents_;  ///< by manifest
     std::map<content_hash, known_content*> by_hash_;
     std::set<age> by_age_;
+    std::set<age> by_version_;
     std::map<place, extra_file> extras_;
     sync::local_tree local_;
     std::map<std::pair<content_hash, entry_id>, std::optional<time_point>> records_;  ///< the large files of local_

@@ -71,7 +71,7 @@ public:
         if (!context_.is_active) return {complete_};
         held_versions own{context_.node.applied().index};
         std::size_t count = 0;
-        for (auto at = known.by_age().lower_bound({complete_ + 1, {}}); at != known.by_age().end(); ++at) {
+        for (auto at = known.by_version().lower_bound({complete_ + 1, {}}); at != known.by_version().end(); ++at) {
             if (own.lacking.size() == held_versions::lacking_max || ++count == looked_at_max) {
                 own.up_to = at->first - 1;
                 break;
@@ -102,7 +102,7 @@ public:
 private:
     static constexpr std::string_view file_name = "committed";
     static constexpr std::size_t terms_max = 64;
-    static constexpr std::size_t looked_at_max = 1 << 16;  ///< contents, for one answer
+    static constexpr std::size_t looked_at_max = 1 << 16;  ///< versions, for one answer
     static constexpr duration pause_min = std::chrono::milliseconds(20);
     static constexpr duration pause_max = std::chrono::seconds(2);
 
