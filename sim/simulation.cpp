@@ -178,7 +178,8 @@ private:
         p->node.barrier(
             timeout, [this, id, &disk, asked = promises_.asked(disk), done = std::move(done)](const barrier_result& r) {
                 const bool promises = r.ok && told_of_edits(id, asked.at);
-                if (promises && folders_.reader(id)) folders_.reader(id)->barrier_passed(asked.at);
+                if (promises && folders_.reader(id))
+                    folders_.reader(id)->barrier_passed(asked.at, directories_.root_of(id));
                 else if (promises)
                     promises_.passed(id, asked, disk, reaches_all() ? all_disks() : std::vector<const sim_disk*>{});
                 done(r.ok || (what_.tuned.disks_without_case != 0 && r.why == barrier_failure::unwritable));

@@ -36,11 +36,16 @@ public:
         if (const inode_ptr top = disk_.find(path)) for_each_file(*top, [this](const disk_inode& f) { excuse(f); });
     }
 
-    /// On a full disk, a local version may still be in staging.
-    void barrier_passed(time_point asked) { require_in("/.lockstep", asked, "a barrier passed without setting back"); }
+    /// On a full disk, a local version may still be in staging. `current_root` is the path of the replicated
+    /// directory, which a fault may have moved since the barrier scanned it.
+    void barrier_passed(time_point asked, const std::string& current_root) {
+        require_in(current_root + "/.lockstep", asked, "a barrier passed without setting back");
+    }
 
     /// A machine that has left the cluster, or has lost its records, may have a local version anywhere.
-    void ended(bool is_sound_member) { require_in(is_sound_member ? "/.lockstep/aside" : "", never, "lost:"); }
+    void ended(bool is_sound_member) {
+        require_in(is_sound_member ? root_ + "/.lockstep/aside" : root_, never, "lost:");
+    }
 
 private:
     static constexpr std::ptrdiff_t versions_kept = 5;
@@ -86,9 +91,9 @@ private:
         history_.unlinked(node_, file.serial);
     }
 
-    void require_in(const std::string& below_root, time_point closed_before, const std::string& violation) {
+    void require_in(const std::string& directory, time_point closed_before, const std::string& violation) {
         std::set<std::uint64_t> there;
-        if (const inode_ptr top = disk_.find(root_ + below_root))
+        if (const inode_ptr top = disk_.find(directory))
             for_each_file(*top, [&](const disk_inode& file) { there.insert(edit_history::key(file.content)); });
         for (const auto& [key, c] : history_.contents()) {
             if (std::max(c.at, c.moved_at) >= closed_before || c.given_up || c.maybe_lost) continue;

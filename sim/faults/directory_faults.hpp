@@ -107,6 +107,9 @@ public:
         if (away_.contains(m.id())) put_back(m);
     }
 
+    /// The absolute path of the node's replicated directory, also while a fault has taken it away.
+    std::string root_of(node_id id) const { return above_ + (away_.contains(id) ? away_name_ : name_); }
+
     /// Whether the root was missing at any time from `since` on. If so, an operation begun at `since` may fail.
     bool lacked_root(node_id id, time_point since) const {
         const auto back = back_at_.find(id);
