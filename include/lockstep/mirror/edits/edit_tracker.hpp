@@ -8,6 +8,7 @@
 #include <lockstep/folder/command.hpp>
 #include <lockstep/mirror/edits/delayed_moves.hpp>
 #include <lockstep/mirror/edits/gone_versions.hpp>
+#include <lockstep/mirror/edits/opened_directories.hpp>
 #include <lockstep/mirror/local/disk_types.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/local/skip_reason.hpp>
@@ -107,6 +108,8 @@ public:
     /// Entries whose name in local() is a temporary one that was made up for a command, and is not on this disk.
     const std::set<entry_id>& made_up_names() const noexcept { return made_up_; }
 
+    /// Call before find(). Remembers a directory with a temporary mode whose path another inode has taken.
+    LOCKSTEP_DECL void note_replaced_directory(const finding& found, const folder::tree& committed);
     /// Handles one difference that a scan found between the disk and local().
     LOCKSTEP_DECL void find(const finding& found, std::uint64_t generation);
     /// For the first scan after the journal was lost. If a seemingly new file equals the committed file at its path,
@@ -422,6 +425,7 @@ private:
     std::set<entry_id> freed_;                    // entries that were blocked before the current scan
     std::map<std::string, skip_reason> skipped_;  // by path
     std::set<entry_id> with_ignored_;
+    opened_directories opened_;
     gone_versions gone_;
 
     std::vector<folder::command> commands_;

@@ -515,6 +515,7 @@ private:
                 queue_.add(std::move(target), generation);
             return;
         }
+        tracker_.note_replaced_directory(found, committed_);
         if (!lacks_records_ || !tracker_.recognise(found, generation, committed_)) tracker_.find(found, generation);
     }
 

@@ -177,6 +177,15 @@ LOCKSTEP_DECL void edit_tracker::scan_when_parent_known(const std::string& path,
     else scan_when_decided(at->first, std::move(directory), generation);
 }
 
+LOCKSTEP_DECL void edit_tracker::note_replaced_directory(const finding& found, const folder::tree& committed) {
+    if (found.what != finding::kind::changed && found.what != finding::kind::refreshed) return;
+    const known_record old = local_.find(found.entry);
+    if (!old || old->type != folder::entry_type::directory || same_inode(old->disk, found.disk)) return;
+    // An undecided edit may be a user's chmod.
+    if (const folder::entry* const entry = committed.find(old->id); entry && !by_entry_.contains(old->id))
+        opened_.replaced(*old, entry->mode);
+}
+
 LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t generation) {
     const auto where = placement_of(found.path);
     if (!where) return scan_when_parent_known(found.path, generation);
@@ -193,6 +202,7 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
     folder::command command = describe(found, operation::create);
     command.entry = next_id();
     command.where = *where;
+    if (found.disk.type == file_type::directory) command.mode = opened_.take_mode(found.disk);
     if (arrived) {
         // A user renamed a new directory into place, so it should appear complete on other nodes too. Create it under a
         // temporary name, and rename it once its files are proposed.
