@@ -61,7 +61,8 @@ void confirm(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     auto now = status_at(batch.fs, **parent, at.name, action.record.stamps_trusted ? &action.record.disk : nullptr);
     if (!now) return step.fail(now.error());
     if (!same_inode(*now, action.record.disk)) return step.retry();
-    if (batch.synced_device != now->device) {
+    // A file that may be stored once keeps its fsync. Only that is sure to report a write that failed before the batch.
+    if (batch.synced_device != now->device || now->size >= batch.request.root.thin_bytes_min) {
         if (!sync_content(batch, step, **parent, at.name, action.record.disk)) return;
         now = batch.fs.status_at(**parent, at.name);
     }
