@@ -37,6 +37,7 @@ public:
         drop(id);
     }
     std::vector<kernel_event> read() {
+        was_read_ = true;
         const auto count = static_cast<std::ptrdiff_t>(std::min(batch_max, queue_.size()));
         std::vector<kernel_event> out(queue_.begin(), queue_.begin() + count);
         queue_.erase(queue_.begin(), queue_.begin() + count);
@@ -50,8 +51,10 @@ public:
         if (event.kind == event_kind::ignored) drop(event.watch);
         queue_.push_back(std::move(event));
     }
+    /// Calls `ready` until all events are read, or the watcher puts its read off.
     void deliver() {
-        while (ready_ && !queue_.empty()) ready_();
+        was_read_ = true;
+        while (ready_ && !queue_.empty() && std::exchange(was_read_, false)) ready_();
     }
     watch_id last_watch() const noexcept { return last_watch_; }
 
@@ -79,6 +82,7 @@ private:
     unique_function<void()> ready_;
     std::map<std::uint64_t, watch_id> watches_;
     std::vector<kernel_event> queue_;
+    bool was_read_ = false;
     watch_id last_watch_ = 0;
 };
 
