@@ -22,7 +22,9 @@ public:
 
     void started(node_id node, log_position snapshot) override {
         log_index told = nodes_[node].told;
-        if (wiped_.erase(node) != 0) told = std::min(told, record_.log(node).last());
+        log_index& ever = ever_told_[node];
+        ever = std::max(ever, told);
+        if (wiped_.erase(node) != 0) told = std::min(ever, record_.log(node).last());
         nodes_[node] = {std::max({snapshot.index, applied_[node], told}), false, {}, {}};
     }
     void wiped(node_id node) override {
@@ -95,8 +97,9 @@ private:
     };
     const raft_record& record_;
     std::map<node_id, seen> nodes_;
-    std::set<node_id> wiped_;               ///< since their last start
-    std::map<node_id, log_index> applied_;  ///< the highest index that any process of the node has applied
+    std::map<node_id, log_index> ever_told_;  ///< a newer backup may follow an older one
+    std::set<node_id> wiped_;                 ///< since their last start
+    std::map<node_id, log_index> applied_;    ///< the highest index that any process of the node has applied
     std::map<std::pair<node_id, node_id>, acknowledged> acks_;  ///< by (leader, follower)
 };
 
