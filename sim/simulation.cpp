@@ -329,10 +329,14 @@ private:
             if (what.code) reported(m, who, {report::level::error, "does not start: " + what.text});
             if (what.code && directories_.lacked_root(m.id(), began)) without_root(m);
             else if (is_mistaken && (what.code == errc::wrong_cluster || what.code == errc::removed)) begin_anew(m);
+            else if (what.code == errc::newer_format && upgrade_newcomer(m.id())) begin_anew(m);
             else if (!admin_.started(m.id(), what)) started(m, who, what);
         });
         return p;
     }
+
+    /// An earlier release refuses to join a cluster that has raised its log format. The operator then upgrades it.
+    bool upgrade_newcomer(node_id id) { return what_.keys && !members().has_joined(id) && upgrades_.upgrade_now(id); }
 
     bool is_meant_to_stop(machine& m, const std::string& why) override {
         const bool lacks_content = why.find(error_code(errc::no_content).message()) != why.npos;

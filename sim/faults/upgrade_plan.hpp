@@ -32,6 +32,9 @@ public:
             });
     }
 
+    /// Upgrades the node at its next start. Returns false if it has this release already.
+    bool upgrade_now(node_id id) { return log_format_of(id) != newest_log_format && times_.erase(id) != 0; }
+
     /// Of a process that starts now.
     std::uint8_t log_format_of(node_id id) const {
         return times_.contains(id) && world_.now() < times_.at(id) ? older_ : newest_log_format;
