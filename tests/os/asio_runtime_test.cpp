@@ -4,8 +4,11 @@
 #include <tests/catch.hpp>
 #include <tests/os/asio_fixture.hpp>
 
+#include <boost/asio/post.hpp>
+
 #include <atomic>
 #include <future>
+#include <stdexcept>
 #include <vector>
 
 using namespace lockstep;
@@ -162,4 +165,54 @@ TEST_CASE("a lane shows progress while its job works, and none while the job is 
     CHECK(eventually(/*changes=*/false));
     release.set_value();
     rt.stop();
+}
+
+TEST_CASE("asio_runtime: a chain of posted tasks needs few handlers of Asio") {
+    asio_runtime rt;
+    int left = 1000;
+    std::function<void()> next = [&] {
+        if (--left > 0) rt.post(next);
+    };
+    rt.post(next);
+    CHECK(rt.context().poll() < 500);
+    CHECK(left == 0);
+}
+
+TEST_CASE("asio_runtime: a chain of posted tasks does not starve timers") {
+    asio_runtime rt;
+    const time_point end = rt.now() + 10s;
+    std::function<void()> next = [&] {
+        if (rt.now() < end) rt.post(next);
+    };
+    rt.post(next);
+    rt.schedule(rt.now() + 10ms, [&] { rt.stop(); });
+    rt.run();
+    CHECK(rt.now() < end);
+}
+
+TEST_CASE("asio_runtime: after an exception or a stop of the context, posted tasks wait for the next run") {
+    asio_runtime rt;
+    bool has_run = false;
+    rt.post([] { throw std::runtime_error("from a task"); });
+    rt.post([&] { rt.context().stop(); });
+    rt.post([&] { has_run = true; });
+    CHECK_THROWS_AS(rt.run(), std::runtime_error);
+    rt.context().poll();
+    CHECK_FALSE(has_run);
+    rt.context().restart();
+    rt.context().poll();
+    CHECK(has_run);
+}
+
+TEST_CASE("asio_runtime: a dispatched task runs at once, unless posted tasks wait") {
+    asio_runtime rt;
+    const bool has_posted = GENERATE(false, true);
+    std::string order;
+    boost::asio::post(rt.context(), [&] {
+        if (has_posted) rt.post([&] { order += 'p'; });
+        rt.dispatch([&] { order += 'd'; });
+        order += '.';
+    });
+    rt.context().poll();
+    CHECK(order == (has_posted ? ".pd" : "d."));
 }

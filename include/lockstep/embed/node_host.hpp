@@ -97,12 +97,15 @@ private:
     std::vector<task_type> spare_inbox_;  ///< empty; it only keeps its memory
     std::deque<watcher> watchers_;        ///< a timer is pending exactly if this is not empty
 
+    /// Separate from mutex_, which the node's thread needs as soon as a caller has woken it.
+    std::mutex runtime_mutex_;
+    std::unique_ptr<asio_runtime> runtime_;  ///< other threads use it, and this one resets it, only under its mutex
+
     mutable std::mutex mutex_;
-    std::unique_ptr<asio_runtime> runtime_;  ///< other threads use it, and this one resets it, only under mutex_
-    std::vector<task_type> inbox_;           ///< guarded by mutex_
-    bool is_finished_ = false;               ///< guarded by mutex_
-    std::string failure_;                    ///< guarded by mutex_
-    std::thread thread_;                     ///< guarded by mutex_
+    std::vector<task_type> inbox_;  ///< guarded by mutex_
+    bool is_finished_ = false;      ///< guarded by mutex_
+    std::string failure_;           ///< guarded by mutex_
+    std::thread thread_;            ///< guarded by mutex_
 };
 
 }  // namespace lockstep::embed

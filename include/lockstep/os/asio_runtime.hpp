@@ -10,6 +10,8 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include <array>
+#include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <map>
@@ -23,10 +25,38 @@
 namespace lockstep {
 namespace detail {
 
+/// The posted tasks of an event loop. Asio polls the kernel between a handler and those that it has posted. So one
+/// handler, a *pass*, runs all tasks, including those that are posted meanwhile.
+class task_queue {
+public:
+    /// After this time, a pass starts no further task before Asio has polled its sockets and timers.
+    static constexpr duration pass_time_max = std::chrono::microseconds(500);
+
+    explicit task_queue(boost::asio::io_context& loop) : loop_(loop) {}
+
+    /// Thread-safe.
+    LOCKSTEP_DECL void post(task f);
+    /// Like post(), but a new pass runs inside this call. Only for a handler of the event loop.
+    LOCKSTEP_DECL void dispatch(task f);
+
+private:
+    /// Returns whether the caller must begin a pass.
+    LOCKSTEP_DECL bool push(task f);
+    /// Ends the pass if no task is left.
+    LOCKSTEP_DECL std::optional<task> pop();
+    LOCKSTEP_DECL void post_pass();
+    LOCKSTEP_DECL void run_pass();
+
+    boost::asio::io_context& loop_;
+    std::mutex mutex_;
+    std::deque<task> tasks_;  ///< guarded by mutex_
+    bool has_pass_ = false;   ///< a pass runs or is posted; guarded by mutex_
+};
+
 /// The worker thread of a lane. Runs the jobs in order, and posts each `done` to the event loop.
 class lane_worker {
 public:
-    LOCKSTEP_DECL explicit lane_worker(boost::asio::io_context& loop);
+    LOCKSTEP_DECL explicit lane_worker(task_queue& loop);
     LOCKSTEP_DECL ~lane_worker();
     lane_worker(const lane_worker&) = delete;
     lane_worker& operator=(const lane_worker&) = delete;
@@ -47,7 +77,7 @@ private:
     LOCKSTEP_DECL void run();
     LOCKSTEP_DECL void run_first_on_loop();
 
-    boost::asio::io_context& loop_;
+    task_queue& loop_;
     std::mutex mutex_;
     std::condition_variable wake_;
     std::deque<work> queue_;   ///< guarded by mutex_
@@ -79,7 +109,11 @@ public:
     LOCKSTEP_DECL void stop();
 
     LOCKSTEP_DECL time_point now() const;
+    /// Any thread may call this function.
     LOCKSTEP_DECL void post(task f);
+    /// Like post(), but may run `f` and further posted tasks inside this call, which saves a system call. Call it only
+    /// as the last step of a handler on context().
+    LOCKSTEP_DECL void dispatch(task f);
     LOCKSTEP_DECL timer_id schedule(time_point at, task f);
     LOCKSTEP_DECL void cancel(timer_id id);
     LOCKSTEP_DECL void offload(lane l, task job, task done);
@@ -102,7 +136,8 @@ private:
     timer_id last_timer_ = 0;
     std::map<timer_key, task> timers_;
     std::map<timer_id, time_point> due_;  ///< the due time of each pending timer, which is part of its key in timers_
-    bool stopped_ = false;
+    std::atomic<bool> stopped_ = false;
+    detail::task_queue posted_{context_};
     std::random_device random_;
     std::array<bool, lane_count> may_use_loop_{};
     std::array<std::unique_ptr<detail::lane_worker>, lane_count> lanes_;

@@ -40,8 +40,9 @@ LOCKSTEP_DECL result<> listen_at(boost::asio::ip::tcp::acceptor& acceptor,
 /// A TCP connection. After close() or destruction, its callbacks are dropped without being called.
 class asio_stream {
 public:
-    /// Takes ownership of a connected socket.
-    LOCKSTEP_DECL explicit asio_stream(boost::asio::ip::tcp::socket socket);
+    /// Takes ownership of a connected socket. If that belongs to the context() of a runtime, passing `rt` saves system
+    /// calls.
+    LOCKSTEP_DECL explicit asio_stream(boost::asio::ip::tcp::socket socket, asio_runtime* rt = nullptr);
     LOCKSTEP_DECL ~asio_stream();
     asio_stream(const asio_stream&) = delete;
     asio_stream& operator=(const asio_stream&) = delete;
@@ -54,8 +55,9 @@ public:
 private:
     /// Lives until the last operation on the socket has ended, which may be after the stream is destroyed.
     struct state {
-        explicit state(boost::asio::ip::tcp::socket s) : socket(std::move(s)) {}
+        state(boost::asio::ip::tcp::socket s, asio_runtime* r) : socket(std::move(s)), rt(r) {}
         boost::asio::ip::tcp::socket socket;
+        asio_runtime* rt;  ///< may be null
         bool closed = false;
     };
     std::shared_ptr<state> state_;

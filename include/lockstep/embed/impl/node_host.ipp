@@ -6,7 +6,6 @@
 #include <lockstep/os/signal_free_thread.hpp>
 
 #include <boost/asio/error.hpp>
-#include <boost/asio/post.hpp>
 
 #include <chrono>
 #include <deque>
@@ -62,7 +61,10 @@ LOCKSTEP_DECL void node_host::post(task_type task) {
         return task();
     }
     inbox_.push_back(std::move(task));
-    if (inbox_.size() == 1 && runtime_) boost::asio::post(runtime_->context(), [this] { run_inbox(); });
+    if (inbox_.size() > 1) return;
+    const std::lock_guard keep_runtime(runtime_mutex_);
+    hold.unlock();
+    if (runtime_) runtime_->post([this] { run_inbox(); });
 }
 
 LOCKSTEP_DECL void node_host::cancel(std::weak_ptr<call> which, bool only_without_effect) {
@@ -233,7 +235,7 @@ LOCKSTEP_DECL void node_host::free_node() {
     if (node_) node_->abandon_calls();
     watchers_.clear();
     node_.reset();
-    std::unique_lock hold(mutex_);
+    std::unique_lock hold(runtime_mutex_);
     const std::unique_ptr<asio_runtime> runtime = std::move(runtime_);
     hold.unlock();  // the runtime's queue may hold the last references to calls
 }

@@ -17,7 +17,47 @@
 namespace lockstep {
 namespace detail {
 
-LOCKSTEP_DECL lane_worker::lane_worker(boost::asio::io_context& loop)
+LOCKSTEP_DECL void task_queue::post(task f) {
+    if (push(std::move(f))) post_pass();
+}
+
+LOCKSTEP_DECL void task_queue::dispatch(task f) {
+    if (push(std::move(f))) run_pass();
+}
+
+LOCKSTEP_DECL bool task_queue::push(task f) {
+    const std::lock_guard hold(mutex_);
+    tasks_.push_back(std::move(f));
+    return !std::exchange(has_pass_, true);
+}
+
+LOCKSTEP_DECL std::optional<task> task_queue::pop() {
+    const std::lock_guard hold(mutex_);
+    has_pass_ = !tasks_.empty();
+    if (!has_pass_) return std::nullopt;
+    task first = std::move(tasks_.front());
+    tasks_.pop_front();
+    return first;
+}
+
+LOCKSTEP_DECL void task_queue::post_pass() {
+    boost::asio::post(loop_, [this] { run_pass(); });
+}
+
+LOCKSTEP_DECL void task_queue::run_pass() {
+    const auto end = std::chrono::steady_clock::now() + pass_time_max;
+    while (const std::optional<task> next = pop()) {
+        try {
+            (*next)();
+        } catch (...) {
+            post_pass();  // the caller may run the loop again
+            throw;
+        }
+        if (loop_.stopped() || std::chrono::steady_clock::now() >= end) return post_pass();
+    }
+}
+
+LOCKSTEP_DECL lane_worker::lane_worker(task_queue& loop)
     : loop_(loop), thread_(signal_free_thread([this] { run(); })) {}
 
 LOCKSTEP_DECL lane_worker::~lane_worker() {
@@ -32,7 +72,7 @@ LOCKSTEP_DECL void lane_worker::add(task job, task done, bool may_use_loop) {
     is_on_loop_ |= uses_loop;
     queue_.push_back({std::move(job), std::move(done)});
     hold.unlock();
-    if (uses_loop) boost::asio::post(loop_, task([this] { run_first_on_loop(); }));
+    if (uses_loop) loop_.post([this] { run_first_on_loop(); });
     else wake_.notify_one();
 }
 
@@ -91,7 +131,7 @@ LOCKSTEP_DECL void lane_worker::run() {
         next.job();
         // Destroy the job's inputs before `done` can run. `done` itself must only be destroyed in the event loop.
         next.job = task();
-        boost::asio::post(loop_, std::move(next.done));
+        loop_.post(std::move(next.done));
         hold.lock();
         running_ = false;
     }
@@ -100,7 +140,7 @@ LOCKSTEP_DECL void lane_worker::run() {
 }  // namespace detail
 
 LOCKSTEP_DECL asio_runtime::asio_runtime() : context_(1), guard_(context_.get_executor()), timer_(context_) {
-    for (auto& l : lanes_) l = std::make_unique<detail::lane_worker>(context_);
+    for (auto& l : lanes_) l = std::make_unique<detail::lane_worker>(posted_);
 }
 
 LOCKSTEP_DECL asio_runtime::~asio_runtime() { stop(); }
@@ -125,7 +165,11 @@ LOCKSTEP_DECL time_point asio_runtime::now() const {
 }
 
 LOCKSTEP_DECL void asio_runtime::post(task f) {
-    if (!stopped_) boost::asio::post(context_, std::move(f));
+    if (!stopped_) posted_.post(std::move(f));
+}
+
+LOCKSTEP_DECL void asio_runtime::dispatch(task f) {
+    if (!stopped_) posted_.dispatch(std::move(f));
 }
 
 LOCKSTEP_DECL timer_id asio_runtime::schedule(time_point at, task f) {
@@ -152,7 +196,7 @@ LOCKSTEP_DECL void asio_runtime::arm() {
     armed_for_ = at;
     timer_.expires_at(std::chrono::steady_clock::time_point(at.time_since_epoch()));
     timer_.async_wait([this](const boost::system::error_code& error) {
-        if (!error) fire();
+        if (!error) dispatch([this] { fire(); });
     });
 }
 

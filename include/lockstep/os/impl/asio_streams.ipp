@@ -28,6 +28,22 @@ inline result<boost::asio::ip::tcp::endpoint> numeric_endpoint(const host_and_po
     return boost::asio::ip::tcp::endpoint(ip, where.port);
 }
 
+/// A timeout on an established connection means that the connection is lost.
+inline error_code stream_error(const error_code& error) {
+    return error == boost::asio::error::timed_out ? error_code(errc::connection_lost) : network_error(error);
+}
+
+/// Writes what a non-blocking socket accepts at once, and removes that from `parts`.
+inline error_code write_at_once(boost::asio::ip::tcp::socket& socket, std::vector<boost::asio::const_buffer>& parts) {
+    error_code error;
+    std::size_t count = socket.write_some(parts, error);
+    auto rest = parts.begin();
+    for (; rest != parts.end() && rest->size() <= count; ++rest) count -= rest->size();
+    if (rest != parts.end()) *rest += count;
+    parts.erase(parts.begin(), rest);
+    return error == boost::asio::error::would_block ? error_code() : error;
+}
+
 }  // namespace detail
 
 LOCKSTEP_DECL result<host_and_port> split_address(std::string_view address) {
@@ -69,8 +85,11 @@ LOCKSTEP_DECL void tune_socket(int socket, duration unacknowledged_max) noexcept
 
 // --- streams ---
 
-LOCKSTEP_DECL asio_stream::asio_stream(boost::asio::ip::tcp::socket socket)
-    : state_(std::make_shared<state>(std::move(socket))) {}
+LOCKSTEP_DECL asio_stream::asio_stream(boost::asio::ip::tcp::socket socket, asio_runtime* rt)
+    : state_(std::make_shared<state>(std::move(socket), rt)) {
+    error_code ignored;  // write() checks the mode
+    state_->socket.non_blocking(true, ignored);
+}
 
 LOCKSTEP_DECL asio_stream::~asio_stream() { close(); }
 
@@ -86,11 +105,13 @@ LOCKSTEP_LAZY_DECL void asio_stream::read(std::span<std::byte> into, unique_func
     state_->socket.async_read_some(
         boost::asio::buffer(into.data(), into.size()),
         [s = state_, done = std::move(done)](const error_code& error, std::size_t count) mutable {
-            if (s->closed) return;
-            // A timeout on an established connection means that the connection is lost.
-            if (error == boost::asio::error::timed_out) done(error_code(errc::connection_lost));
-            else if (error) done(network_error(error));
-            else done(count);
+            auto tell = [s, then = std::move(done), error, count] {
+                if (s->closed) return;
+                if (error) then(detail::stream_error(error));
+                else then(count);
+            };
+            if (s->rt != nullptr) s->rt->dispatch(std::move(tell));
+            else tell();
         });
 }
 
@@ -98,6 +119,13 @@ LOCKSTEP_LAZY_DECL void asio_stream::write(std::vector<shared_bytes> buffers, un
     std::vector<boost::asio::const_buffer> parts;
     parts.reserve(buffers.size());
     for (const auto& b : buffers) parts.emplace_back(b.data(), b.size());
+    if (state_->rt != nullptr && state_->socket.non_blocking()) {
+        const error_code error = detail::write_at_once(state_->socket, parts);
+        if (error || parts.empty())
+            return state_->rt->post([s = state_, then = std::move(done), error] {
+                if (!s->closed) then(detail::stream_error(error));
+            });
+    }
     // Writes as much as the socket accepts at once. By default, Asio writes at most 64 KiB per call.
     const auto all = [](const error_code& error, std::size_t) {
         return error ? std::size_t(0) : std::numeric_limits<std::size_t>::max();
@@ -107,15 +135,15 @@ LOCKSTEP_LAZY_DECL void asio_stream::write(std::vector<shared_bytes> buffers, un
         [s = state_, kept = std::move(buffers), done = std::move(done)](const error_code& error, std::size_t) mutable {
             if (s->closed) return;
             kept.clear();
-            done(error == boost::asio::error::timed_out ? error_code(errc::connection_lost) : network_error(error));
+            done(detail::stream_error(error));
         });
 }
 
 // --- listening ---
 
 struct asio_streams::listener {
-    listener(boost::asio::io_context& context, asio_streams_options o)
-        : acceptor(context), pause(context), options(o) {}
+    listener(asio_runtime& r, asio_streams_options o) : rt(r), acceptor(r.context()), pause(r.context()), options(o) {}
+    asio_runtime& rt;
     boost::asio::ip::tcp::acceptor acceptor;
     boost::asio::steady_timer pause;
     asio_streams_options options;
@@ -156,7 +184,7 @@ LOCKSTEP_LAZY_DECL result<> asio_streams::listen(const std::string& address,
     LOCKSTEP_ASSERT(listener_ == nullptr);
     const auto where = split_address(address);
     if (!where) return where.error();
-    auto l = std::make_shared<listener>(runtime_.context(), options_);
+    auto l = std::make_shared<listener>(runtime_, options_);
     if (const auto endpoint = detail::numeric_endpoint(*where)) {
         LOCKSTEP_TRY(listen_at(l->acceptor, {*endpoint}));
     } else {
@@ -179,7 +207,7 @@ LOCKSTEP_LAZY_DECL void asio_streams::accept_next(std::shared_ptr<listener> l) {
         if (l->stopped) return;
         if (!error) {
             tune_socket(socket.native_handle(), l->options.unacknowledged_max);
-            l->accepted(std::make_shared<stream>(std::move(socket)));
+            l->accepted(std::make_shared<stream>(std::move(socket), &l->rt));
             if (!l->stopped) accept_next(std::move(l));
         } else if (error == boost::asio::error::connection_aborted) {
             accept_next(std::move(l));
@@ -212,7 +240,8 @@ LOCKSTEP_DECL std::uint16_t asio_streams::listening_port() const {
 // --- connecting ---
 
 struct asio_streams::attempt {
-    attempt(boost::asio::io_context& context, std::shared_ptr<bool> a) : deadline(context), alive(std::move(a)) {}
+    attempt(asio_runtime& r, std::shared_ptr<bool> a) : rt(r), deadline(r.context()), alive(std::move(a)) {}
+    asio_runtime& rt;
     std::uint64_t look_up = 0;  ///< ticket of name_lookups
     boost::asio::steady_timer deadline;
     /// Set once the addresses are resolved. It is owned by its pending operations, and owns this attempt.
@@ -225,7 +254,7 @@ struct asio_streams::attempt {
 LOCKSTEP_LAZY_DECL void asio_streams::connect(const std::string& address,
                                               unique_function<void(result<std::shared_ptr<stream>>)> connected) {
     using boost::asio::ip::tcp;
-    auto a = std::make_shared<attempt>(runtime_.context(), alive_);
+    auto a = std::make_shared<attempt>(runtime_, alive_);
     a->unacknowledged_max = options_.unacknowledged_max;
     a->connected = std::move(connected);
     const auto where = split_address(address);
@@ -264,7 +293,7 @@ LOCKSTEP_DECL void asio_streams::finish(const std::shared_ptr<attempt>& a,
     if (!*a->alive) return;
     if (!socket) return connected(socket.error());
     tune_socket(socket->native_handle(), a->unacknowledged_max);
-    connected(std::make_shared<stream>(std::move(*socket)));
+    connected(std::make_shared<stream>(std::move(*socket), &a->rt));
 }
 
 }  // namespace lockstep
