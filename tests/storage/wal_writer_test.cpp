@@ -15,7 +15,9 @@ namespace {
 /// Records one letter for each direct write, other write, and sync of a file.
 struct recording_files : os::posix_file_system {
     result<> write_direct(file& f, std::uint64_t at, byte_view in) {
+        ++direct_attempts;
         if (refuses_direct_writes) return make_error_code(errc::unsupported);
+        is_aligned &= (at | in.size() | reinterpret_cast<std::uintptr_t>(in.data())) % direct_write_alignment == 0;
         calls += 'd';
         return posix_file_system::write_at(f, at, in);
     }
@@ -36,6 +38,8 @@ struct recording_files : os::posix_file_system {
 
     bool refuses_direct_writes = false;
     bool refuses_allocation = false;
+    int direct_attempts = 0;
+    bool is_aligned = true;  ///< each direct write
     std::string calls;
     std::uint64_t write_end = 0;
 };
@@ -113,6 +117,48 @@ TEST_CASE("an append writes up to the end of its last block, but not beyond its 
     REQUIRE(second.durable == 1);
     CHECK(second.places.at(0).place.offset < 8192);
     CHECK(w.fs.write_end == segment_size);
+}
+
+TEST_CASE("appends that bypass the page cache are aligned and synced, once their first block is known") {
+    world w;
+    auto writer = w.start(4 << 20);
+    std::uint64_t index = 0;
+    const auto calls_for = [&](std::size_t size) {
+        w.fs.calls.clear();
+        REQUIRE(writer.write({{one_record(++index, std::string(size, 'x')), {}}}).durable == 1);
+        return w.fs.calls;
+    };
+    CHECK(calls_for(100) == "ws");
+    writer.bypass_page_cache();
+    CHECK(calls_for(100) == "ws");
+    CHECK(calls_for(5000) == "ws");
+    CHECK(calls_for(100) == "ds");
+    CHECK(calls_for(2 << 20) == "ws");
+    CHECK(calls_for(9000) == "ds");
+    CHECK(w.fs.is_aligned);
+
+    w.fs.refuses_direct_writes = true;
+    w.fs.direct_attempts = 0;
+    CHECK(calls_for(100) == "ws");
+    CHECK(calls_for(100) == "ws");
+    CHECK(w.fs.direct_attempts == 1);
+}
+
+TEST_CASE("appends that bypass the page cache leave the same segments as others") {
+    const std::uint64_t segment_size = GENERATE(16384u, 16384u + 1000u);
+    const std::uint64_t first_direct = GENERATE(1u, 3u);
+    world cached, direct;
+    auto cached_writer = cached.start(segment_size);
+    auto direct_writer = direct.start(segment_size);
+    for (std::uint64_t index = 1; index <= 60; ++index) {
+        if (index == first_direct) direct_writer.bypass_page_cache();
+        const std::string data(index % 7 == 0 ? index * 500 : index * 20, static_cast<char>(index));
+        REQUIRE(cached_writer.write({{one_record(index, data), {}}}).durable == 1);
+        REQUIRE(direct_writer.write({{one_record(index, data), {}}}).durable == 1);
+    }
+    CHECK(direct.fs.direct_attempts > cached.fs.direct_attempts + 30);
+    for (const auto& item : std::filesystem::directory_iterator(cached.directory.path()))
+        CHECK((slurp(item.path()) == slurp(direct.directory.path() / item.path().filename())));
 }
 
 TEST_CASE("a direct write stores its bytes or is unsupported, and leaves the file usable") {

@@ -362,6 +362,7 @@ private:
     }
 
     void begun() {
+        if constexpr (bypasses_page_cache<typename P::log_storage>) member_.log_storage().bypass_page_cache();
         keep_log_space(options_.log_bytes_max);
         const log_index committed = member_.log().commit_index();
         const log_position replayed{committed, core()->term_at(committed).value_or(term{})};

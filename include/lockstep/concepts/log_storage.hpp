@@ -116,4 +116,10 @@ concept reuses_space = requires(L& l, std::uint64_t bytes) {
     {l.keep_for_reuse(bytes)};
 };
 
+/// Optional: a node that seldom reads its log says so. The log may then make appends cheaper, and reads slower.
+template <class L>
+concept bypasses_page_cache = requires(L& l) {
+    {l.bypass_page_cache()};
+};
+
 }  // namespace lockstep

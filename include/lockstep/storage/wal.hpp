@@ -125,6 +125,10 @@ public:
         if (writer_ != nullptr) work();
     }
 
+    /// Later appends bypass the page cache, if the file system allows it. That saves processor time, but read() then
+    /// waits for the disk.
+    void bypass_page_cache() noexcept { bypasses_cache_ = true; }
+
     /// Begins a new segment, so that drop_prefix() can remove every record that is in the log now from the disk. Fails
     /// if the disk is full. Preconditions: open() has succeeded, and no other call of it is pending.
     void begin_segment(appended_handler done) {
@@ -294,7 +298,8 @@ private:
             group.push_back(std::move(next.what));
             waiting_.pop_front();
         }
-        auto job = [writer = writer_, group = std::move(group), make_room = make_room_] {
+        auto job = [writer = writer_, group = std::move(group), make_room = make_room_, direct = bypasses_cache_] {
+            if (direct) writer->bypass_page_cache();
             auto written = writer->write(group, make_room);
             return std::pair(std::move(written), writer_state(*writer));
         };
@@ -459,6 +464,7 @@ private:
     std::uint64_t reused_bytes_ = 0;
     bool has_lower_limit_ = false;     ///< the writer may have more spare segments than `reused_bytes_` allows
     std::uint64_t first_segment_ = 0;  ///< the oldest existing segment; the reader is told to close earlier ones
+    bool bypasses_cache_ = false;
     bool closed_ = false;
     lifetime alive_;
 };

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/concepts/file_system.hpp>
+#include <lockstep/storage/wal_blocks.hpp>
 #include <lockstep/storage/wal_format.hpp>
 #include <lockstep/storage/wal_recovery.hpp>
 
@@ -63,6 +64,9 @@ public:
         for (const auto& segment : segments_) sum += segment.size;
         return sum;
     }
+
+    /// Later appends are direct writes, as far as the file system allows it.
+    void bypass_page_cache() noexcept { bypasses_cache_ = true; }
 
     /// Makes the appends durable, in order. Uses one write and one fsync per segment.
     wal_written write(const std::vector<wal_append>& appends, const room_maker& make_room = {}) {
@@ -211,12 +215,27 @@ private:
         buffer_.resize(static_cast<std::size_t>(std::min(end, current().size) - offset_));
     }
 
+    result<> write_buffer() {
+        if constexpr (writes_directly<FileSystem>) {
+            if (bypasses_cache_ && !direct_write_refused_) {
+                const byte_view blocks = blocks_.append(offset_, buffer_);
+                const std::uint64_t at = offset_ - offset_ % direct_write_alignment;
+                if (!blocks.empty() && at + blocks.size() <= current().size) {
+                    const result<> written = fs_.write_direct(*file_, at, blocks);
+                    if (written.error() != errc::unsupported) return written;
+                    direct_write_refused_ = true;
+                }
+            }
+        }
+        pad_buffer();
+        return fs_.write_at(*file_, offset_, buffer_);
+    }
+
     storage_error flush(wal_written& result) {
         if (buffer_.empty()) return {};
         const std::uint64_t end = offset_ + buffer_.size();
-        pad_buffer();
         const std::string name = wal_format::segment_name(current_);
-        if (auto written = fs_.write_at(*file_, offset_, buffer_); !written) {
+        if (auto written = write_buffer(); !written) {
             return failure(written.error(), name, "cannot write");
         }
         if (auto synced = fs_.sync_data(*file_); !synced) {
@@ -369,6 +388,9 @@ private:
     std::uint64_t usual_write_bytes_ = 0;  ///< a moving average, which a few large writes do not raise much
     bool preparation_failed_ = false;      ///< the disk was full; create the next segment only when it is needed
     byte_buffer buffer_;
+    bool bypasses_cache_ = false;
+    bool direct_write_refused_ = false;
+    detail::wal_blocks blocks_;
     std::vector<wal_format::record_place> unsynced_;  ///< places of the records in the buffer
     std::size_t unsynced_appends_ = 0;
 };
