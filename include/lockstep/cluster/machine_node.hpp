@@ -460,7 +460,8 @@ private:
         if (class_versions_.take()) observer_.observe({report::level::warning, class_version_warning::text});
         keeper_.exchange().turn();
         if (can_read_ && machine_.is_idle() && !machine_.is_lost() && !member_.divergence().is_condemned()) {
-            if (machine_.applied().index >= notes_.replay_end()) reads_.run_ready();
+            // Gathered entries precede the reads, so that gathering makes no read older.
+            if (machine_.applied().index >= notes_.replay_end() && !machine_.has_gathered()) reads_.run_ready();
             meter_.batch_begins(rt_.now());
             if (!puts_off_applying()) machine_.flush();
         }

@@ -41,6 +41,9 @@ class applied_machine : public kept_snapshot<Member, Runtime, machine_snapshot> 
 public:
     /// A node of this kind scans no folder, so the lane is free, also in a runtime of the user.
     static constexpr lane machine_lane = lane::scan;
+    /// Entries that no caller waits for are applied after this time, or once they are this many.
+    static constexpr duration gather_time_max = std::chrono::milliseconds(10);
+    static constexpr std::size_t gathered_entries_max = 256;
 
     /// Calls `batch_applied` after applied() has advanced.
     applied_machine(Member& member, Runtime& rt, machine_kind kind, std::uint64_t digest_interval,
@@ -98,11 +101,18 @@ public:
     /// How long the lane has worked on its present job.
     duration busy_time() const { return is_idle() ? duration::zero() : rt_.now() - job_began_at_; }
     /// Whether the queued entries may wait for more. Ask only if no caller waits for them.
-    bool gathers() { return !queued_.empty() && batch_timer_.goes_on(); }
+    bool gathers() {
+        const bool may_wait = !queued_.empty() && queued_.size() < gathered_entries_max && batch_timer_.goes_on();
+        has_gathered_ |= may_wait;
+        return may_wait;
+    }
+    /// Whether gathers() has let one of the queued entries wait.
+    bool has_gathered() const noexcept { return has_gathered_; }
     /// Gives the queued entries to the lane.
     void flush() {
         if (queued_.empty() || is_lost_) return;
         batch_timer_.batch_left();
+        has_gathered_ = false;
         const job_length length = length_of(queued_);
         auto job = [entries = std::exchange(queued_, {}), self = member_.id(),
                     stop = stop_](machine_state& state) mutable {
@@ -237,7 +247,8 @@ private:
     time_point job_began_at_{};
     std::size_t installs_ = 0;  ///< among the jobs
     bool is_lost_ = false;
-    batch_timer<Member, Runtime> batch_timer_{member_, rt_};
+    bool has_gathered_ = false;
+    batch_timer<Member, Runtime> batch_timer_{member_, rt_, gather_time_max};
     lifetime alive_;
 };
 

@@ -4,7 +4,6 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/member/member_concepts.hpp>
 
-#include <chrono>
 #include <utility>
 
 namespace lockstep {
@@ -13,10 +12,10 @@ namespace lockstep {
 template <class Member, runtime Runtime>
 class batch_timer {
 public:
-    /// Counts from the last batch. So work that comes seldom never waits.
-    static constexpr duration wait_max = std::chrono::milliseconds(3);
-
-    batch_timer(Member& member, Runtime& rt) : member_(member), rt_(rt) { static_assert(detail::basic_member<Member>); }
+    /// `wait_max` counts from the last batch. So work that comes seldom never waits.
+    batch_timer(Member& member, Runtime& rt, duration wait_max) : member_(member), rt_(rt), wait_max_(wait_max) {
+        static_assert(detail::basic_member<Member>);
+    }
 
     /// Whether work may still wait. If so, the member takes a turn when the time is up.
     bool goes_on() {
@@ -30,7 +29,7 @@ public:
     }
     void batch_left() {
         stop();
-        end_ = rt_.now() + wait_max;
+        end_ = rt_.now() + wait_max_;
     }
     /// Call before this object is destroyed.
     void stop() { rt_.cancel(std::exchange(timer_, 0)); }
@@ -38,6 +37,7 @@ public:
 private:
     Member& member_;
     Runtime& rt_;
+    duration wait_max_;
     time_point end_{};
     timer_id timer_ = 0;
 };

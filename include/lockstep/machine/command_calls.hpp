@@ -138,6 +138,7 @@ private:
     static constexpr duration timer_grain = std::chrono::milliseconds(1);
     static constexpr std::size_t batches_in_flight = 2;
     static constexpr std::size_t batch_min = 16;
+    static constexpr duration gather_time_max = std::chrono::milliseconds(3);
 
     /// The origin also counts withdrawn commands, so its limit of commands stays. Sizes are limited here.
     static command_origin_options of_origin(command_origin_options o, std::uint32_t machine_version) {
@@ -232,7 +233,7 @@ private:
     const command_origin_options limits_;
     const std::uint32_t machine_version_;
     command_origin origin_;
-    batch_timer<Member, Runtime> batch_timer_{member_, rt_};
+    batch_timer<Member, Runtime> batch_timer_{member_, rt_, gather_time_max};
     byte_arena payloads_{16 << 10};
     std::deque<call> calls_;    ///< in the order of their tickets
     std::size_t numbered_ = 0;  ///< this many calls, from the front, have left the node

@@ -228,8 +228,9 @@ private:
         }
     }
 
+    /// Each message of the leader moves a follower's deadline. An earlier timer stays, since waking early is harmless.
     void arm(time_point at) {
-        if (at == armed_ && timer_ != 0) return;
+        if (at >= armed_ && timer_ != 0) return;
         rt_.cancel(timer_);
         armed_ = at;
         timer_ = rt_.schedule(at, alive_.guard([this] {
