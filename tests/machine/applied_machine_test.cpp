@@ -24,11 +24,11 @@ TEST_CASE("entries gather only after a recent batch, and up to a time and a numb
     rt.hold(machine_type::machine_lane);
     turn_counter member;
     machine_type machine(member, rt, {}, 1, {});
-    machine.add({});
+    machine.add({raft::entry{}});
     CHECK_FALSE(machine.gathers());
     CHECK_FALSE(machine.has_gathered());
     machine.flush();
-    machine.add({});
+    machine.add({raft::entry{}});
     CHECK(machine.gathers());
 
     SECTION("the time") {
@@ -36,7 +36,7 @@ TEST_CASE("entries gather only after a recent batch, and up to a time and a numb
         CHECK(member.turns == 1);
     }
     SECTION("the number") {
-        for (std::size_t i = 1; i < machine_type::gathered_entries_max; ++i) machine.add({});
+        for (std::size_t i = 1; i < machine_type::gathered_entries_max; ++i) machine.add({raft::entry{}});
     }
     CHECK_FALSE(machine.gathers());
     CHECK(machine.has_gathered());

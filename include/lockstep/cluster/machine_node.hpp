@@ -260,10 +260,9 @@ private:
         member_callbacks callbacks;
         callbacks.begun = [this] { begun(); };
         callbacks.applies_later = true;
-        callbacks.apply = [this](const raft::entry& e) {
-            machine_.add(e);
+        callbacks.queue = [this](std::vector<raft::entry> run) {
+            machine_.add(std::move(run));
             if (!puts_off_applying()) member_.turn_soon();
-            return result<>();
         };
         callbacks.install = [this](const raft::install_request& wanted) { keeper_.fetch(wanted); };
         callbacks.message = [this](node_id from, envelope_body& body) {
@@ -405,8 +404,7 @@ private:
         member_.step(raft::input::applied{machine_.applied().index});
         notes_.advance(machine_.applied());
         follow(std::move(batch.marks), batch.version_reached);
-        for (own_command& own : batch.own)
-            if (!commands_.applied(std::move(own))) return superseded();
+        if (!commands_.applied(std::move(batch.own))) return superseded();
         if (batch.failure.code) return member_.life().fail(marks_.explained(batch.failure), batch.failure.code);
         for (const digest_report& digest : batch.digests) member_.divergence().share(digest);
         for (const ended_window& window : batch.windows) digests_.share(window);

@@ -9,6 +9,7 @@
 #include <lockstep/snapshot/kept_snapshot.hpp>
 
 #include <chrono>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <set>
@@ -95,8 +96,11 @@ public:
         batch_timer_.stop();
     }
 
-    /// Call for each committed log entry, in order.
-    void add(const raft::entry& e) { queued_.push_back(e); }
+    /// Call for each run of committed log entries, in order.
+    void add(std::vector<raft::entry> run) {
+        if (queued_.empty()) queued_ = std::move(run);
+        else queued_.insert(queued_.end(), std::move_iterator(run.begin()), std::move_iterator(run.end()));
+    }
     bool is_idle() const noexcept { return jobs_ == 0; }
     /// How long the lane has worked on its present job.
     duration busy_time() const { return is_idle() ? duration::zero() : rt_.now() - job_began_at_; }

@@ -22,6 +22,7 @@
 #include <deque>
 #include <limits>
 #include <utility>
+#include <vector>
 
 namespace lockstep {
 
@@ -88,12 +89,12 @@ public:
         origin_.open(sessions.session_of(member_.id()), rt_.now());
     }
     /// Both return false if another process runs under this node's id.
-    [[nodiscard]] bool applied(own_command own) {
-        if (own.command.kind == numbered_command::what::open) return opening_applied(own);
-        if (!origin_.decides(own.command, own.what, rt_.now())) return true;
-        // Commands are decided in order, so this is the oldest call, unless it was given up.
-        if (numbered_ != 0 && calls_.front().number == own.command.number)
-            finish(calls_.begin(), own.error, std::move(own.answer));
+    [[nodiscard]] bool applied(std::vector<own_command> batch) {
+        const time_point now = rt_.now();
+        for (own_command& own : batch) {
+            if (own.command.kind != numbered_command::what::open) command_applied(own, now);
+            else if (!opening_applied(own)) return false;
+        }
         return true;
     }
     [[nodiscard]] bool installed(const session_table& sessions) {
@@ -146,6 +147,13 @@ private:
         o.version = machine_commands_version;
         o.opening = encode_opening(machine_version);
         return o;
+    }
+
+    void command_applied(own_command& own, time_point now) {
+        if (!origin_.decides(own.command, own.what, now)) return;
+        // Commands are decided in order, so this is the oldest call, unless it was given up.
+        if (numbered_ != 0 && calls_.front().number == own.command.number)
+            finish(calls_.begin(), own.error, std::move(own.answer));
     }
 
     bool opening_applied(const own_command& own) {

@@ -363,6 +363,10 @@ private:
             send(way.first, envelope_body(std::move(m)), way.second);
         };
         callbacks.apply = [this](const raft::entry& e) { apply(e); };
+        if (callbacks_.queue)
+            callbacks.queue = [this](std::vector<raft::entry> run) {
+                if (!life_.stopped()) callbacks_.queue(std::move(run));
+            };
         if (callbacks_.install)
             callbacks.install = [this](const raft::install_request& wanted) { callbacks_.install(wanted); };
         callbacks.event = [this](const raft::event& e) {

@@ -130,6 +130,8 @@ struct member_callbacks {
     unique_function<void(node_id)> peer_interrupted;  ///< bulk or urgent messages to or from the peer may be lost
     /// The highest node_identity::session that a peer is known to have stored. May be empty.
     unique_function<std::uint64_t(node_id)> session_of;
+    /// Optional, with `applies_later`. Takes the place of `apply`, and gets a whole run of entries.
+    unique_function<void(std::vector<raft::entry>)> queue;
     /// Whether the node can store no contents now. May be empty.
     unique_function<bool()> is_full;
 };

@@ -42,6 +42,8 @@ struct replica_callbacks {
     unique_function<void()> reconfigured{};
     /// Whether `apply` only queues the entry. The owner then steps raft::input::applied once the entry is applied.
     bool applies_later = false;
+    /// Optional, with `applies_later`. Takes the place of `apply`, and gets a whole run of entries.
+    unique_function<void(std::vector<raft::entry>)> queue{};
 };
 
 inline log_record to_record(raft::entry e) {
@@ -142,6 +144,7 @@ private:
         for (auto& m : out.send) callbacks_.send(std::move(m));
         if (out.persist) persist(std::move(*out.persist));
         if (out.drop) log_.drop_prefix(*out.drop);
+        if (callbacks_.queue && !out.commit.empty()) callbacks_.queue(std::exchange(out.commit, {}));
         for (const auto& e : out.commit) {
             // Check each time: the apply callback may install a snapshot that covers the following log entries.
             if (e.index > core_.applied_index()) callbacks_.apply(e);

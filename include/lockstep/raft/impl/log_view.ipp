@@ -106,6 +106,12 @@ LOCKSTEP_DECL const entry* log_view::find(log_index index) const noexcept {
 
 LOCKSTEP_DECL std::vector<entry> log_view::slice(log_index from, log_index to, std::size_t bytes_max,
                                                  std::size_t entries_max) const {
+    // Fast path: no part of a small window needs to be weighed.
+    if (window_bytes_ <= bytes_max && from >= window_first() && from <= to && to <= last_) {
+        const auto first = window_.begin() + static_cast<std::ptrdiff_t>(from - window_first());
+        const auto count = std::min<std::uint64_t>(to - from + 1, entries_max);
+        return {first, first + static_cast<std::ptrdiff_t>(count)};
+    }
     std::size_t count = 0;
     for (std::size_t bytes = 0; from + count <= to && count < entries_max; ++count) {
         const entry* e = find(from + count);

@@ -70,14 +70,13 @@ namespace detail {
 inline void append_record(byte_buffer& to, std::uint64_t offset, std::uint64_t seed, log_position position,
                           std::uint32_t kind, byte_view data) {
     const std::size_t at = to.size();
+    constexpr std::uint64_t no_checksum_yet = 0;
+    const auto length = static_cast<std::uint32_t>(data.size());
+    const auto head = bytes_le(no_checksum_yet, length, kind, position.index.value, position.term.value);
+    to.insert(to.end(), head.begin(), head.end());
+    to.insert(to.end(), data.begin(), data.end());
     to.resize(at + static_cast<std::size_t>(record_size(data.size())));
-    std::byte* head = to.data() + at;
-    store_le(head + 8, static_cast<std::uint32_t>(data.size()));
-    store_le(head + 12, kind);
-    store_le(head + 16, position.index.value);
-    store_le(head + 24, position.term.value);
-    std::copy(data.begin(), data.end(), to.begin() + static_cast<std::ptrdiff_t>(at + record_header_size));
-    store_le(head, checksum(byte_view(to).subspan(at + 8), seed + offset));
+    store_le(to.data() + at, checksum(byte_view(to).subspan(at + 8), seed + offset));
 }
 
 inline void append_head(byte_buffer& to, std::uint64_t offset, std::uint64_t seed, const batch_header& batch) {
