@@ -13,6 +13,7 @@ TEST_CASE("commit notices pause only after proposals in quick succession, and wh
         return pause.end() > now;
     };
     CHECK_FALSE(pauses_after(1s));
+    CHECK_FALSE(pauses_after(notice_pause::quick_gap));
     CHECK(pauses_after(1ms));
     CHECK(pause.end() == now + notice_pause::length);
 

@@ -12,14 +12,16 @@ namespace lockstep {
 
 class notice_pause {
 public:
-    /// Counts from the proposal. A commit that takes longer gains little from a saved message.
-    static constexpr duration length = std::chrono::milliseconds(2);
+    /// A pause begins only between proposals that are closer. A slower commit gains little from a saved message.
+    static constexpr duration quick_gap = std::chrono::milliseconds(2);
+    /// Counts from the proposal. A busy leader's timer expires about this often.
+    static constexpr duration length = std::chrono::milliseconds(5);
     /// A caller on a follower waits for the notices. So no pause begins for this long after its command or read.
     static constexpr duration follower_calls_for = std::chrono::seconds(1);
 
     void see(const raft::input_value& in, time_point now) {
         if (std::holds_alternative<raft::input::propose>(in)) {
-            const bool is_quick = now < proposed_at_ + length;
+            const bool is_quick = now < proposed_at_ + quick_gap;
             proposed_at_ = now;
             if (is_quick && now >= not_before_) end_ = now + length;
         } else if (const auto* m = std::get_if<raft::message>(&in); m != nullptr && is_call(m->body)) {
