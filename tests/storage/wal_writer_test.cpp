@@ -1,6 +1,7 @@
 // Tests the calls with which the log fills its segments and appends to them, on real files.
 #include <tests/catch.hpp>
 
+#include <tests/os/asio_fixture.hpp>
 #include <tests/storage/storage_fixture.hpp>
 
 #include <array>
@@ -159,6 +160,30 @@ TEST_CASE("appends that bypass the page cache leave the same segments as others"
     CHECK(direct.fs.direct_attempts > cached.fs.direct_attempts + 30);
     for (const auto& item : std::filesystem::directory_iterator(cached.directory.path()))
         CHECK((slurp(item.path()) == slurp(direct.directory.path() / item.path().filename())));
+}
+
+TEST_CASE("a record can be read while the next one is written past the page cache") {
+    const temporary_directory directory;
+    os::posix_file_system fs;
+    asio_runtime rt;
+    storage::wal log(rt, fs, directory.path(), small_segments());
+    int pending = 1;
+    const auto ended = [&](const storage_error& error) {
+        CHECK_FALSE(error.code);
+        --pending;
+    };
+    const auto is_idle = [&] { return pending == 0; };
+    log.open([&](const recovered_log&, const storage_error& error) { ended(error); });
+    REQUIRE(drive(rt, is_idle, std::chrono::seconds(60)));
+    log.bypass_page_cache();
+    for (std::uint64_t index = 1; index <= 200; ++index) {
+        pending = index > 1 ? 2 : 1;
+        log.append(one_record(index, std::string(500, 'x')), ended);
+        if (index > 1)
+            log.read(log_index(index - 1), log_index(index - 1), 0,
+                     [&](const std::vector<log_record>&, const storage_error& error) { ended(error); });
+        REQUIRE(drive(rt, is_idle, std::chrono::seconds(60)));
+    }
 }
 
 TEST_CASE("a direct write stores its bytes or is unsupported, and leaves the file usable") {
