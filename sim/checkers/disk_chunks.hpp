@@ -42,6 +42,8 @@ public:
     disk_chunks(const disk_chunks&) = delete;
     disk_chunks& operator=(const disk_chunks&) = delete;
 
+    static bool is_twin(std::string_view staged_name) { return staged_name.find("twin-") != std::string_view::npos; }
+
     bool has(const content_hash& chunk, reach within = reach::everything) { return count(chunk, within) != 0; }
     /// How many files have the chunk.
     std::size_t count(const content_hash& chunk, reach within = reach::everything) {
@@ -136,7 +138,7 @@ private:
             else if (inode->is_directory()) walk(*inode, reach::everything);
             else if (name.starts_with("part-")) parts_.push_back(inode.get());
             else if (in == reach::packs ? may_count(*inode) : is_of_thin_size(*inode))
-                read(*inode, in == reach::private_copies && name.find("twin-") != name.npos ? reach::twins : in);
+                read(*inode, in == reach::private_copies && is_twin(name) ? reach::twins : in);
         }
     }
     void walk_own(const disk_inode& directory) {

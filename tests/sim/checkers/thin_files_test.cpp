@@ -116,6 +116,20 @@ TEST_CASE("a write and a rename destroy a thin file too") {
     CHECK(b.failed_checker() == "never_destroys");
 }
 
+TEST_CASE("a file is destroyed when it becomes a twin, and not when the twin goes") {
+    thin_bench b;
+    const bool is_needed_first = GENERATE(false, true);
+    bool is_needed = is_needed_first;
+    never_destroys checker(b.w, node_id(1), b.disk, b.chunks, b.contents, [&](const auto&) { return is_needed; });
+    b.write("/.lockstep/staging", "f", "old");
+    const auto acting = b.disk.act_as(thin_bench::node);
+    const auto staging = b.open("/.lockstep/staging");
+    REQUIRE(b.disk.rename(staging, "f", staging, "twin-1", rename_mode::replace));
+    is_needed = !is_needed;
+    REQUIRE(b.disk.remove_file(staging, "twin-1"));
+    CHECK(b.failed_checker() == (is_needed_first ? "never_destroys" : ""));
+}
+
 TEST_CASE("an author needs a private copy of each content that a voter lacks") {
     thin_bench b, voter;
     authors_copy checker(b.contents, {node_id(1), node_id(2)},
