@@ -89,6 +89,7 @@ public:
     };
     struct file : handle {
         using handle::handle;
+        bool is_synchronous = false;
     };
     struct lock : handle {
         using handle::handle;
@@ -113,6 +114,16 @@ public:
     result<file> open_file(const directory& d, std::string_view name, open_mode om, std::uint32_t mode) {
         at_hand_ = {d.fd_, std::string(name)};
         return opened<file>(fs_call::open_file, name, [&] { return disk_.open_file(owner(), d.fd_, name, om, mode); });
+    }
+    /// Does not count as a call, so that a fault hits the same append with and without it.
+    result<file> open_synchronous(const directory& d, std::string_view name) {
+        if (!who_->alive) return make_error_code(errc::halted);
+        const auto acting = disk_.act_as(owner());
+        const auto fd = disk_.open_file(owner(), d.fd_, name, open_mode::read_write, 0);
+        if (!fd) return fd.error();
+        file made(disk_, who_, *fd);
+        made.is_synchronous = true;
+        return made;
     }
     result<lock> lock_file(const directory& d, std::string_view name) {
         return opened<lock>(fs_call::lock_file, name, [&] { return disk_.lock_file(owner(), d.fd_, name); });
@@ -204,14 +215,18 @@ public:
             return got;
         });
     }
+    /// A synchronous write counts as a write and a sync, so the power can fail within it. It never makes other changes
+    /// of the file durable. If there are any, it stays unsynced too, which is stricter than a kernel.
     result<> write_at(file& f, std::uint64_t at, byte_view in) {
         if (world_tracing(in)) world_.trace(trace_kind::fs_call, who_->node, checksum(in, at));
-        return call(fs_call::write, {}, [&] {
+        const result<> outcome = call(fs_call::write, {}, [&] {
             const auto stays = damage_ ? damage_->leads_astray(disk_.inode_of(f.fd_), at, in) : std::nullopt;
             const auto written = disk_.write_at(f.fd_, at, in);
             if (written && stays) disk_.inode_of(f.fd_)->alter(at, *stays);
             return written;
         });
+        const bool syncs = outcome && f.is_synchronous && disk_.inode_of(f.fd_)->unsynced.size() == 1;
+        return syncs ? sync_data(f) : outcome;
     }
     /// The clone takes space of its own, and is as durable as a write.
     result<> clone(const file& from, file& to) {
@@ -345,6 +360,7 @@ private:
 };
 
 static_assert(file_system<sim_file_system> && clones_files<sim_file_system> && tells_other_handles<sim_file_system> &&
-              syncs_volumes<sim_file_system> && watches_files<sim_file_system>);
+              syncs_volumes<sim_file_system> && watches_files<sim_file_system> &&
+              writes_synchronously<sim_file_system>);
 
 }  // namespace lockstep::sim

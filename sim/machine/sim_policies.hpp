@@ -138,6 +138,8 @@ private:
     sim_runtime& runtime_;
 };
 
+static_assert(bypasses_page_cache<sim_wal>);
+
 /// The shipped watcher, with the options of its machine. Counts its polls.
 class sim_watcher : public selected_watcher<sim_runtime, sim_file_system, sim_kernel_events> {
 public:

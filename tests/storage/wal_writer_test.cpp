@@ -4,6 +4,9 @@
 #include <tests/os/asio_fixture.hpp>
 #include <tests/storage/storage_fixture.hpp>
 
+#include <fcntl.h>
+
+#include <algorithm>
 #include <array>
 #include <filesystem>
 #include <string>
@@ -13,17 +16,26 @@ using namespace lockstep::testing;
 
 namespace {
 
-/// Records one letter for each direct write, other write, and sync of a file.
+/// Records one letter for each direct write, synchronous write, other write, and sync of a file.
 struct recording_files : os::posix_file_system {
     result<> write_direct(file& f, std::uint64_t at, byte_view in) {
-        ++direct_attempts;
         if (refuses_direct_writes) return make_error_code(errc::unsupported);
-        is_aligned &= (at | in.size() | reinterpret_cast<std::uintptr_t>(in.data())) % direct_write_alignment == 0;
         calls += 'd';
         return posix_file_system::write_at(f, at, in);
     }
+    result<file> open_synchronous(const directory& dir, std::string_view name) {
+        if (refuses_direct_writes) return make_error_code(errc::unsupported);
+        auto opened = open_file(dir, name, open_mode::read_write, 0);
+        synchronous = opened.value().native_handle();
+        return opened;
+    }
     result<> write_at(file& f, std::uint64_t at, byte_view in) {
-        calls += 'w';
+        const bool is_synchronous = f.native_handle() == synchronous;
+        calls += is_synchronous ? 'S' : 'w';
+        if (is_synchronous) {
+            CHECK((at | in.size() | reinterpret_cast<std::uintptr_t>(in.data())) % direct_write_alignment == 0);
+            if (synchronous_error) return synchronous_error;
+        }
         write_end = at + in.size();
         return posix_file_system::write_at(f, at, in);
     }
@@ -39,8 +51,8 @@ struct recording_files : os::posix_file_system {
 
     bool refuses_direct_writes = false;
     bool refuses_allocation = false;
-    int direct_attempts = 0;
-    bool is_aligned = true;  ///< each direct write
+    int synchronous = -1;  ///< the descriptor
+    error_code synchronous_error;
     std::string calls;
     std::uint64_t write_end = 0;
 };
@@ -120,7 +132,7 @@ TEST_CASE("an append writes up to the end of its last block, but not beyond its 
     CHECK(w.fs.write_end == segment_size);
 }
 
-TEST_CASE("appends that bypass the page cache are aligned and synced, once their first block is known") {
+TEST_CASE("appends that bypass the page cache are synchronous, once their first block is known") {
     world w;
     auto writer = w.start(4 << 20);
     std::uint64_t index = 0;
@@ -133,16 +145,47 @@ TEST_CASE("appends that bypass the page cache are aligned and synced, once their
     writer.bypass_page_cache();
     CHECK(calls_for(100) == "ws");
     CHECK(calls_for(5000) == "ws");
-    CHECK(calls_for(100) == "ds");
+    CHECK(calls_for(100) == "S");
     CHECK(calls_for(2 << 20) == "ws");
-    CHECK(calls_for(9000) == "ds");
-    CHECK(w.fs.is_aligned);
+    CHECK(calls_for(9000) == "S");
 
-    w.fs.refuses_direct_writes = true;
-    w.fs.direct_attempts = 0;
-    CHECK(calls_for(100) == "ws");
-    CHECK(calls_for(100) == "ws");
-    CHECK(w.fs.direct_attempts == 1);
+    SECTION("a refused alignment is not tried again") {
+        w.fs.synchronous_error = errc::invalid_argument;
+        CHECK(calls_for(100) == "Sws");
+        CHECK(calls_for(100) == "ws");
+    }
+    SECTION("a failed write ends the log") {
+        w.fs.synchronous_error = errc::io_error;
+        CHECK(writer.write({{one_record(++index, "x"), {}}}).error.code == errc::io_error);
+    }
+    SECTION("a replaced segment ends the log") {
+        const std::string segment = w.directory.path() + "/" + storage::wal_format::segment_name(1);
+        std::filesystem::copy_file(segment, segment + ".copy");
+        std::filesystem::rename(segment + ".copy", segment);
+        CHECK(writer.write({{one_record(++index, "x"), {}}}).error.code == errc::not_found);
+    }
+}
+
+TEST_CASE("the first append to a segment syncs the whole file, and so does each one without direct I/O") {
+    world w;
+    w.fs.refuses_direct_writes = GENERATE(false, true);
+    auto writer = w.start(16384);
+    writer.bypass_page_cache();
+    for (std::uint64_t index = 1; index <= 4; ++index) {
+        REQUIRE(writer.write({{one_record(index, std::string(5000, 'x')), {}}}).durable == 1);
+        CHECK(w.fs.calls.ends_with(index % 2 == 1 || w.fs.refuses_direct_writes ? "ws" : "S"));
+    }
+}
+
+TEST_CASE("a synchronous handle has O_DIRECT and O_DSYNC, or is unsupported") {
+    const temporary_directory directory;
+    os::posix_file_system fs;
+    const auto root = fs.open_directory(directory.path()).value();
+    REQUIRE(fs.open_file(root, "f", open_mode::create_new, 0600).has_value());
+    constexpr int wanted = O_DIRECT | O_DSYNC;
+    const auto opened = fs.open_synchronous(root, "f");
+    if (opened) CHECK((::fcntl(opened->native_handle(), F_GETFL) & wanted) == wanted);
+    else CHECK(opened.error() == errc::unsupported);
 }
 
 TEST_CASE("appends that bypass the page cache leave the same segments as others") {
@@ -157,7 +200,7 @@ TEST_CASE("appends that bypass the page cache leave the same segments as others"
         REQUIRE(cached_writer.write({{one_record(index, data), {}}}).durable == 1);
         REQUIRE(direct_writer.write({{one_record(index, data), {}}}).durable == 1);
     }
-    CHECK(direct.fs.direct_attempts > cached.fs.direct_attempts + 30);
+    CHECK(std::ranges::count(direct.fs.calls, 'S') > 30);
     for (const auto& item : std::filesystem::directory_iterator(cached.directory.path()))
         CHECK((slurp(item.path()) == slurp(direct.directory.path() / item.path().filename())));
 }

@@ -173,6 +173,14 @@ result<> write_through(F& fs, typename F::file& file, std::uint64_t at, byte_vie
     return fs.sync_data(file);
 }
 
+/// Optional: a `file_system` may open an existing file for synchronous, direct writes. Each write_at() of that handle
+/// bypasses the page cache, and makes its own bytes durable. It fails with invalid_argument if the device needs another
+/// alignment.
+template <class F>
+concept writes_synchronously = requires(F& fs, const typename F::directory& dir, std::string_view name) {
+    { fs.open_synchronous(dir, name) } -> std::same_as<result<typename F::file>>;
+};
+
 /// Optional: a `file_system` may give an empty file `size` zeros and the space for them, without writing them. Each
 /// later write then also changes the file's metadata. After an error the file may have any size up to `size`.
 template <class F>

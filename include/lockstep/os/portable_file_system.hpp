@@ -6,6 +6,8 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/os/descriptor.hpp>
 
+#include <optional>
+
 namespace lockstep::os {
 
 /// Has all that a `cluster` needs. It knows no ACLs and no mount points, and reports birth times only on macOS.
@@ -31,9 +33,12 @@ public:
 
     private:
         friend class portable_file_system;
-        file(descriptor fd, bool writable) noexcept : fd_(std::move(fd)), writable_(writable) {}
+        friend class posix_file_system;
+        file(descriptor fd, bool writable, std::optional<std::uint64_t> inode = {}) noexcept
+            : fd_(std::move(fd)), writable_(writable), inode_(inode) {}
         descriptor fd_;
         bool writable_;
+        std::optional<std::uint64_t> inode_;  ///< the number that an existing file had when it was opened
     };
 
     class lock {

@@ -75,6 +75,8 @@ public:
     LOCKSTEP_DECL result<> clone(const file& from, file& to);
     LOCKSTEP_DECL result<> allocate(file& f, std::uint64_t size);
     LOCKSTEP_DECL result<> write_direct(file& f, std::uint64_t at, byte_view in);
+    /// Uses O_DIRECT and O_DSYNC. Fails with `unsupported` without direct I/O, and on a shared file system.
+    LOCKSTEP_DECL result<file> open_synchronous(const directory& dir, std::string_view name);
     /// Detects writers by requesting a read lease. The file must be open with open_mode::read, and the process must own
     /// it or have CAP_LEASE. Otherwise fails with `unsupported`.
     LOCKSTEP_DECL result<bool> has_writers(const file& f);
@@ -122,7 +124,7 @@ static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_syst
               clones_files<posix_file_system> && knows_users<posix_file_system> &&
               tells_other_handles<posix_file_system> && releases_cache<posix_file_system> &&
               watches_writes<posix_file_system> && watches_files<posix_file_system> &&
-              syncs_volumes<posix_file_system>);
+              syncs_volumes<posix_file_system> && writes_synchronously<posix_file_system>);
 
 }  // namespace lockstep::os
 

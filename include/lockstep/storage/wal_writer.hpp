@@ -65,10 +65,14 @@ public:
         return sum;
     }
 
-    /// Later appends are direct writes, as far as the file system allows it.
-    void bypass_page_cache() noexcept { bypasses_cache_ = true; }
+    /// Later appends are synchronous, direct writes, as far as the file system allows it. Precondition: start() has succeeded.
+    void bypass_page_cache() {
+        if (bypasses_cache_) return;
+        bypasses_cache_ = true;
+        open_synchronous();
+    }
 
-    /// Makes the appends durable, in order. Uses one write and one fsync per segment.
+    /// Makes the appends durable, in order. Uses one write and at most one fsync per segment.
     wal_written write(const std::vector<wal_append>& appends, const room_maker& make_room = {}) {
         wal_written result;
         for (const auto& append : appends) {
@@ -204,7 +208,17 @@ private:
         auto opened = fs_.open_file(dir_, name, open_mode::read_write, 0);
         if (!opened) return failure(opened.error(), name, "cannot open");
         file_.emplace(std::move(*opened));
+        is_synced_ = false;  // an earlier process may have ended between a write and its sync
+        if (bypasses_cache_) open_synchronous();
         return {};
+    }
+
+    /// After a failure, the current segment is written through the page cache.
+    void open_synchronous() {
+        synchronous_.reset();
+        if constexpr (writes_synchronously<FileSystem>)
+            if (auto opened = fs_.open_synchronous(dir_, wal_format::segment_name(current_)))
+                synchronous_.emplace(std::move(*opened));
     }
 
     /// Extends the buffer with the zeros that follow it on the disk, to the end of a block. Preallocated blocks are not
@@ -215,33 +229,35 @@ private:
         buffer_.resize(static_cast<std::size_t>(std::min(end, current().size) - offset_));
     }
 
-    result<> write_buffer() {
-        if constexpr (writes_directly<FileSystem>) {
-            if (bypasses_cache_ && !direct_write_refused_) {
-                const byte_view blocks = blocks_.append(offset_, buffer_);
-                const std::uint64_t at = offset_ - offset_ % direct_write_alignment;
-                if (!blocks.empty() && at + blocks.size() <= current().size) {
-                    const result<> written = fs_.write_direct(*file_, at, blocks);
-                    if (written.error() != errc::unsupported) return written;
-                    direct_write_refused_ = true;
-                }
-            }
-        }
+    /// Both make the buffer durable in the current segment, which has this name.
+    storage_error write_and_sync(const std::string& name) {
         pad_buffer();
-        return fs_.write_at(*file_, offset_, buffer_);
-    }
-
-    storage_error flush(wal_written& result) {
-        if (buffer_.empty()) return {};
-        const std::uint64_t end = offset_ + buffer_.size();
-        const std::string name = wal_format::segment_name(current_);
-        if (auto written = write_buffer(); !written) {
+        if (auto written = fs_.write_at(*file_, offset_, buffer_); !written) {
             return failure(written.error(), name, "cannot write");
         }
         if (auto synced = fs_.sync_data(*file_); !synced) {
             sometimes(probe::failed_sync_ended_log, synced.error() == errc::io_error);
             return failure(synced.error(), name, "cannot sync");
         }
+        is_synced_ = true;
+        return {};
+    }
+    storage_error write_synchronously(const std::string& name) {
+        const byte_view blocks = blocks_.append(offset_, buffer_);
+        const std::uint64_t at = offset_ - offset_ % direct_write_alignment;
+        if (!is_synced_ || blocks.empty() || at + blocks.size() > current().size) return write_and_sync(name);
+        const result<> written = fs_.write_at(*synchronous_, at, blocks);
+        if (written) return {};
+        if (written.error() != errc::invalid_argument) return failure(written.error(), name, "cannot write");
+        synchronous_.reset();
+        return write_and_sync(name);
+    }
+
+    storage_error flush(wal_written& result) {
+        if (buffer_.empty()) return {};
+        const std::uint64_t end = offset_ + buffer_.size();
+        const std::string name = wal_format::segment_name(current_);
+        if (auto error = synchronous_ ? write_synchronously(name) : write_and_sync(name); error.code) return error;
         // The next start would not find these appends, so they must not count as durable.
         if (has_lost_name(fs_, dir_, name, *file_))
             return failure(errc::not_found, name, "another program removed or replaced it");
@@ -294,6 +310,7 @@ private:
     /// Recovery takes bytes behind the last batch for damage, if the log goes on in a later segment.
     storage_error erase_old_bytes() {
         if (current_ == 0 || !current().header.is_reused) return {};
+        is_synced_ = false;
         const std::string name = wal_format::segment_name(current_);
         for (std::uint64_t at = offset_; at < current().size;) {
             if (auto error = extend(*file_, at, current().size, name); error.code) return error;
@@ -382,6 +399,8 @@ private:
     std::uint64_t unsynced_needed_ = first_needed_;  ///< the value of first_needed_ once the buffer is fsynced
     std::vector<wal_segment> segments_;              ///< existing segments, with consecutive sequence numbers
     std::optional<file> file_;
+    std::optional<file> synchronous_;  ///< a second handle of file_, whose writes need no sync
+    bool is_synced_ = false;           ///< all of file_ is durable; a synchronous write covers only its own bytes
     std::optional<unfinished> unfinished_;
     std::vector<std::string> spares_;  ///< the names of their files
     std::uint64_t spares_max_ = 0;
@@ -389,7 +408,6 @@ private:
     bool preparation_failed_ = false;      ///< the disk was full; create the next segment only when it is needed
     byte_buffer buffer_;
     bool bypasses_cache_ = false;
-    bool direct_write_refused_ = false;
     detail::wal_blocks blocks_;
     std::vector<wal_format::record_place> unsynced_;  ///< places of the records in the buffer
     std::size_t unsynced_appends_ = 0;

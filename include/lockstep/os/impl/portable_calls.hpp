@@ -23,6 +23,8 @@
 namespace lockstep::os::detail {
 
 inline constexpr int directory_flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
+/// O_NONBLOCK prevents waiting when a FIFO or a file with a lease is opened.
+inline constexpr int file_flags = O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
 inline constexpr std::size_t name_max = 255;
 inline constexpr std::uint64_t offset_max = static_cast<std::uint64_t>(std::numeric_limits<off_t>::max());
 

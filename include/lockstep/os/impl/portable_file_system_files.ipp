@@ -13,9 +13,6 @@ namespace detail {
 /// The most that Linux reads or writes in one call.
 inline constexpr std::size_t transfer_max = 0x7ffff000;
 
-/// O_NONBLOCK prevents waiting when a FIFO or a file with a lease is opened.
-inline constexpr int file_flags = O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
-
 /// Opens an existing file or creates it. Sets `created` if it is new.
 inline int open_or_create(int dir, const char* name, bool& created) noexcept {
     // Other programs may create and remove the file between the two calls, but not many times in a row.
@@ -65,7 +62,7 @@ portable_file_system::open_file(const directory& dir, std::string_view name, ope
     if (::fstat(fd.get(), &found) != 0) return file_error(errno);
     if (S_ISDIR(found.st_mode)) return make_error_code(errc::is_a_directory);
     if (!S_ISREG(found.st_mode)) return make_error_code(errc::unsupported);
-    return file(std::move(fd), how != open_mode::read);
+    return file(std::move(fd), how != open_mode::read, found.st_ino);
 }
 
 LOCKSTEP_DECL result<file_status> portable_file_system::status(const file& f) {

@@ -67,6 +67,18 @@ LOCKSTEP_DECL result<> posix_file_system::write_direct(file& f, std::uint64_t at
     return written.error() == errc::invalid_argument ? make_error_code(errc::unsupported) : written;
 }
 
+LOCKSTEP_DECL result<posix_file_system::file> posix_file_system::open_synchronous(const directory& dir,
+                                                                                  std::string_view name) {
+    const detail::c_name n(name);
+    if (!n) return n.error();
+    // FUSE sends no fsync after a direct write, and its server may ignore O_DSYNC.
+    if (!detail::sharing_of(dir.native_handle()).empty()) return make_error_code(errc::unsupported);
+    constexpr int flags = O_RDWR | O_DIRECT | O_DSYNC | detail::file_flags;
+    descriptor fd(detail::retry_interrupted([&] { return ::openat(dir.native_handle(), n.get(), flags); }));
+    if (!fd) return errno == EINVAL ? make_error_code(errc::unsupported) : file_error(errno);
+    return adopt_file(std::move(fd));
+}
+
 LOCKSTEP_DECL result<> posix_file_system::allocate(file& f, std::uint64_t size) {
     const auto length = static_cast<off_t>(size);
     return detail::done(detail::retry_interrupted([&] { return ::fallocate(f.native_handle(), 0, 0, length); }));
@@ -169,7 +181,8 @@ LOCKSTEP_DECL bool posix_file_system::has_lost_name(const directory& dir, std::s
     std::uint64_t named = 0;
     if (!detail::read_inode(dir.native_handle(), std::string(name).c_str(), AT_SYMLINK_NOFOLLOW, named))
         return errno == ENOENT;
-    std::uint64_t held = 0;
+    if (named == opened.inode_) return false;
+    std::uint64_t held = 0;  // some file systems renumber an open file
     return detail::read_inode(opened.native_handle(), "", AT_EMPTY_PATH, held) && held != named;
 }
 
