@@ -28,9 +28,9 @@ struct many_files : sync_test::disk_world {
         step.record.size = step.content.size();
         return step;
     }
-    sync::disk_result receive() {
+    sync::disk_result receive(const std::string& prefix = {}) {
         std::vector<sync::disk_action> steps;
-        for (std::uint64_t n = 1; n <= count; ++n) steps.push_back(write_step(n));
+        for (std::uint64_t n = 1; n <= count; ++n) steps.emplace_back(write_step(n)).path.insert(0, prefix);
         return materialise(steps);
     }
     sync::disk_result save_and_confirm() {
@@ -75,6 +75,17 @@ TEST_CASE("after a failed sync of the volume, the files are built anew and synce
     REQUIRE_FALSE(w.receive().fatal);
     CHECK(w.calls[sim::fs_call::sync_volume] == 1);
     w.check_files_survive_power_failure();
+}
+
+TEST_CASE("no more files arrive in a directory that a user has moved away") {
+    many_files w;
+    w.mkdir("d");
+    w.box().set_before_call([&w](sim::fs_call) {
+        if (w.disk().find("/r/d/1")) w.rename("d", "away");
+    });
+    REQUIRE_FALSE(w.receive("d/").fatal);
+    CHECK(w.disk().find("/r/away")->entries.size() == 1);
+    CHECK(w.staging().empty());
 }
 
 TEST_CASE("many files that nobody has touched need no second read") {

@@ -89,9 +89,6 @@ private:
         return (action.what == kind::write || action.what == kind::confirm) &&
                action.record.type == folder::entry_type::file;
     }
-    static bool adds_or_confirms(const disk_action& action) {
-        return (action.what == kind::write && !action.expected) || action.what == kind::confirm;
-    }
 
     /// Opens the root and the staging directory. Returns false if nothing can be done.
     bool open_directories() {
@@ -222,8 +219,7 @@ private:
             const auto at = latest_.find(step.action.entry);
             if (at != latest_.end() && step.action.expected) step.action.expected->disk = at->second;
             if (step.action.moves_by_copy) batch_.carried.save(*batch_.root, step.action);
-            // Only these steps share an open directory. Others must notice at once that a user has moved it away.
-            if (!adds_or_confirms(step.action)) batch_.last_parent = {};
+            if (step.action.what != kind::write) batch_.plain_parent.reset();
             perform(step);
             if (step.is_done() && builds(step.action)) batch_.carried.arrived(step.action.entry);
             if (step.placed) latest_[step.action.entry] = *step.placed;
@@ -256,7 +252,6 @@ private:
         // below. A parent sorts before its children, so the loop does not visit the paths that it inserts.
         for (std::string above : touched)
             while (!above.empty()) touched.insert(above = split_path(above).parent);
-        batch_.last_parent = {};
         batch_.staging.reset();  // frees descriptors for the loop, in case the process is at its limit
         for (const auto& path : touched)
             if (auto synced = sync_directory_at(fs_, *batch_.root, path); !synced)

@@ -78,22 +78,8 @@ struct disk_batch {
     bool staging_touched = false;     ///< the staging directory needs an fsync too
     /// Set if one sync of this device, between building and the first step, replaces the fsyncs of single files.
     std::optional<std::uint64_t> synced_device{};
-
-    struct open_directory {
-        std::string path;
-        std::shared_ptr<directory> handle;
-        bool hands_on_nothing = false;  ///< a new small file has inherited no attributes here
-    };
-    open_directory last_parent{};
-
-    /// Opens a directory once for a run of steps.
-    result<std::shared_ptr<directory>> open_parent(const std::string& path) {
-        if (last_parent.handle && last_parent.path == path) return last_parent.handle;
-        last_parent = {};
-        auto opened = rights.open(path);
-        if (opened) last_parent = {path, *opened};
-        return opened;
-    }
+    /// The directory in which the last new small file has inherited no attributes.
+    std::optional<std::string> plain_parent{};
 
     /// Call when an fsync or a journal write failed. Stops the node, since it is unknown which data is durable. Always
     /// returns false.

@@ -111,7 +111,8 @@ bool give_attributes_to_staged(disk_batch<FileSystem, Journal>& batch, disk_step
     // New small files begin with equal attributes, so the first one in a directory answers for the others.
     const bool is_plain = !was_carried && !step.action.expected && step.action.built.empty() &&
                           step.staged.disk.type == file_type::regular;
-    if (is_plain && batch.last_parent.hands_on_nothing) return true;
+    const split_path at(step.action.path);
+    if (is_plain && batch.plain_parent == at.parent) return true;
     const auto given =
         was_carried ? attributes_given{.changed = true}
                     : give_attributes(batch.fs, parent, name, step.action.expected, *batch.staging, step.staged.name);
@@ -120,7 +121,7 @@ bool give_attributes_to_staged(disk_batch<FileSystem, Journal>& batch, disk_step
         batch.drop_and_fail(step, given ? synced.error() : given.error());
         return false;
     }
-    if (is_plain) batch.last_parent.hands_on_nothing = !given->changed;
+    if (is_plain && !given->changed) batch.plain_parent = at.parent;
     step.outcome.rights_dropped = given->rights_dropped;
     return true;
 }

@@ -56,7 +56,7 @@ template <file_system FileSystem, class Journal>
 void confirm(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const disk_action& action = step.action;
     const split_path at(action.path);
-    auto parent = batch.open_parent(at.parent);
+    auto parent = batch.rights.open(at.parent);
     if (!parent) return step.fail(parent.error());
     auto now = status_at(batch.fs, **parent, at.name, action.record.stamps_trusted ? &action.record.disk : nullptr);
     if (!now) return step.fail(now.error());
