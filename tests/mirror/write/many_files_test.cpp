@@ -68,7 +68,7 @@ TEST_CASE("after a failed sync of the volume, the files are built anew and synce
     w.box().fail_at_call(1, errc::io_error, [](sim::fs_call call) { return call == sim::fs_call::sync_volume; });
     const auto failed = w.receive();
     CHECK_FALSE(failed.fatal);
-    for (const auto& outcome : failed.outcomes) CHECK(outcome.error == errc::io_error);
+    for (const auto& outcome : failed.outcomes) CHECK(outcome.what == sync::disk_outcome::status::not_tried);
     CHECK(w.picture().empty());
     CHECK(w.staging().empty());
 

@@ -147,9 +147,10 @@ private:
     /// files, so the node goes on. It builds them anew, and gives each file an fsync of its own.
     bool sync_volume() {
         if constexpr (syncs_volumes<FileSystem>) {
-            const result<> synced = batch_.synced_device ? fs_.sync_volume(*batch_.staging) : result<>();
-            if (!synced) give_up(synced.error());
-            return synced.has_value();
+            if (!batch_.synced_device || fs_.sync_volume(*batch_.staging)) return true;
+            for (disk_step& step : steps_)
+                if (step.is_done()) postpone(step);
+            return false;
         }
         return true;
     }
@@ -209,11 +210,15 @@ private:
         }
     }
 
+    void postpone(disk_step& step) {
+        if (builds(step.action)) batch_.drop(step);
+        step.skip();
+    }
+
     /// Runs a step, unless it depends on one that failed.
     void take(disk_step& step) {
         if (step.is_done() && failed_.affects(step.action)) {
-            if (builds(step.action)) batch_.drop(step);
-            step.skip();
+            postpone(step);
         } else if (step.is_done()) {
             // If an earlier step of this batch changed the same file, expect the file status that resulted.
             const auto at = latest_.find(step.action.entry);
