@@ -57,6 +57,12 @@ struct recording_files : os::posix_file_system {
     std::uint64_t write_end = 0;
 };
 
+struct files_with_own_syncs : os::posix_file_system {
+    result<> sync_data(file& f) { return sync_file(f); }
+    result<> sync_file(file& f) { return posix_file_system::sync_file(f); }
+};
+static_assert(!writes_synchronously<files_with_own_syncs> && !syncs_volumes<files_with_own_syncs>);
+
 struct world {
     storage::wal_writer<recording_files> start(std::uint64_t segment_size) {
         storage::wal_writer<recording_files> writer(fs, fs.open_directory(directory.path()).value(), "wal",

@@ -173,12 +173,20 @@ result<> write_through(F& fs, typename F::file& file, std::uint64_t at, byte_vie
     return fs.sync_data(file);
 }
 
+namespace detail {
+/// For constraints. An inherited shortcut must not bypass a member that a derived class has replaced.
+template <class Shortcut, class Bypassed, class Base, std::derived_from<Base> Owner>
+void may_bypass(Shortcut Owner::*, Bypassed Base::*) {}
+}  // namespace detail
+
 /// Optional: a `file_system` may open an existing file for synchronous, direct writes. Each write_at() of that handle
 /// bypasses the page cache, and makes its own bytes durable. It fails with invalid_argument if the device needs another
 /// alignment.
 template <class F>
 concept writes_synchronously = requires(F& fs, const typename F::directory& dir, std::string_view name) {
     { fs.open_synchronous(dir, name) } -> std::same_as<result<typename F::file>>;
+    detail::may_bypass(&F::open_synchronous, &F::open_file);
+    detail::may_bypass(&F::open_synchronous, &F::sync_data);
 };
 
 /// Optional: a `file_system` may give an empty file `size` zeros and the space for them, without writing them. Each
@@ -295,6 +303,7 @@ concept syncs_volumes = requires(F& fs, const typename F::directory& dir, std::s
     // Open `dir` before the writes. An error may be that of another program's file. Later calls would not report it
     // again, so prefers_volume_sync() is false from then on.
     { fs.sync_volume(dir) } -> std::same_as<result<>>;
+    detail::may_bypass(&F::sync_volume, &F::sync_file);
 };
 
 /// A file that a program has open, by the numbers of its file_status.
