@@ -79,7 +79,7 @@ TEST_CASE("after a failed sync of the volume, the files are built anew and synce
 
 TEST_CASE("no more files arrive in a directory that a user has moved away") {
     many_files w;
-    w.mkdir("d");
+    w.make_directory("d");
     w.box().set_before_call([&w](sim::fs_call) {
         if (w.disk().find("/r/d/1")) w.rename("d", "away");
     });
