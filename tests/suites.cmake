@@ -5,7 +5,7 @@
 #   everyday    tests/run.sh runs them
 #   long        every run of .ci/run adds them
 #   thorough    slow tests that seldom fail: .ci/run --full adds them
-# Some tests also run with sanitizers in every run of .ci/run:
+# Some tests also run with sanitizers, which take turns in .ci/run:
 #   address     with the address and undefined-behaviour sanitizers
 #   threads     with the thread sanitizer
 
