@@ -42,8 +42,10 @@ set_target_properties(lockstep_sim_compiled lockstep_sim_nodes PROPERTIES ${lock
 set(main_source ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 # Only the program replaces operator new.
 set(operator_new_source ${CMAKE_CURRENT_SOURCE_DIR}/commands/operator_new.cpp)
+# Only the program has the playground's server. It merely waits and copies, so it is compiled in the quickest way.
+set(play_source ${CMAKE_CURRENT_SOURCE_DIR}/commands/play.cpp)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
-list(REMOVE_ITEM sources ${main_source} ${operator_new_source} ${jobs_source} ${node_sources})
+list(REMOVE_ITEM sources ${main_source} ${operator_new_source} ${play_source} ${jobs_source} ${node_sources})
 # Each report names the commit that the simulator was built from.
 set(version_source ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 add_custom_target(lockstep_sim_version BYPRODUCTS ${version_source} VERBATIM
@@ -68,7 +70,10 @@ add_dependencies(lockstep_sim_program lockstep_sim_version)
 target_link_libraries(lockstep_sim_program
     PUBLIC lockstep_sim_nodes PRIVATE lockstep_json CLI11::CLI11 range-v3::range-v3 lockstep_warnings lockstep_quick_build)
 
+add_library(lockstep_sim_server OBJECT ${play_source})
+target_link_libraries(lockstep_sim_server PRIVATE lockstep_portable lockstep_sim lockstep_warnings lockstep_quickest_build)
+
 add_executable(lockstep-sim ${main_source} ${operator_new_source})
 set_target_properties(lockstep-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
-target_link_libraries(lockstep-sim PRIVATE lockstep_sim_program lockstep_warnings)
+target_link_libraries(lockstep-sim PRIVATE lockstep_sim_server lockstep_sim_program lockstep_warnings)
 install(TARGETS lockstep-sim)

@@ -26,6 +26,8 @@
 #include <sim/members/lying_readers.hpp>
 #include <sim/rendezvous/rendezvous_run.hpp>
 #include <sim/replicated/consensus.hpp>
+#include <sim/trace/files_trace.hpp>
+#include <sim/trace/standing_cache.hpp>
 #include <sim/user_machine/word_lists.hpp>
 #include <sim/workload/lock_users.hpp>
 #include <sim/workload/lost_state.hpp>
@@ -33,6 +35,7 @@
 #include <sim/workload/mount_points.hpp>
 
 #include <functional>
+#include <list>
 #include <map>
 
 namespace lockstep::sim {
@@ -120,6 +123,8 @@ public:
         add_checker(final_);
         add_checker(contents_);
         if (what.tuned.user.logs != 0) add_checker(*log_files_);
+        if (hooks.trace && hooks.trace->wants(traced::files))
+            for (auto& m : machines()) add_checker(traced_files_.emplace_back(*hooks.trace, *m, root_path));
     }
 
 private:
@@ -296,13 +301,18 @@ private:
         const node_id id = m.id();
         node_options o = options_of(id);
         const bool is_mistaken = mistakes_.spoil(m, o);
+        standings_.forget(id);
         past_.started(id);
         for (auto& u : users_)
             if (u->feed) u->feed->started(id);
         folders_.started(id, faults_->atlas().is_damaged(id));
-        const auto tell = [this, &m, who = s.who](const report& r) { reported(m, who, r); };
+        const auto tell = [this, &m, who = s.who](const report& r) {
+            standings_.forget(m.id());
+            reported(m, who, r);
+        };
         auto p = std::make_shared<folder_program>(std::move(o), s, tell);
         p->node.on_applied = [this, id](const raft::entry& e, const folder::tree& tree) {
+            standings_.forget(id);
             applied(id, e, tree.digest());
             if (!has_files(id)) return;
             folders_.applied(id, e, tree);
@@ -437,8 +447,7 @@ private:
     standing standing_of(node_id id) override {
         const folder_program* p = program_of(id);
         if (!p || !p->core()) return {};
-        const node_status s = p->node.status();
-        return {p->core(), s.synced.value, s.conflicts};
+        return standings_.of(id, p->node);
     }
 
     void add_to(run_result& r) override {
@@ -515,6 +524,8 @@ private:
     rollback_guard rollbacks_{site_, faults_->atlas(), restores_};
     started_copies copies_{site_, network_};
     std::optional<detail::folder_liveness> liveness_;
+    standing_cache standings_;
+    std::list<files_trace> traced_files_;
     std::uint64_t installed_ = 0;
     std::uint64_t denials_named_ = 0;
     std::uint64_t roots_missed_ = 0;

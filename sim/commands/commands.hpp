@@ -28,6 +28,8 @@ int view(int argc, char** argv);
 int explore(int argc, char** argv);
 /// Tells one run in plain words, then finds a planted bug.
 int demo(int argc, char** argv);
+/// Serves a page on which a person breaks a cluster by hand.
+int play(int argc, char** argv);
 
 /// Prints one line to stderr and returns the exit code for bad usage.
 int complain(const std::string& line);

@@ -185,6 +185,8 @@ std::string with_count(std::uint64_t count, const std::string& noun, const char*
     return std::to_string(count) + " " + noun + (count == 1 ? "" : plural_ending);
 }
 
+std::string trace_hash_of(const run_result& r) { return text("%016" PRIx64, r.trace_hash); }
+
 std::string summary_of(const run_result& r) {
     std::uint64_t crashes = 0;
     for (const fault_kind kind : {fault_kind::crash, fault_kind::crash_loop, fault_kind::stop_proposing})

@@ -32,6 +32,7 @@ struct totals {
 
 /// The kind of a failure, the checker that found it, and its message.
 std::string text_of(const failure& f);
+std::string trace_hash_of(const run_result& r);
 /// Such as "1 node" or "2 nodes".
 std::string with_count(std::uint64_t count, const std::string& noun, const char* plural_ending = "s");
 /// One indented line: the injected crashes and partitions, the elections, the installed snapshots, and the edits or

@@ -1,7 +1,7 @@
 // The commands that run seeds or scenarios, print how they ended, and shrink a failing run.
-#include <sim/commands/clean_text.hpp>
 #include <sim/commands/commands.hpp>
 #include <sim/commands/isolated_run.hpp>
+#include <sim/commands/play/play_request.hpp>
 #include <sim/commands/progress.hpp>
 #include <sim/commands/range_runs.hpp>
 #include <sim/commands/report.hpp>
@@ -30,11 +30,6 @@
 namespace lockstep::sim::commands {
 namespace {
 
-/// The maximum size of a seed range, so that counts of runs cannot overflow.
-constexpr std::uint64_t range_max = std::uint64_t{1} << 62;
-/// What `all` runs by default.
-constexpr const char* all_seeds = "0..199";
-
 double seconds_since(std::chrono::steady_clock::time_point begin) {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
 }
@@ -62,6 +57,10 @@ std::optional<run_result> run_isolated(const scenario& s, bool twice = false, co
     while (told_to_end == 0)
         if (auto done = one.wait(200)) return std::move(done->result);
     return std::nullopt;
+}
+
+void tell_play_command(const std::string& command) {
+    std::printf("  %s    # shows it in a browser\n", play_command_of(command).c_str());
 }
 
 /// Writes the trace of a run, if --trace asks for one. Returns an exit code.
@@ -97,6 +96,7 @@ void shrink(const run_request& r, const scenario& first, const run_result& resul
         std::printf("shrunk in %" PRIu64 " runs%s to %" PRIu64 " nodes, %zu faults, %zu edits: %s\n  %s\n", found.runs,
                     is_over() ? " (stopped by the time limit or a signal)" : "", smallest.nodes, smallest.faults.size(),
                     smallest.edits.size(), text_of(last).substr(0, 300).c_str(), command.c_str());
+    if (trouble.empty() && !r.json) tell_play_command(command);
     end_as_told();
     if (trouble.empty()) trace(r, smallest, command);
 }
@@ -115,11 +115,13 @@ void tell_options(const scenario& s, bool all) {
     std::fflush(stdout);
 }
 
-/// Prints a run's outcome and, if it failed, the command that repeats it.
+/// Prints a run's outcome and, if it failed, the commands that show and repeat it.
 void tell_outcome(std::uint64_t seed, const run_result& result, const std::string& command) {
     std::printf("%s", lines_of(seed, result).c_str());
-    if (result.outcome.what != exit_class::passed)
+    if (result.outcome.what != exit_class::passed) {
+        tell_play_command(command);
         std::printf("  %s    # runs it again; built from %s\n", command.c_str(), version().c_str());
+    }
     std::fflush(stdout);
 }
 
@@ -277,19 +279,6 @@ many_runs runs_of_files(const run_request& r) {
         [&r](std::uint64_t i, std::uint64_t seed) { return r.command_of(r.more_files[i], r.more_scenarios[i], seed); }};
 }
 
-/// Returns an error message, or nothing.
-std::string read_scenario(const std::string& path, scenario& what) {
-    std::string text;
-    if (std::string wrong = read_file(path, text); !wrong.empty()) return wrong;
-    parsed_scenario parsed = parse_scenario(text);
-    if (!parsed.wrong.empty()) return path + ": " + with_missing_end(parsed.wrong, text);
-    // A number that was cut off is another valid number.
-    if (text.back() >= '0' && text.back() <= '9')
-        (void)complain(path + ": no final newline: the file may be truncated. Running it anyway");
-    what = std::move(parsed.what);
-    return {};
-}
-
 /// Runs the requested seeds, then the swarm seeds, then the scenario files.
 int run_many(const run_request& r) {
     findings found;
@@ -330,62 +319,6 @@ int run_many(const run_request& r) {
     return all.worst();
 }
 
-/// Completes a request. Returns an error message, or nothing.
-std::string check(run_request& r) {
-    if (!r.seed_text.empty() && !r.range.empty()) return "give a seed or --seeds, not both";
-    if (r.draws_all() && r.seed_text.empty() && r.range.empty() && r.scenario_file.empty())
-        r.range = r.time_text.empty() ? all_seeds : "0.." + std::to_string(number_max - 1);
-    if (!r.seed_text.empty() && !parse_number(r.seed_text, r.from))
-        return "seed " + r.seed_text + ": want a number of at most 64 bits";
-    r.to = r.from;
-    if (!r.range.empty())
-        if (const std::string wrong = parse_range(r.range, r.from, r.to); !wrong.empty()) return "--seeds " + wrong;
-    if (r.to - r.from > range_max) return "--seeds " + r.range + ": too many";
-    std::uint64_t from = 0, to = 0;
-    if (!r.swarm_range.empty())
-        if (const std::string wrong = parse_range(r.swarm_range, from, to); !wrong.empty())
-            return "--swarm-seeds " + wrong;
-    if (to - from > range_max) return "--swarm-seeds " + r.swarm_range + ": too many";
-    if (!r.shard_text.empty() && r.range.empty()) return "--shard needs --seeds";
-    for (const std::string& path : r.more_files)
-        if (std::string wrong = read_scenario(path, r.more_scenarios.emplace_back()); !wrong.empty()) return wrong;
-    if (r.how.nodes && (*r.how.nodes < 1 || *r.how.nodes > 9)) return "--nodes: want 1 to 9";
-    if (r.faulty_s < 1 || r.faulty_s > 3600) return "--faulty: want 1 to 3600";
-    if (r.jobs < 1 || r.jobs > 1024) return "--jobs: want 1 to 1024";
-    if (!r.time_text.empty() && !parse_duration(r.time_text, r.time_limit))
-        return "--time-limit " + r.time_text + ": want a time such as 90s";
-    if (!r.shard_text.empty()) {
-        const auto slash = r.shard_text.find('/');
-        const bool numbers = slash != std::string::npos && parse_number(r.shard_text.substr(0, slash), r.shard) &&
-                             parse_number(r.shard_text.substr(slash + 1), r.shards);
-        if (!numbers || r.shard >= r.shards) return "--shard " + r.shard_text + ": want i/n, with i from 0 to n-1";
-    }
-    if (!r.kinds_text.empty() && !parse_kinds(r.kinds_text, r.trace.kinds))
-        return "--trace-kinds " + r.kinds_text + ": contains an unknown event kind";
-    if (r.trace.events_max < 1 || r.trace.events_max > number_max)
-        return "--trace-events: want 1 to " + std::to_string(number_max);
-    if (r.shrink_runs < 1 || r.shrink_runs > number_max)
-        return "--shrink-runs: want 1 to " + std::to_string(number_max);
-    if (r.every_seed && r.scenario_file.empty() && r.more_files.empty())
-        return "--every-seed needs --scenario or --scenarios";
-    for (const std::string& path : {r.save_file, r.trace.file})
-        if (!path.empty() && !can_be_written(path)) return path + ": cannot be written";
-    if (!r.save_file.empty() && !r.shrink && r.is_many()) return "--save works with a single run, or with --shrink";
-    r.how.faulty = std::chrono::seconds(r.faulty_s);
-    r.how.faults = !r.no_faults;
-    return {};
-}
-
-void add_drawing_options(CLI::App& app, run_request& r) {
-    app.add_option("--nodes", r.how.nodes, "number of nodes, 1 to 9 (default: 3; --swarm varies it)");
-    app.add_option("--faulty", r.faulty_s, "seconds of virtual time with edits and faults (default: 20)");
-    app.add_flag("--no-faults", r.no_faults, "inject no faults");
-    app.add_flag("--members", r.how.members, "change the members in every run (default: in one swarm run in three)");
-    app.add_flag("--budgets", r.how.budgets, "limit the spares in every run (default: in every other swarm run)");
-    app.add_flag("--swarm", r.how.swarm, "draw every option at random, and allow every kind of fault");
-    app.add_option("--swarm-seeds", r.swarm_range, "after --seeds, run the seeds A..B with --swarm");
-}
-
 /// Without a workload, the seeds draw it.
 int run_workload(std::optional<workload_kind> workload, const char* what, const char* name, int argc, char** argv) {
     CLI::App app{what, name};
@@ -403,7 +336,10 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
     app.add_option("--scenario,--replay", r.scenario_file,
                    "run this scenario file; a seed or --seeds replaces its own seeds");
     app.add_flag("--every-seed", r.every_seed, "run all seeds of a scenario, also after one has met its expectations");
-    if (!r.draws_all()) add_drawing_options(app, r);
+    if (!r.draws_all()) {
+        add_drawing_options(app, r);
+        app.add_option("--swarm-seeds", r.swarm_range, "after --seeds, run the seeds A..B with --swarm");
+    }
     app.add_flag("--check-determinism", r.twice, "run each seed twice, and fail if the traces differ");
     app.add_flag("--keep-going", r.keep_going, "continue after a failure");
     app.add_option("--jobs", r.jobs, "number of runs at a time, each in its own process (default: 1)");
@@ -411,7 +347,7 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
     app.add_option("--time-limit", r.time_text,
                    "start no run after this time, such as 90s; --shrink may take as long again");
     app.add_flag("--shrink", r.shrink, "reduce the first failing run to the smallest with that failure, and save it");
-    app.add_option("--shrink-runs", r.shrink_runs, "number of runs that --shrink may take")->default_val(5000);
+    app.add_option("--shrink-runs", r.shrink_runs, "number of runs that --shrink may take")->capture_default_str();
     app.add_option("--save,-o", r.save_file,
                    "write the run as a scenario to this file; with --shrink, the reduced run");
     app.add_option(
@@ -426,10 +362,7 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
     app.set_version_flag("--version", version());
     app.footer("Exit status: 0 all runs passed;\n"
                "1 wrong usage, or a file cannot be read or written; 127 a node crashed;\n"
-               "128 something did not happen in time; 129 a property was violated.\n\n"
-               "Other commands, each with --help:\n"
-               "lockstep-sim all, demo, consensus, machine, rendezvous, explore, view,\n"
-               "check-history. `lockstep-sim run` is the same as `lockstep-sim`.");
+               "128 something did not happen in time; 129 a property was violated.");
     try {
         app.parse(argc, argv);
     } catch (const CLI::Success& asked) {  // --help, --version
@@ -454,12 +387,13 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
     if (r.trace.file.empty() && app.count("--trace-kinds") + app.count("--trace-events") != 0)
         return complain("--trace-kinds and --trace-events need --trace");
     if (!r.shrink && app.count("--shrink-runs") != 0) return complain("--shrink-runs needs --shrink");
-    if (const std::string wrong = check(r); !wrong.empty()) return complain(wrong);
+    if (const std::string wrong = complete_request(r); !wrong.empty()) return complain(wrong);
     static char objects[1 << 20];
     if (r.json) std::setvbuf(stdout, objects, _IOFBF, sizeof objects);  // write each JSON object in one piece
     if (!r.scenario_file.empty()) {
         scenario s;
-        if (const std::string wrong = read_scenario(r.scenario_file, s); !wrong.empty()) return complain(wrong);
+        std::string source;
+        if (const std::string wrong = read_scenario(r.scenario_file, s, source); !wrong.empty()) return complain(wrong);
         if (r.how.workload != workload_kind::folder && s.workload != workload)
             return complain(r.scenario_file + ": is for `lockstep-sim --scenario`, not for `" + r.word + "`");
         return run_file(r, s);

@@ -11,17 +11,24 @@
 #include <string>
 #include <vector>
 
+namespace CLI {
+class App;
+}
+
 namespace lockstep::sim::commands {
+
+/// What `all` runs by default.
+inline constexpr const char* all_seeds = "0..199";
 
 struct run_request {
     std::string seed_text, range, swarm_range, shard_text, time_text, scenario_file, save_file, kinds_text;
     std::vector<std::string> more_files;
-    std::vector<scenario> more_scenarios;  ///< read from more_files by check()
+    std::vector<scenario> more_scenarios;  ///< read from more_files by complete_request()
     std::string invoked;                   ///< the whole command line
     std::string word;                      ///< the name of the command; empty for `run`
     std::uint64_t from = 0, to = 0;
     std::uint64_t shard = 0, shards = 1;
-    std::uint64_t faulty_s = 20, jobs = 1, shrink_runs = 0;
+    std::uint64_t faulty_s = 20, jobs = 1, shrink_runs = 5000;
     duration time_limit = duration::max();
     drawing how;
     trace_request trace;
@@ -86,5 +93,12 @@ struct run_request {
                !time_text.empty() || all_probes;
     }
 };
+
+/// Adds the options that decide what a seed draws.
+void add_drawing_options(CLI::App& app, run_request& r);
+/// Checks a request, and parses its texts. Returns an error message, or nothing.
+std::string complete_request(run_request& r);
+/// Reads a file into `text`, and parses it into `what`. Returns an error message, or nothing.
+std::string read_scenario(const std::string& path, scenario& what, std::string& text);
 
 }  // namespace lockstep::sim::commands

@@ -15,30 +15,25 @@
 #include <ostream>
 
 namespace lockstep::sim::commands {
-namespace {
 
-/// Runs in the child process. Returns whether the trace file was written.
-bool run_and_write(const scenario& s, const trace_request& r, const std::string& command) {
+void trace_and_exit(const scenario& s, const trace_request& r, const std::string& command,
+                    const trace_delivery& deliver) {
     trace_log log(static_cast<std::size_t>(r.events_max));
     trace_recorder recorder(r.kinds, [&log](const trace_event& e) { log.add(e); });
-    const auto write = [&](const failure& outcome) {
-        return write_file(r.file,
-                          [&](std::ostream& out) {
-                              log.write(out, {version(), s.seed, command, to_text(s), outcome}, recorder.lanes());
-                          })
-            .empty();
+    const auto write = [&](const failure& outcome, const std::string& hash) {
+        const trace_head head{version(), s.seed, command, to_text(s), outcome, hash};
+        return deliver([&](std::ostream& out) { log.write(out, head, recorder.lanes()); }) ? 0 : 1;
     };
-    report_crashes_to([&](const std::string& text) {
-        recorder.violation(text, false);
-        std::_Exit(write({exit_class::crash, text}) ? 0 : 1);
+    report_crashes_to([&](const std::string& why) {
+        recorder.violation(why, false);
+        std::_Exit(write({exit_class::crash, why}, {}));
     });
     watch_progress();
     run_hooks hooks;
     hooks.trace = &recorder;
-    return write(run_here(s, false, hooks).outcome);
+    const run_result result = run_here(s, false, hooks);
+    std::_Exit(write(result.outcome, trace_hash_of(result)));
 }
-
-}  // namespace
 
 bool parse_kinds(std::string_view text, traced_kinds& out) {
     traced_kinds kinds;
@@ -71,7 +66,7 @@ std::string write_trace(const scenario& s, const trace_request& r, const std::st
     if (pid < 0) return "cannot start a process for the traced run";
     if (pid == 0) {
         end_with(parent);
-        std::_Exit(run_and_write(s, r, command) ? 0 : 1);
+        trace_and_exit(s, r, command, [&](const auto& write) { return write_file(r.file, write).empty(); });
     }
     int status = 0;
     ::waitpid(pid, &status, 0);

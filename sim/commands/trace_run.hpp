@@ -5,6 +5,8 @@
 #include <sim/trace/trace_event.hpp>
 
 #include <cstddef>
+#include <functional>
+#include <iosfwd>
 #include <string>
 #include <string_view>
 
@@ -19,6 +21,13 @@ struct trace_request {
 /// Parses a comma-separated list of event kinds, "all" and "usual". "-name" removes a kind. Returns false
 /// if a name is unknown.
 bool parse_kinds(std::string_view text, traced_kinds& out);
+
+/// Gives a stream to the function that writes a trace. Returns whether the stream took all of it.
+using trace_delivery = std::function<bool(const std::function<void(std::ostream&)>& write)>;
+
+/// Makes the run in this process, and delivers its trace even if it crashes. Exits with 0 if the delivery succeeded.
+[[noreturn]] void trace_and_exit(const scenario& s, const trace_request& r, const std::string& command,
+                                 const trace_delivery& deliver);
 
 /// `command`: runs the same run again. Returns an error message, or nothing.
 std::string write_trace(const scenario& s, const trace_request& r, const std::string& command);

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace lockstep::sim {
@@ -65,6 +66,15 @@ public:
 
     /// Whether the node's state may be damaged. If so, marks the node as damaged.
     bool may_damage(const machine& m) { return !(founded_ && !founded_()) && atlas_.take(m.id()); }
+    /// Those of `nodes` for which may_damage() would return false, if it were called for each in turn.
+    std::set<node_id> spared_of(const std::set<node_id>& nodes) const {
+        if (founded_ && !founded_()) return nodes;
+        fault_atlas trial = atlas_;
+        std::set<node_id> spared;
+        for (const node_id id : nodes)
+            if (!trial.take(id)) spared.insert(id);
+        return spared;
+    }
     /// Records that the node's state was replaced, which counts as a wipe. Precondition: may_damage() returned true.
     void replaced(const machine& m) {
         atlas_.wiped(m.id());

@@ -322,6 +322,11 @@ private:
         return **found;
     }
 
+    static std::string ids_in_words(const std::set<node_id>& ids) {
+        std::string text;
+        for (const node_id id : ids) text += (text.empty() ? "" : " ") + std::to_string(id.value);
+        return text;
+    }
     /// Records the fault in the trace, as the cause of all its effects.
     void tell_begin(const fault& f) {
         trace_recorder* r = world_.recorder();
@@ -329,11 +334,12 @@ private:
         trace_values values;
         values.add("fault", std::string(fault_grammars[static_cast<std::size_t>(f.kind)].name));
         values.add("lasts", static_cast<std::uint64_t>(std::max<duration::rep>(f.lasts.count(), 0)));
-        std::string whom;
-        for (const auto& [who, opposite] : {std::pair(&f.who, &f.from_whom), std::pair(&f.from_whom, &f.who)})
-            for (const node_id id : resolve(*who, *opposite))
-                whom += (whom.empty() ? "" : " ") + std::to_string(id.value);
-        values.add("nodes", std::move(whom));
+        const std::set<node_id> hit = resolve(f.who, f.from_whom);
+        const std::string one = ids_in_words(hit), other = ids_in_words(resolve(f.from_whom, f.who));
+        values.add("nodes", one + (one.empty() || other.empty() ? "" : " ") + other);
+        if (f.kind == fault_kind::cut) values.add("sides", one + (f.one_way ? " > " : " | ") + other);
+        const std::string spared = damages(f.kind) && !wipe_ ? ids_in_words(disks_.spared_of(hit)) : "";
+        if (!spared.empty()) values.add("ignored", spared);
         r->record({}, traced::fault, line_of(f), std::move(values));
     }
     void tell_end(std::string text) {

@@ -5,8 +5,12 @@
 #pragma once
 
 #include <sim/rendezvous/fleet.hpp>
+#include <sim/trace/files_trace.hpp>
+#include <sim/trace/state_trace.hpp>
 
 #include <algorithm>
+#include <list>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -28,7 +32,7 @@ public:
         w_.add_checker(*this);
         if (hooks_.after_event) w_.set_after_event(hooks_.after_event);
         if (hooks_.prepare) hooks_.prepare(w_);
-        if (hooks_.trace) hooks_.trace->attach(w_);
+        if (hooks_.trace) trace_with(*hooks_.trace);
     }
     ~rendezvous_run() override { w_.set_recorder(nullptr); }  // keep the teardown out of the trace
     rendezvous_run(const rendezvous_run&) = delete;
@@ -50,6 +54,20 @@ private:
     static constexpr duration quiet_for = std::chrono::seconds(2);
     /// How long the machines get after the faults, and after each remedy, to settle by themselves.
     static constexpr duration patience = std::chrono::seconds(15);
+
+    void trace_with(trace_recorder& recorder) {
+        recorder.attach(w_);
+        std::vector<node_id> ids;
+        for (machine* m : fleet_.listed()) {
+            ids.push_back(m->id());
+            if (recorder.wants(traced::files)) w_.add_checker(files_.emplace_back(recorder, *m, fleet::root_path));
+        }
+        w_.add_checker(states_.emplace(recorder, std::move(ids), [this](node_id id) {
+            const raft::core* const core = core_at(id);
+            if (core) states_->applied(id, core->applied_index());  // or each entry would be traced as a snapshot
+            return standing{core};
+        }));
+    }
 
     void after_event(world&) override {
         fleet_.note_keys();
@@ -180,6 +198,8 @@ private:
     probe_counter probes_;
     fleet fleet_{w_, links_, network_, what_, hooks_};
     fault_plan plan_{w_, links_, network_, nullptr, fleet_.listed(), what_.faults};
+    std::optional<state_trace> states_;
+    std::list<files_trace> files_;
     log_index committed_;
     std::set<term> terms_;      ///< of the applied entries
     bool has_applied_ = false;  ///< in the present event

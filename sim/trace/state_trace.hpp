@@ -1,5 +1,5 @@
-// Traces changes of node state: role, term, vote, the durable, commit and applied indexes, and the workload's counters.
-// It polls a node after each event, and before any other event of that node is recorded.
+// Traces changes of node state: role, term, vote, log, the durable, commit and applied indexes, and the workload's
+// counters. It polls a node after each event, and before any other event of that node is recorded.
 #pragma once
 
 #include <sim/checker.hpp>
@@ -35,6 +35,20 @@ inline std::string_view to_string(raft::role r) {
     return "?";
 }
 
+/// The terms of a log. "1-4:1 5-5:3" has four entries of term 1, and one of term 3.
+inline std::string terms_in_ranges(const raft::core& core) {
+    std::string text;
+    for (log_index first = core.base().index + 1; first <= core.last_index();) {
+        const lockstep::term its_term = *core.term_at(first);
+        log_index last = core.term_at(core.last_index()) == its_term ? core.last_index() : first;
+        while (core.term_at(last + 1) == its_term) last = last + 1;
+        if (!text.empty()) text += ' ';
+        text += std::to_string(first.value) + "-" + std::to_string(last.value) + ":" + std::to_string(its_term.value);
+        first = last + 1;
+    }
+    return text;
+}
+
 /// This object, and everything that its `look` function uses, must live until the world's last step.
 class state_trace final : public checker {
 public:
@@ -56,6 +70,8 @@ private:
         raft::role role = raft::role::follower;
         std::uint64_t term = 0, vote = 0, leader = 0;
         std::uint64_t last = 0, durable = 0, commit = 0, applied = 0, synced = 0, conflicts = 0;
+        log_index log_base;
+        log_position log_end;
     };
 
     void changes_of(node_id node) {
@@ -71,6 +87,7 @@ private:
         if (!s.core) return void(known_.erase(node));
         known& k = known_[node];
         role(node, k, *s.core);
+        if (recorder_.wants(traced::log)) entries(node, k, *s.core);
         const std::uint64_t durable = s.core->durable_index().value, last = s.core->last_index().value;
         if (std::pair(durable, last) != std::pair(k.durable, k.last)) {
             k.durable = durable, k.last = last;
@@ -109,6 +126,16 @@ private:
                  .add("term", k.term)
                  .add("vote", k.vote)
                  .add("leader", k.leader));
+    }
+
+    /// Two logs that end at the same index and term have the same entries.
+    void entries(node_id node, known& k, const raft::core& core) {
+        const log_position end{core.last_index(), *core.term_at(core.last_index())};
+        if (k.log_base == core.base().index && k.log_end == end) return;
+        k.log_base = core.base().index;
+        k.log_end = end;
+        const std::string terms = terms_in_ranges(core);
+        tell(node, traced::log, "log " + (terms.empty() ? "empty" : terms), trace_values().add("log", terms));
     }
 
     void number(node_id node, std::uint64_t& before, std::uint64_t now, traced what, std::string_view name) {

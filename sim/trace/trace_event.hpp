@@ -54,10 +54,12 @@ enum class traced : std::uint8_t {
     fault,      ///< a fault began (world lane)
     mend,       ///< a fault ended (world lane)
     violation,  ///< the run failed (world lane)
+    log,        ///< the entries in a node's log changed
+    files,      ///< the files in a node's directory changed
 };
-inline constexpr std::array<std::string_view, 19> traced_names = {
-    "start", "crash",    "role",   "send",  "receive", "lost", "durable", "commit", "apply",    "install",
-    "sync",  "conflict", "report", "probe", "call",    "done", "fault",   "mend",   "violation"};
+inline constexpr std::array<std::string_view, 21> traced_names = {
+    "start",    "crash",  "role",  "send", "receive", "lost",  "durable", "commit",    "apply", "install", "sync",
+    "conflict", "report", "probe", "call", "done",    "fault", "mend",    "violation", "log",   "files"};
 inline std::string_view to_string(traced t) { return traced_names[static_cast<std::size_t>(t)]; }
 
 /// A set of kinds.
@@ -75,6 +77,8 @@ public:
         traced_kinds k = all();
         k.set(traced::durable, false);
         k.set(traced::probe, false);
+        k.set(traced::log, false);
+        k.set(traced::files, false);
         return k;
     }
     friend constexpr bool operator==(traced_kinds, traced_kinds) = default;

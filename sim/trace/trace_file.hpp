@@ -26,6 +26,7 @@ struct trace_head {
     std::string command;   ///< the command that repeats the run
     std::string scenario;  ///< the scenario's text, so that the trace alone can reproduce the run
     failure outcome;
+    std::string hash = {};  ///< as the command line prints it; empty if the run crashed
 };
 
 /// Returns a quoted JSON string. Each byte outside printable ASCII is escaped separately.

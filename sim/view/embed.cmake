@@ -1,15 +1,24 @@
-# embed_view(TO): generates a C++ source with each file of the page as a string. CMake regenerates it when
-# a file changes.
+# embed_view(TO): generates a C++ source with each file of the pages, and each story, as a string. CMake
+# regenerates it when a file changes.
 set(LOCKSTEP_VIEW_FILES page.html style.css trace.js diagram.js diagram_input.js panels.js selftest.js main.js)
+set(LOCKSTEP_STORIES leader_cut_off two_saves power_fails_everywhere figure_8)
 
 function(embed_view to)
     set(from ${CMAKE_CURRENT_FUNCTION_LIST_DIR})
     set(out "// Written by sim/view/embed.cmake.\n#include <sim/commands/view_page.hpp>\n\nnamespace lockstep::sim::commands {\n\n")
     string(APPEND out "const std::map<std::string_view, std::string_view> view_page = {\n")
-    foreach(name IN LISTS LOCKSTEP_VIEW_FILES)
+    file(GLOB play_files CONFIGURE_DEPENDS RELATIVE ${from} ${from}/play/*.html ${from}/play/*.css ${from}/play/*.js)
+    foreach(name IN LISTS LOCKSTEP_VIEW_FILES play_files)
         set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${from}/${name})
         file(READ ${from}/${name} text)
         string(APPEND out "    {\"${name}\", R\"page(${text})page\"},\n")
+    endforeach()
+    string(APPEND out "};\n\nconst std::vector<std::string_view> play_stories = {\n")
+    foreach(name IN LISTS LOCKSTEP_STORIES)
+        cmake_path(SET story NORMALIZE ${from}/../scenarios/${name}.scenario)
+        set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${story})
+        file(READ ${story} text)
+        string(APPEND out "    R\"page(${text})page\",\n")
     endforeach()
     string(APPEND out "};\n\n}  // namespace lockstep::sim::commands\n")
     write_if_changed(${to} "${out}")

@@ -227,7 +227,10 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"http", {{"base", "concepts", "folder", "history", "member", "node", "os"}, {"boost/"}, false}},
         // These use both wings.
         {"sim", {simulated, {"boost/preprocessor", "cereal/"}}},
-        {"commands", {with(simulated, {"sim"}), {"CLI/", "boost/json", "boost/locale"}, false}},
+        {"commands",
+         {with(simulated, {"sim", "os", "http"}),
+          {"CLI/", "boost/asio", "boost/beast", "boost/json", "boost/locale"},
+          false}},
         {"", {with(simulated, {"os", "embed", "folder_embed", "http"}), {"boost/system", "boost/asio"}, false}},
     };
     return table;

@@ -76,7 +76,8 @@ LOCKSTEP_DECL void trace_log::write(std::ostream& to, const trace_head& head,
        << ",\"scenario\":" << json_text(head.scenario)
        << ",\"outcome\":" << json_text(detail::outcome_name(head.outcome.what))
        << ",\"checker\":" << json_text(head.outcome.checker) << ",\"text\":" << json_text(head.outcome.text)
-       << ",\"events\":" << events_.size() << ",\"dropped\":" << dropped_ << ",\"before\":{";
+       << (head.hash.empty() ? "" : ",\"hash\":" + json_text(head.hash)) << ",\"events\":" << events_.size()
+       << ",\"dropped\":" << dropped_ << ",\"before\":{";
     bool first = true;
     for (const auto& [where, state] : before_) {
         to << (first ? "" : ",") << json_text(to_text(where)) << ":" << detail::json_values(state);

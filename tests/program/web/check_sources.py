@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Checks the format, the lints and the types of the page's scripts and style. `--fix` formats them first.
+"""Checks the format, the lints and the types of the pages' scripts and styles. `--fix` formats them first.
 
-The sources are string literals in include/lockstep/http/page/. This script copies them to build/page/sources, and
-installs its tools there with npm."""
+The sources are string literals in include/lockstep/http/page/, and the files in sim/view/play. This script copies them
+to build/page/sources, and installs its tools there with npm."""
 import re
 import shutil
 import subprocess
@@ -12,6 +12,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 TOP = HERE.parents[2]
 WORK = TOP / "build/page"
+PLAYGROUND = TOP / "sim/view/play"
 LITERAL = re.compile(r'"/(?P<name>[\w-]+\.(?:js|css))",\s*R"asset\((?P<text>.*)\)asset"', re.DOTALL)
 
 
@@ -34,6 +35,7 @@ def main(fixes: bool) -> bool:
     sources = WORK / "sources"
     shutil.rmtree(sources, ignore_errors=True)
     sources.mkdir()
+    shutil.copytree(PLAYGROUND, sources / "play", ignore=shutil.ignore_patterns("*.html"))
     headers = (TOP / "include/lockstep/http/page").glob("*.hpp")
     literals = {header: found for header in headers if (found := LITERAL.search(header.read_text()))}
     for found in literals.values():
@@ -42,6 +44,8 @@ def main(fixes: bool) -> bool:
     for header, found in literals.items():
         if (text := (sources / found["name"]).read_text()) != found["text"]:
             header.write_text(found.string[: found.start("text")] + text + found.string[found.end("text") :])
+    if fixes:
+        shutil.copytree(sources / "play", PLAYGROUND, dirs_exist_ok=True)
     return passes("tsc") and is_clean
 
 

@@ -67,6 +67,7 @@ printf 'scenario 1\nseed 5\nfaulty 4s\ncalm 1ms\nat 100ms edit 1 n1\nat 3900ms c
 cp seed-5.scenario failing
 exits 128 --scenario seed-5.scenario --shrink --shrink-runs 5
 says "lockstep-sim --scenario seed-5.small.scenario"
+says "lockstep-sim play --scenario seed-5.small.scenario"
 exits 128 --seeds 1..1 --faulty 1 --scenarios seed-5.small.scenario seed-5.scenario --shrink --shrink-runs 5 --verbose
 says "lockstep-sim --scenario seed-5.small.small.scenario"
 says "  calm 0.001s"   # each failing run of a batch prints its options
@@ -106,7 +107,8 @@ exits 1 all --swarm
 exits 0 42 --faulty 1
 [ "${said%%$'\n'*}" = "seed 42: passed" ] && [ "$(wc -l <<<"$said")" = 3 ] || fail "42: $said"
 exits 128 --scenario seed-5.scenario
-[[ $said == "seed 5: liveness: "* ]] && [ "$(wc -l <<<"$said")" = 4 ] || fail "seed-5.scenario: $said"
+[[ $said == "seed 5: liveness: "* ]] && [ "$(wc -l <<<"$said")" = 5 ] || fail "seed-5.scenario: $said"
+says "lockstep-sim play --scenario seed-5.scenario "
 exits 128 --scenario seed-5.scenario --verbose
 [[ $said == "seed 5: liveness: "*"Reports of the nodes:"*leads* ]] || fail "seed-5.scenario --verbose: $said"
 exits 0 --seeds 0..2 --faulty 1
@@ -115,10 +117,27 @@ exits 0 --seeds 0..2 --faulty 1 --verbose
 says "probes: "
 exits 0 explore --terms 1 --entries 0 --crashes 0 --drops 0
 [[ $said == "passed: "* ]] || fail "explore: $said"
-for command in run consensus machine rendezvous explore view check-history demo; do
+for command in run consensus machine rendezvous explore view check-history demo play; do
     exits 0 "$command" --help
     says "Exit status: 0 "
 done
+
+# The help begins with examples, and a mistyped command is no seed.
+for word in help --help; do
+    exits 0 "$word"
+    [[ $(head -n 3 <<<"$said") == *"lockstep-sim play "* ]] || fail "$word: $said"
+    says "--shrink"
+done
+exits 0 help play
+says "--port"
+refused 'unknown command "paly"; `lockstep-sim help` lists the commands' paly
+refused "--port 65536: want 0 to 65535" play --port 65536
+refused "--memory 0: want a number of MiB, at least 1" play --memory 0
+refused "--swarm needs a seed" play --swarm
+refused "all needs a seed" play all
+refused "--nodes cannot be combined with --scenario, which sets all options" play --scenario small.scenario --nodes 5
+printf 'scenario 1\nnodes 10\n' >wrong.scenario
+refused "wrong.scenario: line 2: nodes 10: bad value" play --scenario wrong.scenario
 
 # A run ends with a summary of its events, and many runs end with the sums.
 printf 'scenario 1\nfaulty 6s\nquiet\nat 2s edit 1 n1 write f 10\nat 3s crash 2 process down 1s\nat 5s cut 3 | others for 100ms\n' >counted.scenario

@@ -1,0 +1,68 @@
+// Tells the notable events of a trace in sentences.
+import { numberOf } from "./flights.js";
+
+/** @import { NodeState, Trace, TraceEvent } from "./viewer.js" */
+
+/** @param {TraceEvent} fault */
+function faultSentence({ text, values: { fault, nodes, sides, ignored } = {} }) {
+  if (ignored)
+    return `The simulator skips “${fault}” on node ${ignored}. It damages only a minority of a formed cluster.`;
+  if (sides) return `The network is cut: ${sides}`;
+  if (fault === "crash" || fault === "campaign") return ""; // the node's own event follows
+  if (fault === "stall-disk") return `The disk of node ${nodes} stops answering`;
+  if (fault === "full") return `The disk of node ${nodes} is full`;
+  if (fault === "wipe") return `Node ${nodes} is wiped: it loses its log and its votes`;
+  return `Fault: ${text.replace(/^at \S+ /, "")}`;
+}
+
+/** @param {TraceEvent} event @param {Partial<NodeState>} before */
+function roleSentence({ lane, text, state: { role, term } = {} }, before) {
+  const who = `Node ${numberOf(lane)}`;
+  if (role === "leader") return `${who} wins the election, and leads term ${term}`;
+  if (role === "candidate") return `${who} asks for votes in term ${term}`;
+  if (role === "pre-candidate") return `${who} hears no leader, and asks whether it could win`;
+  if (before.role === "leader") return `${who} steps down`;
+  const deed = /(votes for|follows) node \d+/.exec(text);
+  return deed ? `${who} ${deed[0]} in term ${term}` : "";
+}
+
+/** @param {TraceEvent} event @param {Partial<NodeState>} before The node's last role. */
+function sentenceOf(event, before) {
+  const { text, lane } = event;
+  const number = numberOf(lane);
+  switch (event.kind) {
+    case "start":
+    case "install":
+      return `Node ${number} ${text}`;
+    case "crash":
+      return `Node ${number} ${text.includes("power") ? "loses power" : "crashes"}`;
+    case "role":
+      return roleSentence(event, before);
+    case "commit":
+      return before.role === "leader" ? `Node ${number} commits up to entry ${event.state?.commit}` : "";
+    case "report":
+      return text.includes(" leads the cluster ") ? "" : `Node ${number}: ${text}`;
+    case "call":
+      return `${lane.startsWith("user") ? "User on node" : "Client"} ${number}: ${text}`;
+    case "done":
+      return lane.startsWith("user") && text !== "done" ? `The edit on node ${number} fails` : "";
+    case "fault":
+      return faultSentence(event);
+    case "mend":
+    case "violation":
+      return text.charAt(0).toUpperCase() + text.slice(1);
+    default:
+      return "";
+  }
+}
+
+/** @param {Trace} trace */
+export function narrate(trace) {
+  /** @type {Map<string, Partial<NodeState> | undefined>} */
+  const roles = new Map();
+  return trace.events.flatMap((event) => {
+    const says = sentenceOf(event, roles.get(event.lane) ?? {});
+    if (event.kind === "role" || event.kind === "start") roles.set(event.lane, event.state);
+    return says ? [{ at: event.t, kind: event.kind, says }] : [];
+  });
+}

@@ -1,0 +1,97 @@
+// A scenario with its trace. It answers what holds at a time.
+import { Flights } from "./flights.js";
+import { narrate } from "./narration.js";
+import { captionsOf, parseTime, settingOf } from "./scenario.js";
+import { lowerBound } from "./viewer.js";
+
+/** @import { NodeState, Trace, TraceEvent } from "./viewer.js" */
+/** @typedef {ReturnType<typeof faultOf>} Fault */
+
+const idsOf = (words = "") => words.split(" ").filter(Boolean).map(Number);
+
+/** @param {TraceEvent} event @param {number} healing */
+function faultOf({ t, text, values: { fault = "", lasts = 0, nodes, sides = "", ignored } = {} }, healing) {
+  const [one = [], other = []] = sides.split(/[|>]/).map((side) => idsOf(side));
+  const ways = one.flatMap((a) =>
+    other.flatMap((b) => (sides.includes(">") ? [`${a}>${b}`] : [`${a}>${b}`, `${b}>${a}`])),
+  );
+  const hit = idsOf(nodes).filter((id) => !idsOf(ignored).includes(id));
+  return { name: fault, line: text, begin: t, end: Math.min(t + lasts, healing), nodes: hit, ways };
+}
+
+export class Run {
+  /** @param {string} text @param {Trace} trace */
+  constructor(text, trace) {
+    const { scenario } = trace.head;
+    this.text = text;
+    this.trace = trace;
+    this.seed = settingOf(scenario, "seed");
+    this.workload = settingOf(scenario, "workload") || "folder";
+    this.ids = Array.from({ length: Number(settingOf(scenario, "nodes")) }, (_, i) => i + 1);
+    /** The time at which all faults end. */
+    this.healing = parseTime(settingOf(scenario, "faulty"));
+    this.hasFailed = trace.head.outcome !== "passed";
+    this.faults = trace.events.filter((e) => e.kind === "fault").map((e) => faultOf(e, this.healing));
+    this.flights = new Flights(trace);
+    this.sentences = narrate(trace);
+    this.captions = captionsOf(text);
+    /** What each applied entry does, by "index:term". */
+    this.entries = new Map(
+      trace.events
+        .filter((e) => e.kind === "apply")
+        .map((e) => [`${e.values?.index}:${e.values?.term}`, e.text.replace(/^.*?: | \([\d.]+\)$/g, "")]),
+    );
+    /** The times at which a step ends. */
+    this.steps = [
+      ...[...this.sentences, ...this.captions].map(({ at }) => at),
+      ...trace.events.filter((e) => ["log", "durable", "commit", "files"].includes(e.kind)).map((e) => e.t),
+      ...this.flights.all.filter((f) => !f.isRoutine).map((f) => Math.round((f.begin + f.end) / 2)),
+    ].sort((a, b) => a - b);
+  }
+
+  /** Just before the violation, at the first caption, or at the first election. */
+  get opening() {
+    const { events, end, begin } = this.trace;
+    if (this.hasFailed) return Math.min(events.at(-2)?.t ?? begin, end - 1);
+    return this.captions[0]?.at ?? events.find((e) => e.kind === "role")?.t ?? begin;
+  }
+
+  /** @param {number} id @param {number} time @returns {NodeState} */
+  stateOf(id, time) {
+    const lane = this.trace.laneByName.get(`node${id}`);
+    const isOnStandby = !this.trace.head.dropped && time < (lane?.states[1]?.at ?? 0);
+    return lane && !isOnStandby ? this.trace.stateAt(lane, time).state : { running: false };
+  }
+
+  /** The state of the node when it last ran.
+   * @param {number} id @param {number} time */
+  lastStateOf(id, time) {
+    const states = this.trace.laneByName.get(`node${id}`)?.states ?? [];
+    let i = lowerBound(states, time + 1, (s) => s.at) - 1;
+    while (i > 0 && !states[i]?.state.running) --i;
+    return states[i]?.state;
+  }
+
+  /** @param {number} time */
+  faultsAt(time) {
+    return this.faults.filter((f) => f.begin <= time && time < f.end);
+  }
+
+  /** The cuts that block one direction of a link. The end of any cut opens its links, even if an older cut goes on.
+   * @param {number} from @param {number} to @param {number} time */
+  cutsOf(from, to, time) {
+    const cuts = this.faults.filter((f) => f.begin <= time && f.ways.includes(`${from}>${to}`));
+    const opened = cuts.reduce((last, f) => (f.end <= time ? Math.max(last, f.end) : last), -1);
+    return cuts.filter((f) => f.begin > opened && time < f.end);
+  }
+
+  /** Whether the events up to `time` are those of `older`, apart from the durations of faults.
+   * @param {Run} older @param {number} time */
+  hasPastOf(older, time) {
+    return older.trace.events.every((was) => {
+      if (was.t > time || was.id <= this.trace.head.dropped || was.kind === "violation") return true;
+      const is = this.trace.events[this.trace.placeOf(was.id)];
+      return is?.t === was.t && is.lane === was.lane && (is.text === was.text || is.kind === "fault");
+    });
+  }
+}

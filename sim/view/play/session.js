@@ -1,0 +1,158 @@
+// Turns a person's actions into scenarios, and has them run. A scenario that is refused changes nothing.
+import { clockText } from "./dom.js";
+import { Player } from "./player.js";
+import { Run } from "./run.js";
+import {
+  pinned,
+  SECOND,
+  timeText,
+  UNTIL_MENDED,
+  withDuration,
+  withLine,
+  withoutLinesAfter,
+  withSetting,
+} from "./scenario.js";
+import { fetchTrace } from "./server.js";
+
+/** @import { Branch, Branches } from "./branches.js" */
+
+const EXTENSION = 60 * SECOND;
+const MENDABLE = ["crash", "cut", "stall-disk", "full"];
+
+export class Session {
+  /** A line about the last action. */
+  notice = { says: "", isBad: false };
+  #requests = 0;
+
+  /** @param {Branches} branches @param {Branch} branch @param {Run} run @param {() => void} changed */
+  constructor(branches, branch, run, changed) {
+    this.branches = branches;
+    this.branch = branch;
+    this.player = new Player(run, () => {
+      this.branch.time = this.player.time;
+      this.branch.reached = Math.max(this.branch.reached, this.player.time);
+      changed();
+    });
+    branches.enter(branch);
+  }
+
+  /** An action comes just after the cursor, because a tie could reorder the events that were shown. */
+  get actionTime() {
+    return this.player.time + 1;
+  }
+
+  get canAct() {
+    const { run } = this.player;
+    return this.actionTime < run.healing && !(run.hasFailed && this.actionTime > run.trace.end);
+  }
+
+  /** @param {string} says */
+  tell(says, isBad = false) {
+    this.notice = { says, isBad };
+    this.player.changed();
+  }
+
+  /** Shows the opening of the present run. */
+  begin() {
+    const { run } = this.player;
+    const waits = run.hasFailed || run.captions.length > 0 || matchMedia("(prefers-reduced-motion)").matches;
+    this.player.seek(run.opening, !waits);
+  }
+
+  /** @param {string} name @param {string} text */
+  async open(name, text) {
+    if (await this.#load(this.branches.make(name, text))) this.begin();
+  }
+
+  /** @param {Branch} branch */
+  async resume(branch) {
+    if (await this.#load(branch)) this.player.seek(branch.time);
+  }
+
+  /** @param {string} event A scenario's line without its time. */
+  add(event) {
+    return this.#act(event.replace(/ (for|down) \S+$/, ""), (text) =>
+      withLine(text, `at ${timeText(this.actionTime)} ${event}`),
+    );
+  }
+
+  /** @param {import("./run.js").Fault[]} faults */
+  mend(faults) {
+    return this.#act("mend", (text) => {
+      const mended = faults.reduce((all, f) => withDuration(all, f.line, timeText(this.actionTime - f.begin)), text);
+      if (mended === text) this.tell("This fault has waited for a cue. Change its line in the scenario below.", true);
+      return mended;
+    });
+  }
+
+  /** Drops the later lines, and the later ends of the present faults. */
+  dropFuture() {
+    const { run, time } = this.player;
+    const present = run.faultsAt(time).filter((f) => MENDABLE.includes(f.name));
+    return this.#act("future dropped", (text) => {
+      const dropped = present.reduce(
+        (all, f) => withDuration(all, f.line, UNTIL_MENDED),
+        withoutLinesAfter(text, time),
+      );
+      if (dropped === text) this.tell("Nothing is planned after this moment.");
+      else this.branch.reached = run.trace.end; // the dropped lines stay in the old branch
+      return dropped;
+    });
+  }
+
+  async extend() {
+    const { run, time, isWaiting } = this.player;
+    if (isWaiting) return;
+    const text = withSetting(pinned(run.text, run.seed), "faulty", timeText(run.healing + EXTENSION));
+    await this.#change({ ...this.branch, text }, Math.min(time, run.healing - 1));
+  }
+
+  /** @param {string} name @param {(text: string) => string} edit */
+  async #act(name, edit) {
+    const { run, time, isWaiting } = this.player;
+    if (isWaiting) return;
+    if (!this.canAct) return this.tell("The time for actions is over. Go back, or extend the run.", true);
+    const before = pinned(run.text, run.seed);
+    const text = edit(before);
+    if (text === before) return;
+    const forks = time < this.branch.reached || before !== run.text || run.hasFailed;
+    await this.#change(
+      forks ? this.branches.make(`${name} at ${clockText(time)}`, text) : { ...this.branch, text },
+      this.actionTime,
+    );
+  }
+
+  /** @param {Branch} branch @param {number} time The events before it should stay as they are. */
+  async #change(branch, time) {
+    const older = this.player.run;
+    const { number } = this.branch;
+    if (!(await this.#load(branch))) return;
+    const { run, isPlaying } = this.player;
+    this.player.seek(time, isPlaying);
+    const wasSkipped = run.trace.events.some((e) => e.t === time && e.values?.ignored);
+    if (!run.hasPastOf(older, time - 1)) this.tell("This has changed the past too: the earlier events differ.", true);
+    else if (wasSkipped) this.tell("Nothing happens: the simulator damages only a minority of a formed cluster.", true);
+    else if (branch.number !== number)
+      this.tell(`This starts branch ${branch.number}. The menu “Branch” leads back to branch ${number}.`);
+  }
+
+  /** Returns whether `branch` has become the current one.
+   * @param {Branch} branch */
+  async #load(branch) {
+    const request = ++this.#requests;
+    this.player.isWaiting = true;
+    this.tell("");
+    const trace = await fetchTrace(branch.text).catch((/** @type {Error} */ error) => error);
+    if (request !== this.#requests) return false;
+    this.player.isWaiting = false;
+    if (trace instanceof Error) {
+      const line = branch.text.split("\n")[Number(/^line (\d+)/.exec(trace.message)?.[1]) - 1];
+      this.tell(`Not run: ${trace.message}${line ? ` (${line})` : ""}. The last good run stays.`, true);
+      return false;
+    }
+    this.player.run = new Run(branch.text, trace);
+    this.branch = branch;
+    this.branches.enter(branch);
+    return true;
+  }
+}
