@@ -9,19 +9,22 @@ import { byId, element } from "./viewer.js";
  * @typedef {{label: string, help: string, line: string, undo?: string, faults?: Fault[], isIdle?: boolean}} Action */
 
 const SAVED_BYTES = 100;
+/** The golden angle keeps the colours of successive contents apart. */
+const HUE_STEP = 137.5;
 /** @type {Record<string, string>} */
 const TROUBLES = { "stall-disk": "disk stalled", full: "disk full", wipe: "wiped", crash: "", cut: "" };
 
-/** @param {string} line "size digest path" */
-function fileRow(line) {
-  const [size, digest, ...words] = line.split(" ");
+/** @param {string} line "size digest path"
+ * @param {string[]} contents */
+function fileRow(line, contents) {
+  const [size, digest = "", ...words] = line.split(" ");
   const path = words.join(" ");
   const content = size === "0" ? "empty" : Number(digest).toString(16).slice(-4);
   return element(
     "li",
     { title: `${path}: ${size} bytes. Equal contents have equal labels.` },
     element("span", {}, path),
-    element("code", { style: `--hue: ${Number(digest) % 360}` }, content),
+    element("code", { style: `--hue: ${contents.indexOf(digest) * HUE_STEP}` }, content),
   );
 }
 
@@ -57,8 +60,11 @@ export class Card {
     setText(this.#term, term ? `term ${term}` : "");
     this.#term.style.cssText = termStyle(term);
     setText(this.#troubles, [...new Set(faults.map((f) => TROUBLES[f.name] ?? f.name))].filter(Boolean).join(", "));
-    fill(this.#files, [files, count], () => {
-      const rows = files.split("\n").filter(Boolean).map(fileRow);
+    fill(this.#files, [files, count, run.trace.head.hash], () => {
+      const rows = files
+        .split("\n")
+        .filter(Boolean)
+        .map((line) => fileRow(line, run.contents));
       const rest = element("li", { className: "quiet" }, count ? `and ${count - rows.length} more` : "no files");
       return count > 0 && count === rows.length ? rows : [...rows, rest];
     });

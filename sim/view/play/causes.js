@@ -29,7 +29,10 @@ export class Causes {
     this.diagram.show(0, FIRST_SPAN);
     byId("zoom-in").onclick = () => this.diagram.zoom(1 / 2, player.time);
     byId("zoom-out").onclick = () => this.diagram.zoom(2, player.time);
-    byId("explain").onclick = () => this.#mark(this.model.trace.events.filter((e) => e.t <= player.time).length - 1);
+    byId("explain").onclick = () => {
+      byId("causes").scrollIntoView();
+      this.#mark(this.model.trace.events.filter((e) => e.t <= player.time).length - 1);
+    };
     // A plain wheel scrolls the page.
     byId("stage").addEventListener("wheel", (e) => e.ctrlKey || e.stopPropagation(), { capture: true });
     new IntersectionObserver((changes) => {

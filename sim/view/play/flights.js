@@ -6,7 +6,7 @@ import { lowerBound, NONE } from "./viewer.js";
 
 /** A message that takes this many times the usual delay was held up. It is seen only as it leaves and arrives. */
 const DELAYS_MAX = 5;
-const ROUTINE = /^(heartbeat|founding|standing|digest|synced|machine digest)/;
+const ROUTINE = /^(heartbeat|founding|digest|synced|machine digest)/;
 
 /** @param {string} lane */
 export const numberOf = (lane) => Number(lane.replace(/\D+/, ""));
@@ -16,7 +16,10 @@ function labelOf({ text, values: { type = "" } = {} }) {
   if (type.endsWith("reply") && text.includes("refused")) return type.replace("reply", "refused");
   if (text.startsWith("append: nothing")) return "append (empty)";
   if (type === "append") return `append ${text.split(" ")[1]}`;
-  return type.replace("vote reply", "vote granted").replace("append reply", "append ok");
+  return type
+    .replace("vote request", "vote?")
+    .replace("vote reply", "vote granted")
+    .replace("append reply", "append ok");
 }
 
 export class Flights {
@@ -32,7 +35,8 @@ export class Flights {
     this.all = [];
     for (const { send, receive, begin, end, type } of messages) {
       const sent = events[send];
-      if (!sent) continue;
+      // Standing reports repeat the same bytes, so the trace may pair one with a later arrival.
+      if (!sent || sent.text === "standing report") continue;
       const way = {
         from: numberOf(sent.lane),
         to: sent.values?.to ?? 0,

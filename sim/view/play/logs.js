@@ -9,10 +9,10 @@ const COLUMNS = 12;
 /** Of a node that is down, only the entries that were durable are shown.
  * @param {Run} run @param {number} id @param {number} time */
 function logOf(run, id, time) {
-  const { running } = run.stateOf(id, time);
+  const { running, role } = run.stateOf(id, time);
   const { log = "", last = 0, durable = 0, commit = 0 } = run.lastStateOf(id, time) ?? {};
   const ranges = log.split(" ").map((range) => range.split(/[-:]/).map(Number));
-  return { id, running, ranges, last: running ? last : durable, durable, commit };
+  return { id, running, isStarting: running && !role, ranges, last: running ? last : durable, durable, commit };
 }
 
 /** @param {Run} run @param {ReturnType<typeof logOf>} log @param {number} index */
@@ -34,9 +34,11 @@ export function showLogs(run, time) {
   const indexes = Array.from({ length: COLUMNS }, (_, i) => first + i);
   /** @param {ReturnType<typeof logOf>} log */
   const cells = (log) =>
-    log.last > 0 && log.last < first
-      ? [element("td", { colSpan: COLUMNS }, `← ends at entry ${log.last}`)]
-      : indexes.map((index) => cell(run, log, index));
+    log.isStarting
+      ? [element("td", { colSpan: COLUMNS, className: "quiet" }, "starting")]
+      : log.last > 0 && log.last < first
+        ? [element("td", { colSpan: COLUMNS }, `← ends at entry ${log.last}`)]
+        : indexes.map((index) => cell(run, log, index));
   fill(byId("logs"), [logs, run.trace.head.hash], () => [
     element(
       "tr",

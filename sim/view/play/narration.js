@@ -3,11 +3,28 @@ import { numberOf } from "./flights.js";
 
 /** @import { NodeState, Trace, TraceEvent } from "./viewer.js" */
 
+/** @param {string} ids */
+const nodesInWords = (ids) => `${ids.includes(" ") ? "nodes" : "node"} ${ids.replaceAll(" ", ", ")}`;
+
+/** @param {TraceEvent} event @param {Partial<NodeState>} before @param {Map<string, string>} entries */
+function commitSentence({ lane, state }, { role, term }, entries) {
+  if (role !== "leader") return "";
+  const effect = entries
+    .get(`${state?.commit}:${term}`)
+    ?.replace(/^nothing$/, "its term begins")
+    .replace(/, \d+ bytes.*|, by node \d+$/, "");
+  return `Node ${numberOf(lane)} commits entry ${state?.commit}${effect ? `: ${effect}` : ""}`;
+}
+
 /** @param {TraceEvent} fault */
 function faultSentence({ text, values: { fault, nodes, sides, ignored } = {} }) {
   if (ignored)
     return `The simulator skips “${fault}” on node ${ignored}. It damages only a minority of a formed cluster.`;
-  if (sides) return `The network is cut: ${sides}`;
+  if (sides)
+    return `The network cuts ${sides
+      .split(/ [|>] /)
+      .map(nodesInWords)
+      .join(" off from ")}${sides.includes(">") ? ", one way" : ""}`;
   if (fault === "crash" || fault === "campaign") return ""; // the node's own event follows
   if (fault === "stall-disk") return `The disk of node ${nodes} stops answering`;
   if (fault === "full") return `The disk of node ${nodes} is full`;
@@ -20,14 +37,15 @@ function roleSentence({ lane, text, state: { role, term } = {} }, before) {
   const who = `Node ${numberOf(lane)}`;
   if (role === "leader") return `${who} wins the election, and leads term ${term}`;
   if (role === "candidate") return `${who} asks for votes in term ${term}`;
-  if (role === "pre-candidate") return `${who} hears no leader, and asks whether it could win`;
+  if (role === "pre-candidate") return `${who} times out, and asks for pre-votes`;
   if (before.role === "leader") return `${who} steps down`;
   const deed = /(votes for|follows) node \d+/.exec(text);
   return deed ? `${who} ${deed[0]} in term ${term}` : "";
 }
 
-/** @param {TraceEvent} event @param {Partial<NodeState>} before The node's last role. */
-function sentenceOf(event, before) {
+/** @param {TraceEvent} event @param {Partial<NodeState>} before The node's last role.
+ * @param {Map<string, string>} entries */
+function sentenceOf(event, before, entries) {
   const { text, lane } = event;
   const number = numberOf(lane);
   switch (event.kind) {
@@ -39,9 +57,9 @@ function sentenceOf(event, before) {
     case "role":
       return roleSentence(event, before);
     case "commit":
-      return before.role === "leader" ? `Node ${number} commits up to entry ${event.state?.commit}` : "";
+      return commitSentence(event, before, entries);
     case "report":
-      return text.includes(" leads the cluster ") ? "" : `Node ${number}: ${text}`;
+      return text.includes(" leads the cluster ") ? "" : `Node ${number}: ${text.split(". ")[0]}`;
     case "call":
       return `${lane.startsWith("user") ? "User on node" : "Client"} ${number}: ${text}`;
     case "done":
@@ -56,12 +74,12 @@ function sentenceOf(event, before) {
   }
 }
 
-/** @param {Trace} trace */
-export function narrate(trace) {
+/** @param {Trace} trace @param {Map<string, string>} entries What each entry does, by "index:term". */
+export function narrate(trace, entries) {
   /** @type {Map<string, Partial<NodeState> | undefined>} */
   const roles = new Map();
   return trace.events.flatMap((event) => {
-    const says = sentenceOf(event, roles.get(event.lane) ?? {});
+    const says = sentenceOf(event, roles.get(event.lane) ?? {}, entries);
     if (event.kind === "role" || event.kind === "start") roles.set(event.lane, event.state);
     return says ? [{ at: event.t, kind: event.kind, says }] : [];
   });

@@ -103,9 +103,12 @@ export class Ring {
   /** @param {import("./flights.js").Flight} flight @param {number} time */
   #message({ from, to, begin, end, part: [first, last], type, label, isRoutine }, time) {
     const { start, finish, angle } = this.#way(from, to);
-    const point = between(start, finish, first + ((last - first) * (time - begin)) / (end - begin));
+    const part = first + ((last - first) * (time - begin)) / (end - begin);
+    const point = between(start, finish, part);
+    // A label leaves with its tail at one card, and arrives with its head at the other.
+    const shift = [Math.cos(angle), Math.sin(angle)].map((along) => `${(along * (1 - 2 * part) - 1) * 50}%`).join(" ");
     const aside = `margin: ${Math.cos(angle) * LANE_EM}em ${-Math.sin(angle) * LANE_EM}em;`;
-    const style = `${placed(point)} ${aside} --colour: var(--${last < 1 ? "lost" : type})`;
+    const style = `${placed(point)} ${aside} translate: ${shift}; --colour: var(--${last < 1 ? "lost" : type})`;
     if (isRoutine) return element("i", { className: "message routine", style });
     return element("span", { className: "message", style }, label, element("b", { style: `rotate: ${angle}rad` }, "→"));
   }

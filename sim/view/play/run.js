@@ -33,7 +33,6 @@ export class Run {
     this.hasFailed = trace.head.outcome !== "passed";
     this.faults = trace.events.filter((e) => e.kind === "fault").map((e) => faultOf(e, this.healing));
     this.flights = new Flights(trace);
-    this.sentences = narrate(trace);
     this.captions = captionsOf(text);
     /** What each applied entry does, by "index:term". */
     this.entries = new Map(
@@ -41,6 +40,9 @@ export class Run {
         .filter((e) => e.kind === "apply")
         .map((e) => [`${e.values?.index}:${e.values?.term}`, e.text.replace(/^.*?: | \([\d.]+\)$/g, "")]),
     );
+    this.sentences = narrate(trace, this.entries);
+    /** The digests of files, in the order in which they appear. */
+    this.contents = [...new Set(trace.events.flatMap((e) => e.state?.files?.match(/(?<=^\d+ )\d+/gm) ?? []))];
     /** The times at which a step ends. */
     this.steps = [
       ...[...this.sentences, ...this.captions].map(({ at }) => at),

@@ -20,7 +20,7 @@ export function loadTimeline({ trace, faults, healing, hasFailed }) {
         .filter((r) => r.role === "leader")
         .map((r) => band("reign", r, `node ${numberOf(lane.name)} leads`, termStyle(r.term))),
     ),
-    ...faults.map((fault) => band("trouble", fault, fault.name)),
+    ...faults.filter((fault) => fault.name !== "campaign").map((fault) => band("trouble", fault, fault.name)),
     band("healing", { begin: healing, end: Math.max(healing, trace.end) }, "Healing"),
   );
   byId("bands").classList.toggle("failed", hasFailed);
