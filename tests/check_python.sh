@@ -8,10 +8,11 @@ mode=(--check --diff)
 check() {
     black --quiet --line-length 120 "${mode[@]}" "$@"
     flake8 --max-line-length 120 --extend-ignore E203 "$@"   # black puts spaces around the colon of a slice
-    mypy --strict --no-error-summary --cache-dir build/mypy "$@"
+    mypy --strict --follow-imports=silent --no-error-summary --cache-dir build/mypy "$@"
 }
 
 # mypy takes one __main__.py at a time.
 check bench/compare/*.py examples/packaging/conan/*.py sim/mutants/*.py
 check bench/database/*.py tests/sqlite/*.py
 check tests/program/nodes.py tests/program/container/*.py
+MYPYPATH=tests/program:tests/program/web check tests/sim/play/*.py

@@ -37,6 +37,11 @@ add_sim_test("everyday;address" sim_rendezvous_seeds sim ${sim} rendezvous --see
 # Tests the command line, including the messages for bad usage.
 add_sim_test(long sim_commands sim ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/commands)
 add_sim_test(long sim_costs sim ${CMAKE_CURRENT_SOURCE_DIR}/costs.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/costs)
+# The playground's server, and its page in a browser.
+set(helpers ${PROJECT_SOURCE_DIR}/tests/program)
+set(python env PYTHONPATH=${helpers}:${helpers}/web LOCKSTEP_SIM=$<TARGET_FILE:lockstep-sim> python3 -B -u)
+add_sim_test(long sim_play_server sim ${python} ${CMAKE_CURRENT_SOURCE_DIR}/play/server_test.py)
+add_sim_test(long sim_play_page sim ${python} ${CMAKE_CURRENT_SOURCE_DIR}/play/page_test.py ${PROJECT_BINARY_DIR}/screenshots)
 # Explores every interleaving of three Raft cores within these bounds.
 add_sim_test(long explore_bounds explore ${sim} explore ${LOCKSTEP_EXPLORED} --memory 2048 --quiet)
 add_sim_test(long explore_witness explore ${sim} explore --witness --terms 2 --entries 1 --crashes 1 --drops 0 --stalls 0)

@@ -1,0 +1,254 @@
+"""Uses the playground in Chromium. Leaves screenshots in the directory that its argument names."""
+import base64
+import contextlib
+import json
+import re
+import sys
+import tempfile
+from pathlib import Path
+
+from browser import Browser
+from nodes import tool, until
+from playground import Playground, play_arguments, playground, simulate
+
+SHOTS = Path(sys.argv[1])
+MARKUP = "<img>ü&amp;"
+
+
+def shows(selector: str, text: str) -> None:
+    assert text in browser.text(selector), f"{selector} lacks {text!r}: {browser.text('body')}\n{scenario()}"
+
+
+def wait_for_run() -> None:
+    until("the run is shown", lambda: browser.complaints or browser.value("document.body?.ariaBusy") == "false")
+    assert not browser.complaints, browser.complaints
+
+
+def visit(address: str) -> None:
+    browser.call("Page.navigate", url="about:blank")
+    browser.call("Page.navigate", url=address)
+    wait_for_run()
+
+
+def press(selector: str, text: str = "") -> None:
+    browser.press(selector, text)
+    wait_for_run()
+
+
+def click(selector: str) -> None:
+    """Uses the mouse, so the element must not be covered."""
+    box = browser.value(
+        f"scrollTo(0, 0), document.querySelector({json.dumps(selector)}).getBoundingClientRect().toJSON()"
+    )
+    centre = {"x": box["x"] + box["width"] / 2, "y": box["y"] + box["height"] / 2}
+    for kind in ("mousePressed", "mouseReleased"):
+        browser.call("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **centre)
+    wait_for_run()
+
+
+def enter(name: str, value: object) -> None:
+    field = f"document.getElementById('{name}')"
+    browser.value(
+        f"{field}.value = {json.dumps(value)}; for (const e of ['input', 'change']) {field}.dispatchEvent(new Event(e))"
+    )
+    wait_for_run()
+
+
+def seek(seconds: float) -> None:
+    enter("seek", round(seconds * 1e9))
+
+
+def now() -> float:
+    return float(browser.value("document.getElementById('seek').value")) / 1e9
+
+
+def scenario() -> str:
+    return str(browser.value("document.getElementById('text').value"))
+
+
+def count(selector: str) -> int:
+    return int(browser.value(f"document.querySelectorAll({json.dumps(selector)}).length"))
+
+
+def run_text(text: str) -> None:
+    enter("text", text)
+    press("#run-text")
+
+
+def picture(name: str) -> None:
+    browser.value("scrollTo(0, 0), document.activeElement.blur()")
+    (SHOTS / f"play_{name}.png").write_bytes(base64.b64decode(browser.call("Page.captureScreenshot")["data"]))
+
+
+def time_plays_pauses_and_steps() -> None:
+    until("a leader is elected", lambda: "leader" in browser.text(".node-role"))
+    press("#play", "Pause")
+    press("#back")
+    before = now()
+    press("#forward")
+    assert now() > before
+    browser.call("Input.dispatchKeyEvent", type="keyDown", key="ArrowLeft")
+    assert now() == before
+    while "vote granted" not in browser.text(".message"):
+        assert now() > 0
+        press("#back")
+
+
+def a_saved_file_arrives_and_its_name_stays_text() -> None:
+    seek(2)
+    enter("file-name", "two words")
+    press("#node1 button", "Save file")
+    shows("#notice", "without blanks")
+    enter("file-name", MARKUP)
+    committed = count("#logs .committed")
+    press("#node1 button", "Save file")
+    shows("#node3", "no files")
+    seek(2.5)
+    shows("#node3 .files", MARKUP)
+    shows("#sentences", MARKUP)
+    assert count("img") == 0 and count("#logs .committed") == committed + 3
+
+
+def each_fault_holds_a_file_back_until_it_is_mended() -> None:
+    for fault, sign, mend in (
+        ("Crash", "down", "Restart"),
+        ("Power off", "no power", "Power on"),
+        ("Isolate", "Rejoin", "Rejoin"),
+        ("Stall disk", "disk stalled", "Unstall"),
+        ("Fill disk", "disk full", "Free disk"),
+    ):
+        press("#new button", "3 nodes")
+        seek(2)
+        card = "#" + browser.value("document.querySelector('[data-role=follower]').id")
+        press(f"{card} button", fault)
+        shows(card, sign)
+        press("[data-role=leader] button", "Save file")
+        seek(2.4)
+        shows(card, "no files")
+        press(f"{card} button", mend)
+        assert sign not in browser.text(card) and browser.text("#notice") == "", fault
+        seek(7.9)
+        shows(card, MARKUP)
+        shows("#verdict", "All checks pass")
+
+
+def only_a_minority_is_wiped() -> None:
+    seek(5)
+    press("#node2 button", "Wipe")
+    seek(7)
+    shows("#sentences", "node 2 replicates but does not vote")
+    press("#node3 button", "Wipe")
+    shows("#notice", "only a minority")
+    assert count("[data-role=down]") == 0
+
+
+def acting_in_the_past_starts_a_branch() -> None:
+    press("#new button", "5 nodes")
+    seek(3)
+    click("[title='Cut the link between 1 and 2']")
+    assert count(".wire.cut") == 1 and count("article") == 5
+    seek(4)
+    click("[title='Mend the link between 1 and 2']")
+    assert count(".wire.cut") == 0
+    first, number = scenario(), browser.value("document.getElementById('branch').value")
+    seek(2)
+    enter("line", "pause 3 for 1s")
+    press("#other button")
+    assert scenario() == first + "at 2.000000001s pause 3 for 1s\n"
+    press("#drop")
+    assert "cut" not in scenario() and "pause" in scenario()
+    visit(browser.value("location.href"))
+    shows("#node3", "pause")
+    enter("branch", number)
+    assert scenario() == first
+
+
+def a_mistake_keeps_the_last_run_and_that_replays() -> None:
+    good, facts = scenario(), browser.text("#hash")
+    run_text(f"scenario 1\nat 1s {MARKUP} 1\n")
+    shows("#notice", f'line 2: "{MARKUP}" is not a known fault or action')
+    press("#save")
+    saved = browser.downloads / "play.scenario"
+    until("the scenario is saved", lambda: saved.exists() and saved.read_text() == good)
+    replayed = re.findall(r"trace \w{16}", simulate("--scenario", str(saved)))[0]
+    shows("#notice", replayed)
+    assert replayed in facts
+
+
+def healing_takes_no_actions_until_the_run_is_extended() -> None:
+    run_text("scenario 1\nnodes 1\nfaulty 3s\nquiet\n")
+    seek(4)
+    shows("#caption", "Healing")
+    assert count("#ring button:enabled") == 0
+    press("#extend")
+    assert "faulty 63s" in scenario() and count("#ring button:enabled") > 0 and browser.text("#notice") == ""
+    run_text("scenario 1\nnodes 1\nfaulty 3s\nquiet\nset upgraded 30s\n")
+    seek(4)
+    press("#extend")
+    shows("#notice", "changed the past")
+
+
+def each_story_pauses_at_its_captions(server: Playground) -> None:
+    stories = json.loads(server.ask("/start")[1])["stories"]
+    assert len(stories) == 4
+    enter("speed", 30)
+    for number, story in enumerate(stories, 1):
+        press("#stories button", re.findall("# story (.*)", story)[0])
+        for time, caption in re.findall(r"# say (\S+)s (.*)", story):
+            until("the story pauses", lambda: browser.text("#play") == "Play")
+            shows("#caption", caption)
+            assert now() == float(time) and f"\nat {time}s expect " in story, caption
+            if browser.text("#continue") == "Continue":
+                press("#continue")
+        shows("#continue", "Your turn")
+        picture(f"story_{number}")
+
+
+def figure_8_overwrites_an_entry_of_a_majority() -> None:
+    press("#stories button", "Figure 8")
+    for time, copies in ((3.09, 2), (4.808, 3), (6.5, 1)):
+        seek(time)
+        assert count("[title^='Entry 7 of term 1, durable']") == copies, time
+
+
+def an_action_leaves_the_story() -> None:
+    committed = count("#logs .committed")
+    press("#node5 button", "Propose")
+    assert not re.search(r"^(seeds|# say|(at \S+ )?(expect|require)) ", scenario(), re.MULTILINE)
+    seek(7)
+    assert count("#logs .committed") == committed + 4
+
+
+def a_failure_opens_before_its_violation(file: Path) -> None:
+    for workload in ("rendezvous", "machine", "consensus", "folder"):
+        file.write_text(f"scenario 1\nworkload {workload}\nfaulty 2s\ncalm 1ms\nat 1900ms crash 2 power down 5000ms\n")
+        failure = simulate("18446744073709551615", "--scenario", str(file), "--check-determinism")
+        with playground(*play_arguments(failure)) as server:
+            visit(server.address)
+        shows("#hash", "seed 18446744073709551615, " + re.findall(r"trace \w{16}", failure)[0])
+        shows("#caption", "not settled")
+        shows("#details", "Direct causes")
+        assert now() > 1.99 and browser.text("#play") == "Play" and count(".is-violation") == 0
+        seek(3)
+        shows(".is-violation", "not settled")
+    picture("failure")
+    press("#extend")
+    shows("#notice", "does not answer")
+
+
+SHOTS.mkdir(parents=True, exist_ok=True)
+with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
+    with contextlib.closing(Browser(tool("chromium"), Path(scratch))) as browser, playground("--faulty", "8") as quiet:
+        browser.look_like(width=1400)
+        visit(quiet.address)
+        time_plays_pauses_and_steps()
+        a_saved_file_arrives_and_its_name_stays_text()
+        each_fault_holds_a_file_back_until_it_is_mended()
+        only_a_minority_is_wiped()
+        acting_in_the_past_starts_a_branch()
+        a_mistake_keeps_the_last_run_and_that_replays()
+        healing_takes_no_actions_until_the_run_is_extended()
+        each_story_pauses_at_its_captions(quiet)
+        figure_8_overwrites_an_entry_of_a_majority()
+        an_action_leaves_the_story()
+        a_failure_opens_before_its_violation(Path(scratch) / "failing.scenario")
