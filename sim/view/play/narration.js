@@ -39,6 +39,8 @@ function roleSentence({ lane, text, state: { role, term } = {} }, before) {
   if (role === "candidate") return `${who} asks for votes in term ${term}`;
   if (role === "pre-candidate") return `${who} times out, and asks for pre-votes`;
   if (before.role === "leader") return `${who} steps down`;
+  const hasRestarted = !before.role && before.term === term;
+  if (hasRestarted && text.includes("votes for")) return `${who} reads its vote of term ${term} from its disk`;
   const deed = /(votes for|follows) node \d+/.exec(text);
   return deed ? `${who} ${deed[0]} in term ${term}` : "";
 }
@@ -80,7 +82,8 @@ export function narrate(trace, entries) {
   const roles = new Map();
   return trace.events.flatMap((event) => {
     const says = sentenceOf(event, roles.get(event.lane) ?? {}, entries);
-    if (event.kind === "role" || event.kind === "start") roles.set(event.lane, event.state);
+    if (event.kind === "role") roles.set(event.lane, event.state);
+    if (event.kind === "start") roles.set(event.lane, { term: roles.get(event.lane)?.term });
     return says ? [{ at: event.t, kind: event.kind, says }] : [];
   });
 }

@@ -20,7 +20,10 @@ export function loadTimeline({ trace, faults, healing, hasFailed }) {
         .filter((r) => r.role === "leader")
         .map((r) => band("reign", r, `node ${numberOf(lane.name)} leads`, termStyle(r.term))),
     ),
-    ...faults.filter((fault) => fault.name !== "campaign").map((fault) => band("trouble", fault, fault.name)),
+    ...faults
+      .filter((fault) => fault.name !== "campaign")
+      .sort((a, b) => a.begin - b.begin || a.end - b.end)
+      .map((fault) => band("trouble", fault, fault.name)),
     band("healing", { begin: healing, end: Math.max(healing, trace.end) }, "Healing"),
   );
   byId("bands").classList.toggle("failed", hasFailed);

@@ -209,6 +209,7 @@ def figure_8_overwrites_an_entry_of_a_majority() -> None:
     for time, copies in ((3.09, 2), (4.808, 3), (6.5, 1)):
         seek(time)
         assert count("[title^='Entry 7 of term 1, durable']") == copies, time
+    shows("#sentences", "Node 5 reads its vote of term 2 from its disk")
 
 
 def an_action_leaves_the_story() -> None:
