@@ -23,17 +23,14 @@ constexpr command all[] = {
     {"play", &commands::play},
 };
 
-constexpr const char* overview = R"(lockstep-sim runs whole Lockstep clusters in virtual time, with faults.
-
+constexpr const char* overview = R"(Examples:
   lockstep-sim play                 break a cluster by hand, in a browser
   lockstep-sim demo                 watch the simulator find a planted bug
   lockstep-sim 42                   run one seed: random edits and faults
   lockstep-sim play 42              show that run in a browser
   lockstep-sim all --time-limit 1m  search for bugs with every workload
   lockstep-sim --scenario FILE      repeat a saved run
-
-Other commands: consensus, machine, rendezvous, explore, view, check-history.
-`lockstep-sim help COMMAND` describes a command. The default command is `run`:
+  lockstep-sim help play            describe a command; all are named at the end
 
 )";
 

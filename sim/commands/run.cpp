@@ -362,7 +362,10 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
     app.set_version_flag("--version", version());
     app.footer("Exit status: 0 all runs passed;\n"
                "1 wrong usage, or a file cannot be read or written; 127 a node crashed;\n"
-               "128 something did not happen in time; 129 a property was violated.");
+               "128 something did not happen in time; 129 a property was violated.\n\n"
+               "Other commands, each with --help:\n"
+               "lockstep-sim play, all, demo, consensus, machine, rendezvous, explore, view,\n"
+               "check-history. `lockstep-sim run` is the same as `lockstep-sim`.");
     try {
         app.parse(argc, argv);
     } catch (const CLI::Success& asked) {  // --help, --version

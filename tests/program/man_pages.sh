@@ -34,8 +34,8 @@ check_command() {
     name=${name// /-}
     help=$("${programs[$1]}" "${@:2}" --help)
     text=$(page "$name")
-    diff <(sed -E 's/^Usage: //; /^[A-Za-z]+:$/d' <<<"$help" | words) \
-        <(sed "/^\.[A-Za-z]/d; s/^$name - //" <<<"$text" | words) || fail "$name differs from --help"
+    diff <(sed -E '/^Examples:$/,/^$/d; s/^Usage: //; /^[A-Za-z]+:$/d' <<<"$help" | words) \
+        <(sed "/^\.nf/,/^\.fi/d; /^\.[A-Za-z]/d; s/^$name - //" <<<"$text" | words) || fail "$name differs from --help"
     diff <(grep -oE '^ {2,12}(-[A-Za-z-]+(, *)?)+' <<<"$help" | words | sort) <(completed "$@" - | words | sort) ||
         fail "$name completes other options than --help has"
     has "$name" ".SH SYNOPSIS" "$* \[OPTIONS\]*"
@@ -64,6 +64,7 @@ has lockstep-run .TP "--listen TEXT" "HOST:PORT on which to listen for the other
 has lockstep-run .TP "--election-timeout TEXT" "how long a leader may be silent *"
 has lockstep-barrier ".SH NOTES" "Nodes that were not waited for * but all other edits were." ".SH SEE ALSO"
 has lockstep-sim ".SH NAME" "lockstep-sim - Runs the shipped node * and checks what it does." ".SH SYNOPSIS"
+has lockstep-sim ".SH EXAMPLES" .nf "lockstep-sim play * in a browser"
 has lockstep-sim-explore .TP "--witness Excludes: --change" "the last node is a witness"
 [[ $("$2" view --help) == *'(?<event>.*)\n(?<host>\S*) (?<clock>{.*})'* ]] || fail "the expression for ShiViz is wrapped"
 
@@ -71,7 +72,7 @@ completes barrier lockstep bar
 completes promote lockstep -C run member pro
 completes --force lockstep member remove 3 --f
 completes "" lockstep run --election-timeout --l
-completes "all demo consensus machine rendezvous explore view check-history" lockstep-sim ''
+completes "play all demo consensus machine rendezvous explore view check-history" lockstep-sim ''
 completes "" lockstep-sim --replay --s
 completes --nodes lockstep-sim explore --witness --nod
 exit $status

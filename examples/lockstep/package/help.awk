@@ -57,6 +57,7 @@ function print_page(    i) {
         print ".TP\n\\fB" roff(terms[i]) "\\fR\n" roff(texts[i])
     }
     for (i = 1; i <= paragraphs; i++) print (i == 1 ? ".SH NOTES" : ".PP") "\n" roff(notes[i])
+    if (examples != "") print ".SH EXAMPLES\n.nf\n" examples ".fi"
     if (see_also != "") print ".SH SEE ALSO\n" see_also
 }
 
@@ -69,6 +70,8 @@ BEGIN {
 
 { sub(/ +$/, "") }
 usage == "" && $0 ~ "^(Usage: )?" command " \\[OPTIONS\\]" { usage = substr($0, index($0, command)); next }
+usage == "" && /^Examples:$/ { next }
+usage == "" && index($0, "  " command " ") == 1 { examples = examples roff(trimmed($0)) "\n"; next }
 usage == "" { summary = joined(summary, $0); next }
 /^(Positionals|POSITIONALS):$/ { section = "OPERANDS"; next }
 /^(Options|OPTIONS):$/ { section = "OPTIONS"; next }
