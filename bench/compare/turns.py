@@ -93,7 +93,7 @@ def _tree_turns(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
         program = programs.get(name)
         flush = None if program is None else partial(tree_work.Trees.barrier, program=program)
         with file_work.started(sides.files[name], processes):
-            yield from tree_work.turn(row, processes, options, flush, is_two_way=name not in (CP, RSYNC))
+            yield from tree_work.turn(row, processes, options, flush, is_two_way=name != RSYNC)
 
     turns: dict[str, Turn] = {name: partial(tree, name) for name in sides.files if _does(name, row)}
     if sides.has_rsync:
@@ -104,6 +104,8 @@ def _tree_turns(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
 def _does(side: str, row: str) -> bool:
     if row in ("bytes", *MOUNTED_ROWS):
         return side in (LOCKSTEP, NO_SPARES, ALL_SPARES)
+    if row in TREE_ROWS and side == CP:
+        return False
     return row in ("large", "append") or side not in (NO_SPARES, ALL_SPARES)
 
 
