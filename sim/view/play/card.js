@@ -38,7 +38,7 @@ export class Card {
   constructor(session, id) {
     this.session = session;
     this.id = id;
-    this.buttons = this.#actions().map((_, i) => element("button", { onclick: () => this.#press(i) }));
+    this.buttons = this.#actions().map((_, i) => element("button", { onclick: session.inTurn(() => this.#press(i)) }));
     this.root = element(
       "article",
       { id: `node${id}`, ariaLabel: `Node ${id}` },
@@ -150,19 +150,21 @@ export class Card {
   }
 
   /** @param {number} button */
-  #press(button) {
+  async #press(button) {
     const { session, id } = this;
-    const { line = "", faults = [] } = this.#actions()[button] ?? {};
-    if (faults.length > 0) session.mend(faults);
-    else if (line === "edit") this.#saveFile();
-    else if (line === "propose") session.add(`propose ${id} ${unusedName(session.player.run.text, "o")}`);
-    else session.add(line);
+    const { line = "", faults = [], isIdle } = this.#actions()[button] ?? {};
+    if (faults.length > 0) await session.mend(faults);
+    else if (isIdle) return;
+    else if (line === "edit") await this.#saveFile();
+    else if (line === "propose") await session.add(`propose ${id} ${unusedName(session.player.run.text, "o")}`);
+    else await session.add(line);
   }
 
-  #saveFile() {
+  async #saveFile() {
     const { session, id } = this;
     const name = byId("file-name").value.trim();
     if (!/^[^\s#]+$/.test(name)) session.tell("Give the file a name without blanks and without #.", true);
-    else session.add(`edit ${id} ${unusedName(session.player.run.text, "n")} write ${name} ${SAVED_BYTES} synced`);
+    else
+      await session.add(`edit ${id} ${unusedName(session.player.run.text, "n")} write ${name} ${SAVED_BYTES} synced`);
   }
 }

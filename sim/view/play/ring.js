@@ -86,12 +86,11 @@ export class Ring {
 
   /** @param {number} a @param {number} b */
   #link(a, b) {
-    const onclick = () => {
+    const onclick = this.session.inTurn(() => {
       const { run, time } = this.session.player;
       const cuts = [...run.cutsOf(a, b, time), ...run.cutsOf(b, a, time)];
-      if (cuts.length > 0) this.session.mend(cuts);
-      else this.session.add(`cut ${a} | ${b} for ${UNTIL_MENDED}`);
-    };
+      return cuts.length > 0 ? this.session.mend(cuts) : this.session.add(`cut ${a} | ${b} for ${UNTIL_MENDED}`);
+    });
     return {
       a,
       b,

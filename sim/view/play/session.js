@@ -23,6 +23,9 @@ export class Session {
   /** A line about the last action. */
   notice = { says: "", isBad: false };
   #requests = 0;
+  /** The action that runs, and those that wait for it.
+   * @type {Set<() => unknown>} */
+  #clicks = new Set();
 
   /** @param {Branches} branches @param {Branch} branch @param {Run} run @param {() => void} changed */
   constructor(branches, branch, run, changed) {
@@ -50,6 +53,20 @@ export class Session {
   tell(says, isBad = false) {
     this.notice = { says, isBad };
     this.player.changed();
+  }
+
+  /** Makes a click handler that waits for the runs of earlier clicks. An action that already waits or runs counts once.
+   * @param {() => unknown} action */
+  inTurn(action) {
+    return async () => {
+      const isFirst = this.#clicks.size === 0;
+      this.#clicks.add(action);
+      if (!isFirst) return;
+      for (const next of this.#clicks) {
+        await next();
+        this.#clicks.delete(next);
+      }
+    };
   }
 
   /** Shows the opening of the present run. */

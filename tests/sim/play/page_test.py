@@ -142,6 +142,14 @@ def only_a_minority_is_wiped() -> None:
     assert count("[data-role=down]") == 0
 
 
+def clicks_during_a_run_wait_for_their_turn() -> None:
+    press("#new button", "3 nodes")
+    seek(2)
+    browser.value("for (const b of document.querySelectorAll('[title^=Pull], [title^=Cut].link')) b.click(), b.click()")
+    wait_for_run()
+    assert count("[data-role=down]") == 3 and count(".wire.cut") == 3 and scenario().count("\nat ") == 6, scenario()
+
+
 def acting_in_the_past_starts_a_branch() -> None:
     press("#new button", "5 nodes")
     seek(3)
@@ -246,6 +254,7 @@ with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
         a_saved_file_arrives_and_its_name_stays_text()
         each_fault_holds_a_file_back_until_it_is_mended()
         only_a_minority_is_wiped()
+        clicks_during_a_run_wait_for_their_turn()
         acting_in_the_past_starts_a_branch()
         a_mistake_keeps_the_last_run_and_that_replays()
         healing_takes_no_actions_until_the_run_is_extended()
