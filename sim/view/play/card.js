@@ -94,7 +94,12 @@ export class Card {
     const cuts = run.ids.filter((other) => other !== id).map((other) => run.cutsOf(id, other, time));
     return [
       run.workload === "folder"
-        ? { label: "Save file", help: "A user saves a new version of the file on this machine", line: "edit" }
+        ? {
+            label: "Save file",
+            help: "A user saves a new version of the file on this machine",
+            line: "edit",
+            isIdle: isDown && having("power").length > 0,
+          }
         : {
             label: "Propose",
             help: "A client sends a command",
@@ -163,7 +168,7 @@ export class Card {
   async #saveFile() {
     const { session, id } = this;
     const name = byId("file-name").value.trim();
-    if (!/^[^\s#]+$/.test(name)) session.tell("Give the file a name without blanks and without #.", true);
+    if (!/^[^\s#/]+$/.test(name)) session.tell("Give the file a name without blanks, # and /.", true);
     else
       await session.add(`edit ${id} ${unusedName(session.player.run.text, "n")} write ${name} ${SAVED_BYTES} synced`);
   }

@@ -96,9 +96,10 @@ def time_plays_pauses_and_steps() -> None:
 
 def a_saved_file_arrives_and_its_name_stays_text() -> None:
     seek(2)
-    enter("file-name", "two words")
-    press("#node1 button", "Save file")
-    shows("#notice", "without blanks")
+    for name in ("two words", "missing/file", ".lockstep/contents"):
+        enter("file-name", name)
+        press("#node1 button", "Save file")
+        shows("#notice", "without blanks")
     enter("file-name", MARKUP)
     committed = count("#logs .committed")
     press("#node1 button", "Save file")
@@ -122,6 +123,7 @@ def each_fault_holds_a_file_back_until_it_is_mended() -> None:
         card = "#" + browser.value("document.querySelector('[data-role=follower]').id")
         press(f"{card} button", fault)
         shows(card, sign)
+        assert ("Save file" in browser.text(f"{card} :disabled")) == (fault == "Power off")
         press("[data-role=leader] button", "Save file")
         seek(2.4)
         shows(card, "no files")
