@@ -33,6 +33,10 @@ export class Causes {
       byId("causes").scrollIntoView();
       this.#mark(this.model.trace.events.filter((e) => e.t <= player.time).length - 1);
     };
+    byId("to-causes").onclick = () => {
+      byId("causes").scrollIntoView();
+      select(this.model.trace.violation);
+    };
     // A plain wheel scrolls the page.
     byId("stage").addEventListener("wheel", (e) => e.ctrlKey || e.stopPropagation(), { capture: true });
     new IntersectionObserver((changes) => {

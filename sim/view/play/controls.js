@@ -56,7 +56,6 @@ export function connectControls(session, { blank, stories }) {
   byId("drop").onclick = () => session.dropFuture();
   byId("save").onclick = () => save(session);
   byId("dismiss").onclick = () => session.tell("");
-  byId("to-causes").onclick = () => byId("causes").scrollIntoView();
   byId("run-text").onclick = () => session.open("edited scenario", byId("text").value.replace(/\n?$/, "\n"));
   byId("other").onsubmit = (event) => {
     event.preventDefault();

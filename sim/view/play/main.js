@@ -97,6 +97,7 @@ dataset.theme = prefersDark.matches ? "dark" : "light";
 // A new server on the same port has another token.
 addEventListener("hashchange", () => location.reload());
 openPlayground().catch((/** @type {Error} */ error) => {
+  document.body.ariaBusy = "false";
   byId("guide").className = "bad";
   setText(byId("caption"), `Not run: ${error.message}.`);
 });

@@ -51,9 +51,12 @@ export class Run {
     ].sort((a, b) => a - b);
   }
 
-  /** Just before the violation, at the first caption, or at the first election. */
+  /** At a missed expectation, just before the violation, at the first caption, or at the first election. */
   get opening() {
-    const { events, end, begin } = this.trace;
+    const { events, end, begin, head } = this.trace;
+    // A missed expectation is reported only at the end of the run.
+    const missed = parseTime(/^(?:expected|required) at (\S+):/.exec(head.text)?.[1]);
+    if (missed >= 0) return Math.min(missed, this.healing);
     if (this.hasFailed) return Math.min(events.at(-2)?.t ?? begin, end - 1);
     return this.captions[0]?.at ?? events.find((e) => e.kind === "role")?.t ?? begin;
   }

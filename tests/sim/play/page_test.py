@@ -230,6 +230,26 @@ def an_action_leaves_the_story() -> None:
     assert count("#logs .committed") == committed + 4
 
 
+def a_missed_expectation_opens_at_its_time() -> None:
+    run_text("scenario 1\nfaulty 3s\nquiet\nat 1500ms expect 1 down\n")
+    shows("#caption", "expected at 1.5s")
+    assert now() == 1.5
+
+
+def the_causes_of_a_failure_are_shown_again_and_whole() -> None:
+    press("#explain")
+    assert "violation" not in browser.text("#details")
+    press("#to-causes")
+    shows("#details", "violation")
+    assert browser.value("getComputedStyle(document.querySelector('.event-link')).whiteSpace") == "normal"
+
+
+def a_first_run_without_a_trace_says_why() -> None:
+    with playground("--time-limit", "1ms") as server:
+        visit(server.address)
+    shows("#caption", "takes too long")
+
+
 def a_failure_opens_before_its_violation(file: Path) -> None:
     for workload in ("rendezvous", "machine", "consensus", "folder"):
         file.write_text(f"scenario 1\nworkload {workload}\nfaulty 2s\ncalm 1ms\nat 1900ms crash 2 power down 5000ms\n")
@@ -263,4 +283,7 @@ with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
         each_story_pauses_at_its_captions(quiet)
         figure_8_overwrites_an_entry_of_a_majority()
         an_action_leaves_the_story()
+        a_missed_expectation_opens_at_its_time()
+        the_causes_of_a_failure_are_shown_again_and_whole()
+        a_first_run_without_a_trace_says_why()
         a_failure_opens_before_its_violation(Path(scratch) / "failing.scenario")
