@@ -104,7 +104,10 @@ LOCKSTEP_DECL bool parse_duration(std::string_view text, duration& out) {
         if (unit.name != unit_name) continue;
         const auto dot = std::min(text.find('.'), text.size());
         std::uint64_t whole = 0, part = 0;
-        if (!detail::parse_whole(text.substr(0, dot), whole) || whole > 1'000'000) return false;
+        // A million seconds, or a million of a larger unit.
+        const auto whole_max =
+            1'000'000 * static_cast<std::uint64_t>(std::max<std::int64_t>(1, 1'000'000'000 / unit.ns));
+        if (!detail::parse_whole(text.substr(0, dot), whole) || whole > whole_max) return false;
         std::string_view after = text.substr(std::min(dot + 1, text.size()));
         if (dot != text.size() && (after.size() > 9 || !detail::parse_whole(after, part))) return false;
         std::int64_t scale = unit.ns;

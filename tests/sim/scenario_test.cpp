@@ -25,6 +25,8 @@ TEST_CASE("durations survive a round trip through text, and invalid ones are ref
     duration read{};
     CHECK(parse_duration("1.5ms", read));
     CHECK(read == 1'500us);
+    CHECK(parse_duration("2000000001ns", read));
+    CHECK(read == 2s + 1ns);
     for (const char* wrong : {"", "s", "5", "1.s", ".5s", "1.0000000001s", "0.5ns", "1e3s", "-1s", "9999999s"}) {
         INFO(wrong);
         CHECK(!parse_duration(wrong, read));
