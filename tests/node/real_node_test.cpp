@@ -143,8 +143,9 @@ TEST_CASE("an open large file is replicated to other real nodes while it grows")
     real_cluster cluster(3);
     require_barrier(cluster, 1);
     std::ofstream log(cluster.path(1, "log"), std::ios::binary);
-    const std::string lines(100'000, 'x');
+    const std::string lines(10'000, 'x');  // a node with a sanitizer must read faster than the file grows
     const arrivals on_other(cluster.path(2, "log").parent_path());
+    log << std::string(100'000, 'x') << std::flush;
     bool there = false;
     for (int written = 0; written < 600 && !there; ++written) {
         log << lines << std::flush;
