@@ -1,4 +1,4 @@
-// The words around the picture: the caption or hint at the top, and the list of what has happened.
+// Shows the caption or hint above the nodes, and the list of past events.
 import { clockText, fill, setText } from "./dom.js";
 import { byId, element, lowerBound } from "./viewer.js";
 
