@@ -53,6 +53,9 @@ struct cluster_options {
     duration founding_wait = std::chrono::seconds(3);
     /// How long async_stop() waits for the answers to commands that have left the node.
     duration stop_timeout = std::chrono::seconds(5);
+    /// The voter that should lead; the same on every node. Another leader hands over once that voter has kept up for
+    /// 5 to 15 s. An id that names no voter has no effect.
+    node_id preferred_leader{};
 };
 
 }  // namespace lockstep

@@ -91,6 +91,7 @@ struct member_options {
     bool reader = false;                    ///< the node joins and starts only as a reader
     /// The node finds its cluster by a list of names. Without `advertise`, its address comes from set_address().
     bool has_names = false;
+    node_id preferred_leader{};  ///< the voter to which this member hands over when it leads
 };
 
 /// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,

@@ -130,6 +130,8 @@ struct node_options {
     /// If empty: 8 GiB, and at most a quarter of the free space; `all_spares` for a state of an earlier release.
     std::optional<std::uint64_t> spare_max{};
     lockstep::spares::options spares{};
+
+    node_id preferred_leader{};  ///< as in cluster_options
 };
 
 /// The directory in which the node keeps its state.

@@ -48,6 +48,7 @@ inline member_options member_options_of(const cluster_options& o, const machine_
     m.group = machine_group;
     m.log_format = tuning.log_format;
     m.raft = o.raft;
+    m.preferred_leader = o.preferred_leader;
     // A command above this limit needs an empty log, and never finds one behind its time entry.
     if (has_time)
         m.raft.uncommitted_bytes_max = std::max(o.raft.uncommitted_bytes_max, o.command_bytes_max + time_entries_bytes);

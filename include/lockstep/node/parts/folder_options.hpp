@@ -25,6 +25,7 @@ inline member_options member_options_of(const node_options& o) {
     m.group = group_id{1};
     m.log_format = o.log_format;
     m.raft = o.raft;
+    m.preferred_leader = o.preferred_leader;
     m.turn_interval = o.formation_interval;
     m.digest_interval = o.digest_interval;
     m.names = o.names;
