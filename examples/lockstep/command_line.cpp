@@ -91,6 +91,9 @@ void add_run(CLI::App& app, command_line& line) {
     command.add_option("--election-timeout", given.election_timeout,
                        "how long a leader may be silent before another is elected, such as 2s; it grows with the "
                        "round trip by itself (default: 500ms)");
+    add_text(command, "--preferred-leader", given.preferred_leader,
+             "the id of the voter that should lead, the same on every node; it takes over once it has kept up for 5 "
+             "to 15 seconds");
     command.add_option("--log-level", given.log_level,
                        "debug (also logs each change), info, warning or error (default: info)");
     add_text(command, "--id", given.id, "for an open cluster, without keys: this node's id, a positive integer");

@@ -143,6 +143,12 @@ std::string check_election_timeout(const run_arguments& given, run_settings& out
     return {};
 }
 
+/// The node need not be a member yet.
+std::string check_preferred_leader(const run_arguments& given, run_settings& out) {
+    if (!given.preferred_leader || parse_id(*given.preferred_leader, out.node.preferred_leader)) return {};
+    return "--preferred-leader " + *given.preferred_leader + ": expected the id of a node, such as 2";
+}
+
 /// A number without a unit is valid, but a small one was hardly meant as seconds or bytes. Returns a warning, if so.
 std::string doubt_of(const std::string& option, const std::string& text, const char* unit, const char* likely_unit) {
     const bool is_bare = text.find_first_not_of("0123456789.") == std::string::npos;
@@ -206,8 +212,8 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     if (auto wrong = check_kind(given); !wrong.empty()) return wrong;
     if (given.id && !parse_id(*given.id, out.node.id))
         return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
-    for (const auto check : {check_addresses, check_peers, check_group, check_election_timeout, check_history,
-                             check_spares, check_tuning, read_cluster_arguments})
+    for (const auto check : {check_addresses, check_peers, check_group, check_election_timeout, check_preferred_leader,
+                             check_history, check_spares, check_tuning, read_cluster_arguments})
         if (auto wrong = check(given, out); !wrong.empty()) return wrong;
     out.node.directory = *given.directory;
     out.node.state_directory = given.state.value_or("");

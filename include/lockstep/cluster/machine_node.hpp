@@ -290,6 +290,9 @@ private:
         callbacks.proposals_lost = [this] { commands_.lost(); };
         callbacks.turn = [this] { turn(); };
         callbacks.failed = [this] { stop(); };
+        callbacks.declines_to_lead = [this] {
+            return is_stopping_ || machine_.is_lost() || member_.is_full() || keeper_.exchange().is_full();
+        };
         return callbacks;
     }
 

@@ -218,6 +218,7 @@ public:
         if (log().applied_index() >= query.index)
             answer = callbacks_.readiness ? callbacks_.readiness(query)
                                           : readiness_report{query.index, true, true, true, true};
+        if (declines_to_lead()) answer.in_sync = false;
         answer.encrypts = records_.files().is_keyed();
         answer.key = membership_.known().own().key;
         return answer;
@@ -421,6 +422,12 @@ private:
                 links_.follow(membership_.known());
             });
         }
+    }
+
+    /// False for a learner, whose readiness decides its promotion instead.
+    bool declines_to_lead() const {
+        if (!replica_ || !core()->is_voter()) return false;
+        return callbacks_.declines_to_lead && callbacks_.declines_to_lead();
     }
 
     void forget(node_id peer) {

@@ -135,6 +135,8 @@ struct member_callbacks {
     unique_function<void(std::vector<raft::entry>)> queue;
     /// Whether the node can store no contents now. May be empty.
     unique_function<bool()> is_full;
+    /// Whether the node should not take over as the preferred leader now, although it keeps up. May be empty.
+    unique_function<bool()> declines_to_lead;
 };
 
 /// The address at which others can reach the member. Empty if it has none, or listens on all of its machine's.

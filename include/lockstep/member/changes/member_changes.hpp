@@ -1,5 +1,5 @@
-// Connects the parts with which a member takes part in changes of members: its own requests, its invitations, and the
-// leader's desk.
+// Connects the parts with which a member takes part in changes of members: its own requests, its invitations, the
+// leader's desk, and the preference for another leader.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -7,6 +7,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/member/changes/change_desk.hpp>
 #include <lockstep/member/changes/inviter.hpp>
+#include <lockstep/member/changes/leader_preference.hpp>
 #include <lockstep/member/changes/open_changes.hpp>
 #include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/start/start_checks.hpp>
@@ -39,7 +40,7 @@ public:
     /// A leader gives up a transfer after `transfer_timeout` and three round trips.
     member_changes(Member& member, Runtime& rt, group_id group, duration transfer_timeout)
         : member_(member), rt_(rt), group_(group), transfer_timeout_(transfer_timeout), desk_(member),
-          requests_(member), inviter_(member) {
+          requests_(member), inviter_(member), preference_(member, rt) {
         static_assert(detail::offers_core<Member> && detail::offers_membership<Member> &&
                       detail::offers_changes<Member>);
     }
@@ -105,6 +106,7 @@ public:
             tell(from, std::move(mine));
         } else if (const auto* report = std::get_if<readiness_report>(&body)) {
             desk_.handle(from, *report);
+            preference_.handle(from, *report);
         }
     }
 
@@ -122,11 +124,15 @@ public:
     /// From now on, `probed` gets the requests that show no invitation.
     void on_probe(decltype(transport_callbacks::join) probed) { probed_ = std::move(probed); }
 
-    void forget(node_id peer) { desk_.forget(peer); }
+    void forget(node_id peer) {
+        desk_.forget(peer);
+        preference_.forget(peer);
+    }
 
     /// Call regularly, and when the leader or the committed configuration has changed.
     void turn() {
         requests_.turn(rt_.now());
+        preference_.turn();  // asks first, because the desk keeps only a member's last answer
         desk_.turn(rt_.now());
     }
     void turn_soon() {
@@ -176,6 +182,7 @@ private:
     change_desk<Member> desk_;
     open_changes<Member> requests_;
     inviter<Member> inviter_;
+    detail::leader_preference<Member, Runtime> preference_;
     decltype(transport_callbacks::join) probed_;
     lifetime alive_;
 };
