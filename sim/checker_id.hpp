@@ -45,6 +45,7 @@ namespace lockstep::sim {
     X(lasting_reads)                                                                                                   \
     X(leader_completeness)                                                                                             \
     X(leader_work)                                                                                                     \
+    X(leaders_settle)                                                                                                  \
     X(linearizability_checker)                                                                                         \
     X(local_versions)                                                                                                  \
     X(lock_holds)                                                                                                      \

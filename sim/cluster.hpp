@@ -8,6 +8,7 @@
 #include <sim/checkers/consensus_checkers.hpp>
 #include <sim/checkers/counted_peers.hpp>
 #include <sim/checkers/idle_cluster.hpp>
+#include <sim/checkers/leaders_settle.hpp>
 #include <sim/checkers/sound_majority.hpp>
 #include <sim/checkers/steady_leader.hpp>
 #include <sim/expectation.hpp>
@@ -70,7 +71,8 @@ public:
             if (census_.kind_of(m->id()) == member_kind::witness) consensus_.is_witness(m->id());
         }
         consensus_.seen().add(idle_);
-        if (is_only_slow(what_)) consensus_.seen().add(steady_);
+        if (what_.tuned.preferred_leader != 0) consensus_.seen().add(settling_);
+        else if (is_only_slow(what_)) consensus_.seen().add(steady_);
         faults_->disks().set_founded([this] { return consensus_.record().committed().index != log_index{}; });
         faults_->disks().set_voters([this] { return census_.voters(); });
         w_.add_checker(in_force_);
@@ -108,7 +110,8 @@ public:
         const time_point whole = w_.now();
         settle("after the faults");
         const duration time = w_.now() - whole;
-        if (what_.idle != duration::zero() && may_idle()) stay_idle();
+        settle_leadership();
+        if (what_.idle != duration::zero() && may_idle() && !has_rivals()) stay_idle();
         before_end();
         w_.check_end();
         expect_of_run();
@@ -307,6 +310,23 @@ private:
         });
     }
 
+    bool can_lead(node_id id) const {
+        return census_.is_present(id) && census_.has_data(id) && census_.committed().is_voter(id) &&
+               record().counts(id);
+    }
+    bool has_rivals() const {
+        const node_id preferred(what_.tuned.preferred_leader), rival(what_.tuned.rival_leader);
+        return preferred != rival && can_lead(preferred) && can_lead(rival);
+    }
+    void settle_leadership() {
+        const node_id preferred(what_.tuned.preferred_leader);
+        if (w_.failed() || !can_lead(preferred)) return;
+        // A node may still find damage on its disk, and lose its vote.
+        if (has_rivals()) settling_.watch_rivals();
+        else settling_.await_leader(preferred, [&] { return leader() == preferred || !can_lead(preferred); });
+        settle("after the hand-over to the preferred leader");
+    }
+
     void stay_idle() {
         if (w_.failed()) return;
         idle_.begin();
@@ -473,6 +493,7 @@ private:
                             }};
     idle_cluster idle_;
     steady_leader steady_{w_, consensus_.record(), founders_of(what_).size()};
+    leaders_settle settling_{w_, [this](node_id id) { return machines_[id.value - 1]->clock().now(); }};
     std::set<node_id> left_out_;
     probe_counter probes_;
     std::optional<cued_faults> cued_;

@@ -78,6 +78,10 @@ inline std::vector<node_id> spares_of(const scenario& s) {
     return nodes;
 }
 
+inline bool can_prefer_leader(const scenario& s) {
+    return s.workload == workload_kind::folder || s.workload == workload_kind::machine;
+}
+
 /// A pure function of its arguments.
 LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how);
 

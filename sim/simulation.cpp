@@ -284,6 +284,7 @@ private:
         o.id = id;
         o.directory = root_path;
         o.spare_max = budget_of(what_.tuned, id);
+        o.preferred_leader = leader_preferred_by(what_.tuned, id);
         if (what_.tuned.state_apart) {
             o.state_directory = state_path();
             o.state_check_interval = node_options{}.state_check_interval;

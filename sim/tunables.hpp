@@ -85,6 +85,9 @@ struct tunables {
     std::uint64_t many_files = disk_options{}.many_files;
     bool state_disk = false;   ///< with `state_apart`: the state has a file system of its own
     duration commit_within{};  ///< the limit of checkers/timely_edits.hpp; 0: none
+    /// For folders and machines: the node that all prefer as their leader; 0: none.
+    std::uint64_t preferred_leader = 0;
+    std::uint64_t rival_leader = 0;  ///< unless it is 0, the preferred node itself prefers this one
 };
 
 inline bool lists(std::uint64_t digits, node_id machine) {
@@ -97,6 +100,10 @@ inline newcomer_role role_of(const tunables& t, node_id machine) {
     if (lists(t.witnesses, machine)) return newcomer_role::witness;
     if (lists(t.readers, machine)) return newcomer_role::reader;
     return lists(t.learners, machine) ? newcomer_role::learner : newcomer_role::member;
+}
+
+inline node_id leader_preferred_by(const tunables& t, node_id machine) {
+    return node_id(machine.value == t.preferred_leader && t.rival_leader != 0 ? t.rival_leader : t.preferred_leader);
 }
 
 inline std::uint64_t budget_of(const tunables& t, node_id machine) {
@@ -312,6 +319,8 @@ void for_each_tunable(T& t, F f) {
     flag("state-disk", t.state_disk);
     time("commit-within", t.commit_within, duration::zero(), seconds(60));
     number("many-files", t.many_files, 1, 1'000);
+    number("preferred-leader", t.preferred_leader, 0, 9);
+    number("rival-leader", t.rival_leader, 0, 9);
 }
 
 /// Disables random faults.

@@ -144,6 +144,7 @@ public:
     }
 
     scenario take() && {
+        prefer_leader();
         make_legal(s_.tuned);
         std::erase_if(s_.faults, [this](const fault& f) { return f.at >= s_.faulty; });
         std::erase_if(s_.edits, [this](const planned_edit& e) { return e.at >= s_.faulty; });
@@ -174,6 +175,16 @@ private:
         s_.seed = world_.seed();
         s_.nodes = nodes;
         make_quiet(s_.tuned);
+    }
+
+    /// Leaves out the runs whose checkers need a steady leader, or a sound machine.
+    void prefer_leader() {
+        tunables& t = s_.tuned;
+        const bool is_timed = is_only_slow(s_) || t.lock_work != 0s || t.commit_within != 0s;
+        random_generator random = world_.fork("preferred leader");
+        if (!can_prefer_leader(s_) || is_timed || t.machine_flaw != 0 || !random.one_in(10)) return;
+        t.preferred_leader = random.between(1, s_.nodes);
+        if (random.one_in(4)) t.rival_leader = t.preferred_leader % s_.nodes + 1;
     }
 
     void invite_with_roles() {

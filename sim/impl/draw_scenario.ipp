@@ -92,6 +92,8 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "lock-work",
                                           "lock-start",
                                           "lock-ttl",
+                                          "preferred-leader",
+                                          "rival-leader",
                                           "coarse-disks",
                                           "disks-without-exchange",
                                           "stamp-grain",

@@ -215,6 +215,10 @@ private:
         if (name == "state-disk" && out_.what.tuned.state_disk)
             check_later(
                 [this]() -> std::string { return out_.what.tuned.state_apart ? "" : "state-disk needs state-apart"; });
+        if (name == "preferred-leader")
+            check_later([this]() -> std::string {
+                return can_prefer_leader(out_.what) ? "" : "preferred-leader needs the workload folder or machine";
+            });
         if (name == "learners" || name == "readers" || name == "witnesses")
             check_later([this]() -> std::string { return out_.what.keys ? "" : "roles need the line \"keys\""; });
         return rest();

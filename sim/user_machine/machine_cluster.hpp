@@ -50,6 +50,7 @@ private:
         cluster_options o = cluster_options_of(what_.tuned);
         o.id = id;
         o.directory = state_path;
+        o.preferred_leader = leader_preferred_by(what_.tuned, id);
         o.listen = address_of(id.value);
         for (const node_id founder : founders_of(what_)) o.founders.push_back({founder, address_of(founder.value)});
         restarts_.update_addresses(o);

@@ -184,6 +184,8 @@ TEST_CASE("drawn runs vary every tunable, up to production sizes") {
         if (t.lock_start != first.lock_start) varied.emplace("lock-start");
         if (t.lock_ttl != first.lock_ttl) varied.emplace("lock-ttl");
         if (t.commit_within != first.commit_within) varied.emplace("commit-within");
+        if (t.preferred_leader != 0) varied.emplace("preferred-leader");
+        if (t.rival_leader != 0) varied.emplace("rival-leader");
     }
     for (const auto& [name, value] : usual) {
         INFO(name);
