@@ -5,6 +5,7 @@
 //     public_key key(node_id);                   the key of that machine
 //
 // check_membership<Fixture>(args...) creates fixtures from args, and returns one line per failure.
+// check_open_membership does the same for a transport that only models `changes_peers`. Its Fixture needs no key().
 #pragma once
 
 #include <lockstep/testing/transport_harness.hpp>
@@ -18,21 +19,23 @@ namespace lockstep::testing {
 
 template <class Fixture>
 class membership_check : transport_harness<Fixture> {
-    static_assert(carries_joins<typename Fixture::transport>);
+    static_assert(changes_peers<typename Fixture::transport>);
     using harness = transport_harness<Fixture>;
     using harness::expect, harness::wait, harness::pass, harness::address, harness::fixture_, harness::machines_;
     using typename harness::machine;
 
 public:
     explicit membership_check(fixture_maker<Fixture> fixtures) : harness(std::move(fixtures)) {}
+    /// Runs only the tests without keys and joins.
+    std::vector<std::string> run_open() {
+        test_changes();
+        return this->take_failures();
+    }
     std::vector<std::string> run() {
+        static_assert(carries_joins<typename Fixture::transport>);
         for (const bool keyed : {false, true}) {
             keyed_ = keyed;
-            test("a peer is added and removed", [this] { add_and_remove(); });
-            test("a peer gets an address, and then another", [this] { addresses(); });
-            test("a node above the highest id is not told that it was removed", [this] { too_new(); });
-            test("a peer with an old log format is refused", [this] { old_format(); });
-            test("peers change inside a callback", [this] { change_inside(); });
+            test_changes();
         }
         test("another key is neither dialled nor admitted", [this] { other_key(); });
         test("a member cannot pass for another", [this] { other_id(); });
@@ -54,7 +57,18 @@ private:
         });
     }
 
-    public_key key(std::uint64_t id) { return fixture_->key(node_id(id)); }
+    void test_changes() {
+        test("a peer is added and removed", [this] { add_and_remove(); });
+        test("a peer gets an address, and then another", [this] { addresses(); });
+        test("a node above the highest id is not told that it was removed", [this] { too_new(); });
+        test("a peer with an old log format is refused", [this] { old_format(); });
+        test("peers change inside a callback", [this] { change_inside(); });
+    }
+
+    public_key key(std::uint64_t id) {
+        if constexpr (carries_joins<typename Fixture::transport>) return fixture_->key(node_id(id));
+        else return {};
+    }
     peer_list listing(const ids& peers) {
         peer_list list{{}, keyed_, node_id(3), first_log_format};
         for (const auto id : peers) list.peers.push_back({node_id(id), address(id), keyed_ ? key(id) : public_key{}});
@@ -232,6 +246,12 @@ private:
 template <class Fixture, class... Args>
 std::vector<std::string> check_membership(const Args&... args) {
     return membership_check<Fixture>(fixtures_from<Fixture>(args...)).run();
+}
+
+/// Runs the tests that need neither keys nor joins, and returns the failures.
+template <class Fixture, class... Args>
+std::vector<std::string> check_open_membership(const Args&... args) {
+    return membership_check<Fixture>(fixtures_from<Fixture>(args...)).run_open();
 }
 
 }  // namespace lockstep::testing
