@@ -17,6 +17,7 @@
 #include <lockstep/content/impl/manifest.ipp>
 #include <lockstep/embed/impl/delivery.ipp>
 #include <lockstep/embed/impl/node_host.ipp>
+#include <lockstep/embed/impl/threaded_host.ipp>
 #include <lockstep/folder/impl/apply.ipp>
 #include <lockstep/folder/impl/glob.ipp>
 #include <lockstep/folder/impl/ignore_rules.ipp>

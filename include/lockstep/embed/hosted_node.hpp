@@ -22,13 +22,13 @@ struct tls_policies;
 
 namespace embed {
 
-/// All functions run on the node's thread.
-class hosted_node {
+/// Anything that a node_host starts and stops. All functions run on the node's thread.
+class hosted_service {
 public:
-    hosted_node() = default;
-    hosted_node(const hosted_node&) = delete;
-    hosted_node& operator=(const hosted_node&) = delete;
-    virtual ~hosted_node() = default;
+    hosted_service() = default;
+    hosted_service(const hosted_service&) = delete;
+    hosted_service& operator=(const hosted_service&) = delete;
+    virtual ~hosted_service() = default;
 
     /// If an option caused the error, the text begins with its name.
     virtual void start(unique_function<void(error_code, std::string)> started) = 0;
@@ -40,7 +40,11 @@ public:
     virtual void listen_to_events([[maybe_unused]] unique_function<void()> listener) {}
     /// The cause of a fatal report.
     virtual error_code failure() const = 0;
+};
 
+/// A member of a cluster.
+class hosted_node : public hosted_service {
+public:
     /// Has no time limit. Returns a number for give_up_change().
     virtual std::uint64_t change_members(const member_change& change, unique_function<void(change_result)> done) = 0;
     virtual void give_up_change(std::uint64_t number) = 0;
@@ -54,9 +58,10 @@ struct loop_work {
 };
 
 struct made_node {
-    std::unique_ptr<hosted_node> node;
+    std::unique_ptr<hosted_service> node;
     std::string wrong_option{};  ///< without a node: one line that begins with the option's name
     loop_work on_loop{};
+    error_code error = errc::invalid_argument;  ///< without a node
 };
 
 using node_factory = unique_function<made_node(asio_runtime&, report_handler)>;

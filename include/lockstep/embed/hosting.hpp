@@ -34,6 +34,13 @@ inline std::string name_of(start_option option, const std::string& members) {
     return {};
 }
 
+inline void tell_start(const start_result& r, const std::string& members,
+                       const unique_function<void(error_code, std::string)>& tell) {
+    const std::string name = name_of(r.option, members);
+    const bool is_misspelt = r.code == errc::address_invalid;
+    tell(is_misspelt ? errc::invalid_argument : r.code, name.empty() ? r.text : name + ": " + r.text);
+}
+
 /// `Interface` derives from hosted_node. `Parts` holds the policy objects, and the node as its last member `node`.
 template <class Interface, class Parts>
 class hosting : public Interface {
@@ -56,11 +63,11 @@ public:
     invite_result invite(node_id replaces, newcomer_role role) override { return node().invite(replaces, role); }
 
 protected:
+    Parts& parts() noexcept { return parts_; }
+    const Parts& parts() const noexcept { return parts_; }
     auto& node() noexcept { return parts_.node; }
     void end_start(const start_result& r, const unique_function<void(error_code, std::string)>& tell) const {
-        const std::string name = name_of(r.option, members_option_);
-        const bool is_misspelt = r.code == errc::address_invalid;
-        tell(is_misspelt ? errc::invalid_argument : r.code, name.empty() ? r.text : name + ": " + r.text);
+        tell_start(r, members_option_, tell);
     }
 
 private:

@@ -42,12 +42,13 @@ struct cluster_parts {
     machine_node<P, TakesStores> node;
 };
 
-template <class Parts>
-class real_cluster final : public hosting<hosted_cluster, Parts> {
-    using hosting<hosted_cluster, Parts>::node;
+/// `Interface` is hosted_cluster, or derives from it.
+template <class Parts, class Interface = hosted_cluster>
+class real_cluster : public hosting<Interface, Parts> {
+    using hosting<Interface, Parts>::node;
 
 public:
-    using hosting<hosted_cluster, Parts>::hosting;
+    using hosting<Interface, Parts>::hosting;
 
     void apply(machine_command command, duration timeout, call_ptr<machine_answer> pending) override {
         let_cancel(*pending, node().apply(std::move(command), timeout, [pending](error_code error, machine_answer a) {

@@ -1,11 +1,10 @@
-// The calls that `cluster` and `shared_folder` have in common: start, stop, status and members.
+// The calls that `cluster` and `shared_folder` have in common, besides start and stop: status and members.
 #pragma once
 
 #include <lockstep/concepts/transport.hpp>
-#include <lockstep/embed/initiation.hpp>
+#include <lockstep/embed/service_handle.hpp>
 #include <lockstep/embed/within.hpp>
 
-#include <boost/asio/async_result.hpp>
 #include <boost/asio/error.hpp>
 
 #include <concepts>
@@ -16,43 +15,12 @@
 
 namespace lockstep::embed {
 
-/// `Node` derives from hosted_node, and has `Status status()`.
-///
-/// Thread safety: any thread may call any function, also at the same time as others. Each call completes exactly once,
-/// on the executor of its handler, and never inside the call. Until then it keeps work on that executor. A call that is
-/// cancelled through its slot completes with operation_aborted. A call to a node that does not run completes with
-/// errc::halted. docs/reference.md lists all errors.
+/// `Node` derives from hosted_node, and has `Status status()`. The base class has the rules for threads and handlers.
 template <class Node, class Status>
-class node_handle {
+class node_handle : public service_handle<Node> {
 public:
-    using executor_type = boost::asio::any_io_executor;
-
     node_handle(const node_handle&) = delete;
     node_handle& operator=(const node_handle&) = delete;
-
-    /// The executor of handlers that have none of their own.
-    executor_type get_executor() const noexcept { return executor_; }
-    /// Why the start failed or the node stopped by itself, in one line. Otherwise empty.
-    std::string failure() const { return host_->failure(); }
-
-    /// Opens the directory and listens. Does not wait for a leader. A node starts only once.
-    template <class Token>
-    auto async_start(Token&& token) {
-        return on_host<void(error_code)>([](node_host& host, call_ptr<> c) { host.start(std::move(c)); },
-                                         std::forward<Token>(token));
-    }
-    /// Hands leadership over, completes all pending calls, and frees the port and the directory.
-    template <class Token>
-    auto async_stop(Token&& token) {
-        return on_host<void(error_code)>([](node_host& host, call_ptr<> c) { host.stop(std::move(c)); },
-                                         std::forward<Token>(token));
-    }
-    /// Waits until the node has ended. The error is the cause, if it was not asked to stop.
-    template <class Token>
-    auto async_stopped(Token&& token) {
-        return on_host<void(error_code)>([](node_host& host, call_ptr<> c) { host.await_end(std::move(c)); },
-                                         std::forward<Token>(token));
-    }
 
     template <class Token>
     auto async_status(Token&& token) {
@@ -72,7 +40,7 @@ public:
                 }
             });
         };
-        return on_node<void(error_code, Status), Status>(std::move(begin), std::forward<Token>(token));
+        return this->template on_node<void(error_code, Status), Status>(std::move(begin), std::forward<Token>(token));
     }
 
     // A change of members can be asked of any node, and can be repeated. It has no time limit. After errc::refused, the
@@ -120,9 +88,9 @@ public:
     /// The invited node takes the place of the member `replaces`, once it has caught up.
     template <class Token>
     auto async_invite(node_id replaces, Token&& token) {
-        return on_node<void(error_code, std::string), std::string>(
-            [replaces](node_host& host, Node&, const call_ptr<std::string>& c) {
-                host.invite(replaces, newcomer_role::member, c);
+        return this->template on_node<void(error_code, std::string), std::string>(
+            [replaces](node_host& host, Node& node, const call_ptr<std::string>& c) {
+                host.invite(node, replaces, newcomer_role::member, c);
             },
             std::forward<Token>(token));
     }
@@ -130,48 +98,26 @@ public:
     /// and witnesses.
     template <std::same_as<newcomer_role> Role, class Token>
     auto async_invite(Role role, Token&& token) {
-        return on_node<void(error_code, std::string), std::string>(
-            [role](node_host& host, Node&, const call_ptr<std::string>& c) { host.invite(no_node, role, c); },
-            std::forward<Token>(token));
-    }
-
-protected:
-    node_handle(executor_type executor, node_factory make, report_handler reports)
-        : executor_(std::move(executor)),
-          host_(node_host::launch(boost::asio::query(executor_, boost::asio::execution::context), std::move(make),
-                                  std::move(reports))) {}
-    /// Stops the node without handing leadership over, and completes all pending calls.
-    ~node_handle() { host_->close(); }
-
-    /// Starts a call. If the node runs, `begin(host, node, call_ptr<Values...>)` runs on its thread. `finish` turns
-    /// `Values` into the arguments of `Signature`: see handler_operation.
-    template <class Signature, class... Values, class Begin, class Token, class Finish = pass_on>
-    auto on_node(Begin begin, Token&& token, Finish finish = {}) {
-        auto if_running = [run = std::move(begin)](node_host& host, call_ptr<Values...> c) mutable {
-            if (hosted_node* node = host.node()) run(host, static_cast<Node&>(*node), std::move(c));
-            else c->fail(errc::halted);
-        };
-        return on_host<Signature, Values...>(std::move(if_running), std::forward<Token>(token), std::move(finish));
-    }
-
-private:
-    template <class Signature, class... Values, class Begin, class Token, class Finish = pass_on>
-    auto on_host(Begin begin, Token&& token, Finish finish = {}) {
-        return boost::asio::async_initiate<Token, Signature>(initiation<Values...>{executor_, host_}, token,
-                                                             std::move(begin), std::move(finish));
-    }
-
-    template <class Token>
-    auto change(member_change wanted, Token&& token) {
-        return on_node<void(error_code)>(
-            [what = std::move(wanted)](node_host& host, Node&, call_ptr<> c) {
-                host.change_members(what, std::move(c));
+        return this->template on_node<void(error_code, std::string), std::string>(
+            [role](node_host& host, Node& node, const call_ptr<std::string>& c) {
+                host.invite(node, no_node, role, c);
             },
             std::forward<Token>(token));
     }
 
-    executor_type executor_;
-    std::shared_ptr<node_host> host_;
+protected:
+    using service_handle<Node>::service_handle;
+    ~node_handle() = default;
+
+private:
+    template <class Token>
+    auto change(member_change wanted, Token&& token) {
+        return this->template on_node<void(error_code)>(
+            [what = std::move(wanted)](node_host& host, Node& node, call_ptr<> c) {
+                host.change_members(node, what, std::move(c));
+            },
+            std::forward<Token>(token));
+    }
 };
 
 }  // namespace lockstep::embed

@@ -1,4 +1,5 @@
-// Runs one node on a thread of its own, from its start to its end, and takes tasks for it from any thread.
+// Runs one node from its start to its end, and takes tasks for it from any thread. A derived class gives it an event
+// loop: threaded_host one of its own, and borrowing_host that of a host of groups.
 #pragma once
 
 #include <lockstep/base/config.hpp>
@@ -6,30 +7,23 @@
 #include <lockstep/embed/delivery.hpp>
 #include <lockstep/embed/hosted_node.hpp>
 
-#include <boost/asio/execution_context.hpp>
-
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
+#include <utility>
 #include <vector>
 
 namespace lockstep::embed {
 
-class node_host {
+class node_host : public std::enable_shared_from_this<node_host> {
 public:
     using task_type = unique_function<void()>;
     static constexpr std::size_t watches_max = 4096;
 
-    /// Starts the threads. The node is made by start(). Throws std::system_error if the system cannot create a thread.
-    /// The host is closed at the latest when `context` is destroyed.
-    LOCKSTEP_DECL static std::shared_ptr<node_host> launch(boost::asio::execution_context& context, node_factory make,
-                                                           report_handler reports);
-    LOCKSTEP_DECL node_host(node_factory make, report_handler reports);
-    LOCKSTEP_DECL ~node_host();
+    virtual ~node_host() = default;
     node_host(const node_host&) = delete;
     node_host& operator=(const node_host&) = delete;
 
@@ -39,14 +33,14 @@ public:
     /// below then change nothing.
     LOCKSTEP_DECL void post(task_type task);
     LOCKSTEP_DECL void cancel(std::weak_ptr<call> which, bool only_without_effect = false);
-    /// Stops the node at once, and waits for its threads unless it is called on the node's own. Later calls do nothing.
-    LOCKSTEP_DECL void close();
+    /// Stops the node at once, and waits for its end unless it is called on the node's thread.
+    virtual void close() = 0;
     LOCKSTEP_DECL std::string failure() const;
 
     // --- for tasks ---------------------------------------------------------------------------------------------------
 
     /// Null unless the node starts or runs.
-    hosted_node* node() const noexcept { return phase_ == phase::running ? node_.get() : nullptr; }
+    hosted_service* node() const noexcept { return phase_ == phase::running ? node_.get() : nullptr; }
 
     /// Hands `d` over, together with the others of this turn of the loop. `to` is a part of `d`, and equals the executor
     /// of the node's handle.
@@ -58,12 +52,32 @@ public:
     LOCKSTEP_DECL void stop(call_ptr<> stopped);
     LOCKSTEP_DECL void await_end(call_ptr<> ended);
     // These require node().
-    LOCKSTEP_DECL void change_members(const member_change& change, call_ptr<> changed);
-    LOCKSTEP_DECL void invite(node_id replaces, newcomer_role role, const call_ptr<std::string>& invited);
+    LOCKSTEP_DECL void change_members(hosted_node& member, const member_change& change, call_ptr<> changed);
+    LOCKSTEP_DECL void invite(hosted_node& member, node_id replaces, newcomer_role role,
+                              const call_ptr<std::string>& invited);
     /// Runs `look` now and then regularly, until it has completed the call.
     LOCKSTEP_DECL void watch(std::shared_ptr<call> waiting, task_type look);
     /// Like watch(), and also runs `look` at each event of the node. So `look` may only ask the node for its status.
     LOCKSTEP_DECL void watch_status(std::shared_ptr<call> waiting, task_type look);
+
+    virtual asio_runtime& loop() = 0;
+
+protected:
+    explicit node_host(report_handler reports) : reports_(std::move(reports)) {}
+
+    /// Makes the event loop call run_inbox(), and unlocks `inbox`. From then on, another thread may destroy the handle.
+    virtual void wake(std::unique_lock<std::mutex>& inbox) = 0;
+    virtual made_node make_node(report_handler reports) = 0;
+    /// Called once, perhaps from within the node. Must lead to a later call of destroy_node(), and then of finish().
+    virtual void wind_down() = 0;
+
+    LOCKSTEP_DECL void run_inbox();
+    LOCKSTEP_DECL void hand_over_and_end();
+    LOCKSTEP_DECL void end(error_code cause = {}, std::string text = {});
+    /// Unlike node(), also while it ends.
+    hosted_service* any_node() const noexcept { return node_.get(); }
+    LOCKSTEP_DECL void destroy_node();
+    LOCKSTEP_DECL void finish();
 
 private:
     enum class phase : std::uint8_t { idle, running, handing_over, ending, ended };
@@ -73,22 +87,16 @@ private:
         bool wants_events = false;
     };
 
-    LOCKSTEP_DECL void run();
-    LOCKSTEP_DECL void run_inbox();
     LOCKSTEP_DECL void look_and_keep(watcher w);
     LOCKSTEP_DECL void look_again();
     LOCKSTEP_DECL void look_at_event();
     LOCKSTEP_DECL void observe(const report& r);
-    LOCKSTEP_DECL void end(error_code cause = {}, std::string text = {});
-    LOCKSTEP_DECL void free_node();
-    LOCKSTEP_DECL void finish();
 
     const std::shared_ptr<delivery_queue> deliveries_ = std::make_shared<delivery_queue>();
     std::vector<delivery::ready> completed_;  ///< in this turn of the loop
     const boost::asio::any_io_executor* completed_for_ = nullptr;
-    node_factory make_;
     report_handler reports_;
-    std::unique_ptr<hosted_node> node_;
+    std::unique_ptr<hosted_service> node_;
     phase phase_ = phase::idle;
     error_code cause_;
     call_ptr<> starter_;
@@ -97,15 +105,10 @@ private:
     std::vector<task_type> spare_inbox_;  ///< empty; it only keeps its memory
     std::deque<watcher> watchers_;        ///< a timer is pending exactly if this is not empty
 
-    /// Separate from mutex_, which the node's thread needs as soon as a caller has woken it.
-    std::mutex runtime_mutex_;
-    std::unique_ptr<asio_runtime> runtime_;  ///< other threads use it, and this one resets it, only under its mutex
-
     mutable std::mutex mutex_;
     std::vector<task_type> inbox_;  ///< guarded by mutex_
     bool is_finished_ = false;      ///< guarded by mutex_
     std::string failure_;           ///< guarded by mutex_
-    std::thread thread_;            ///< guarded by mutex_
 };
 
 }  // namespace lockstep::embed

@@ -3,13 +3,11 @@
 #include <lockstep/embed/node_host.hpp>
 
 #include <lockstep/os/asio_runtime.hpp>
-#include <lockstep/os/signal_free_thread.hpp>
 
 #include <boost/asio/error.hpp>
 
 #include <chrono>
 #include <deque>
-#include <exception>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -18,42 +16,6 @@ namespace lockstep::embed {
 
 inline constexpr duration watch_interval = std::chrono::milliseconds(20);
 
-/// Closes the hosts of a context that is destroyed. A coroutine may own a node while a pending call of that node owns the
-/// coroutine. Only the end of the node breaks this cycle, and the node must not post to a context that is gone.
-class host_service final : public boost::asio::execution_context::service {
-public:
-    static inline boost::asio::execution_context::id id;  // NOLINT(readability-identifier-naming): named by Asio
-    explicit host_service(boost::asio::execution_context& context) : service(context) {}
-
-    void add(const std::shared_ptr<node_host>& host) {
-        const std::lock_guard hold(mutex_);
-        std::erase_if(hosts_, [](const auto& known) { return known.expired(); });
-        hosts_.push_back(host);
-    }
-
-private:
-    void shutdown() override {
-        for (const auto& known : std::exchange(hosts_, {}))
-            if (const auto host = known.lock()) host->close();
-    }
-
-    std::mutex mutex_;
-    std::deque<std::weak_ptr<node_host>> hosts_;
-};
-
-LOCKSTEP_DECL std::shared_ptr<node_host> node_host::launch(boost::asio::execution_context& context, node_factory make,
-                                                           report_handler reports) {
-    auto host = std::make_shared<node_host>(std::move(make), std::move(reports));
-    boost::asio::use_service<host_service>(context).add(host);
-    host->thread_ = lockstep::detail::signal_free_thread([host] { host->run(); });
-    return host;
-}
-
-LOCKSTEP_DECL node_host::node_host(node_factory make, report_handler reports)
-    : make_(std::move(make)), reports_(std::move(reports)), runtime_(std::make_unique<asio_runtime>()) {}
-
-LOCKSTEP_DECL node_host::~node_host() = default;
-
 LOCKSTEP_DECL void node_host::post(task_type task) {
     std::unique_lock hold(mutex_);
     if (is_finished_) {
@@ -61,10 +23,7 @@ LOCKSTEP_DECL void node_host::post(task_type task) {
         return task();
     }
     inbox_.push_back(std::move(task));
-    if (inbox_.size() > 1) return;
-    const std::lock_guard keep_runtime(runtime_mutex_);
-    hold.unlock();
-    if (runtime_) runtime_->post([this] { run_inbox(); });
+    if (inbox_.size() == 1) wake(hold);
 }
 
 LOCKSTEP_DECL void node_host::cancel(std::weak_ptr<call> which, bool only_without_effect) {
@@ -75,17 +34,6 @@ LOCKSTEP_DECL void node_host::cancel(std::weak_ptr<call> which, bool only_withou
         if (const auto undo = std::move(pending->on_cancel)) undo();
         if (!pending->ends_itself) pending->fail(boost::asio::error::operation_aborted);
     });
-}
-
-LOCKSTEP_DECL void node_host::close() {
-    std::unique_lock hold(mutex_);
-    std::thread thread = std::move(thread_);
-    hold.unlock();
-    if (!thread.joinable()) return;
-    post([this] { end(); });
-    // The node's thread gets here if it drops a function of the user that held the last reference to the handle.
-    if (thread.get_id() == std::this_thread::get_id()) thread.detach();
-    else thread.join();
 }
 
 LOCKSTEP_DECL std::string node_host::failure() const {
@@ -99,7 +47,7 @@ LOCKSTEP_DECL void node_host::deliver(const boost::asio::any_io_executor& to, de
         alone.push_back(std::move(d));
         return deliveries_->add(to, alone);
     }
-    if (completed_.empty()) runtime_->post([this] { flush_deliveries(); });
+    if (completed_.empty()) loop().post([self = shared_from_this()] { self->flush_deliveries(); });
     completed_for_ = &to;
     completed_.push_back(std::move(d));
 }
@@ -115,10 +63,8 @@ LOCKSTEP_DECL void node_host::start(call_ptr<> started) {
     starter_->on_cancel = [this] { end(boost::asio::error::operation_aborted); };
     starter_->ends_itself = true;
     starter_->has_effect = [] { return true; };
-    made_node made = make_(*runtime_, [this](const report& r) { observe(r); });
-    if (!made.node) return end(errc::invalid_argument, std::move(made.wrong_option));
-    if (made.on_loop.log) runtime_->lend_loop_to(lane::log);
-    if (made.on_loop.apply) runtime_->lend_loop_to(lane::scan);  // the lane of an applied_machine
+    made_node made = make_node([this](const report& r) { observe(r); });
+    if (!made.node) return end(made.error, std::move(made.wrong_option));
     node_ = std::move(made.node);
     phase_ = phase::running;
     node_->start([this](error_code error, std::string text) {
@@ -132,6 +78,10 @@ LOCKSTEP_DECL void node_host::stop(call_ptr<> stopped) {
     if (phase_ == phase::ended) return stopped->complete({});
     stopped->has_effect = [] { return true; };
     stoppers_.push_back(std::move(stopped));
+    hand_over_and_end();
+}
+
+LOCKSTEP_DECL void node_host::hand_over_and_end() {
     if (phase_ == phase::idle) return end();
     if (phase_ != phase::running) return;
     phase_ = phase::handing_over;
@@ -144,20 +94,21 @@ LOCKSTEP_DECL void node_host::await_end(call_ptr<> ended) {
     awaiting_end_.push_back(std::move(ended));
 }
 
-LOCKSTEP_DECL void node_host::change_members(const member_change& change, call_ptr<> changed) {
+LOCKSTEP_DECL void node_host::change_members(hosted_node& member, const member_change& change, call_ptr<> changed) {
     call& pending = *changed;
     pending.has_effect = [] { return true; };
-    const auto number = node_->change_members(change, [this, changed = std::move(changed)](const change_result& r) {
+    const auto number = member.change_members(change, [this, changed = std::move(changed)](const change_result& r) {
         if (r.outcome == change_result::what::done) return changed->complete({});
         observe({report::level::warning, "a change of members is refused: " + r.text});
         changed->fail(errc::refused);
     });
-    pending.on_cancel = [this, number] { node_->give_up_change(number); };
+    pending.on_cancel = [&member, number] { member.give_up_change(number); };
 }
 
-LOCKSTEP_DECL void node_host::invite(node_id replaces, newcomer_role role, const call_ptr<std::string>& invited) {
-    watch(invited, [this, replaces, role, invited] {
-        invite_result given = node_->invite(replaces, role);
+LOCKSTEP_DECL void node_host::invite(hosted_node& member, node_id replaces, newcomer_role role,
+                                     const call_ptr<std::string>& invited) {
+    watch(invited, [this, &member, replaces, role, invited] {
+        invite_result given = member.invite(replaces, role);
         if (given.is_early) return;
         if (given.refusal.empty()) return invited->complete({}, std::move(given.invitation));
         observe({report::level::warning, "an invitation is refused: " + given.refusal});
@@ -178,11 +129,13 @@ LOCKSTEP_DECL void node_host::look_and_keep(watcher w) {
     if (w.waiting->is_done()) return;
     if (watchers_.size() >= watches_max) return w.waiting->fail(errc::would_block);
     if (w.wants_events) node_->listen_to_events([this] { look_at_event(); });
-    if (watchers_.empty()) runtime_->schedule(runtime_->now() + watch_interval, [this] { look_again(); });
+    if (watchers_.empty())
+        loop().schedule(loop().now() + watch_interval, [self = shared_from_this()] { self->look_again(); });
     watchers_.push_back(std::move(w));
 }
 
 LOCKSTEP_DECL void node_host::look_again() {
+    if (phase_ >= phase::ending) return;
     for (watcher& w : std::exchange(watchers_, {}))
         if (!w.waiting->is_done()) look_and_keep(std::move(w));
 }
@@ -205,13 +158,14 @@ LOCKSTEP_DECL void node_host::end(error_code cause, std::string text) {
     flush_deliveries();
     phase_ = phase::ending;
     cause_ = cause;
-    runtime_->context().stop();
+    wind_down();
     const std::lock_guard hold(mutex_);
     failure_ = std::move(text);
 }
 
 LOCKSTEP_DECL void node_host::run_inbox() {
     std::unique_lock hold(mutex_);
+    if (inbox_.empty()) return;
     std::vector<task_type> tasks = std::exchange(inbox_, std::exchange(spare_inbox_, {}));
     hold.unlock();
     for (const task_type& task : tasks) task();
@@ -219,25 +173,9 @@ LOCKSTEP_DECL void node_host::run_inbox() {
     spare_inbox_ = std::move(tasks);
 }
 
-LOCKSTEP_DECL void node_host::run() {
-    try {
-        runtime_->run();
-    } catch (const std::exception& e) {
-        end(errc::other, std::string("this node stops after an exception: ") + e.what());
-    }
-    free_node();
-    finish();
-}
-
-LOCKSTEP_DECL void node_host::free_node() {
-    if (node_) node_->stop();
-    runtime_->stop();
-    if (node_) node_->abandon_calls();
+LOCKSTEP_DECL void node_host::destroy_node() {
     watchers_.clear();
     node_.reset();
-    std::unique_lock hold(runtime_mutex_);
-    const std::unique_ptr<asio_runtime> runtime = std::move(runtime_);
-    hold.unlock();  // the runtime's queue may hold the last references to calls
 }
 
 LOCKSTEP_DECL void node_host::finish() {
