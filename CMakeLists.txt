@@ -201,6 +201,12 @@ add_library(lockstep_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/sta
 target_compile_definitions(lockstep_standard_cluster INTERFACE LOCKSTEP_COMPILED)
 target_link_libraries(lockstep_standard_cluster PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
 
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_groups.cpp @ONLY
+    CONTENT "#include <lockstep/group_embed/impl/standard_groups.ipp>\n")
+add_library(lockstep_standard_groups STATIC ${PROJECT_BINARY_DIR}/generated/standard_groups.cpp)
+target_compile_definitions(lockstep_standard_groups INTERFACE LOCKSTEP_COMPILED_GROUPS)
+target_link_libraries(lockstep_standard_groups PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
+
 enable_testing()
 include(tests/suites.cmake)
 if(NOT LOCKSTEP_PORTABLE)

@@ -51,6 +51,7 @@ lockstep_write_bodies()
 lockstep_write_source(tls lockstep/tls_src.hpp)
 lockstep_write_source(sim sim/src.hpp)
 lockstep_write_source(cluster lockstep/embed/impl/standard_cluster.ipp)
+lockstep_write_source(groups lockstep/group_embed/impl/standard_groups.ipp)
 lockstep_write_source(folder lockstep/folder_embed/impl/standard_folder.ipp)
 lockstep_write_source(tls_cluster lockstep/embed/impl/standard_tls_cluster.ipp)
 lockstep_write_source(tls_folder lockstep/folder_embed/impl/standard_tls_folder.ipp)
@@ -60,6 +61,8 @@ lockstep_add_archive(lockstep_part_tls SOURCES tls LINKS lockstep_part_common lo
 lockstep_add_archive(lockstep_part_folder_bodies SOURCES folder_bodies LINKS lockstep_part_common)
 lockstep_add_archive(lockstep_part_cluster AS compiled_cluster SOURCES cluster
     DEFINES LOCKSTEP_COMPILED LINKS lockstep_part_common)
+lockstep_add_archive(lockstep_part_groups AS compiled_groups SOURCES groups
+    DEFINES LOCKSTEP_COMPILED_GROUPS LINKS lockstep_part_common)
 lockstep_add_archive(lockstep_part_folder AS compiled_folder SOURCES folder
     DEFINES LOCKSTEP_COMPILED LINKS lockstep_part_folder_bodies)
 lockstep_add_archive(lockstep_part_tls_cluster AS compiled_tls_cluster SOURCES tls_cluster

@@ -26,6 +26,9 @@
 
 namespace lockstep {
 
+template <class Policies>
+class group_host;
+
 /// One node. It owns its `Machine`, which must be `replicable`, and has threads of its own. The base class has the calls that start and stop the
 /// node and change the members, and the rules for threads and handlers.
 ///
@@ -39,6 +42,13 @@ public:
     /// Opens nothing yet. Throws std::system_error if the system cannot create a thread.
     cluster(executor_type executor, cluster_options options, report_handler reports = {})
         : node_handle(std::move(executor), factory_of(options), std::move(reports)), timeout_(options.timeout) {}
+
+    /// A member of `group`, which borrows the threads, the port and the log of `host`: see group_host.hpp. `Policies`
+    /// must be group_policies. Without `reports`, the host's handler gets the messages. Either object may outlive the other.
+    template <class HostPolicies>
+    cluster(group_host<HostPolicies>& host, group_id group, const cluster_options& options, report_handler reports = {})
+        : node_handle(host.get_executor(), host.template lend<Machine, Policies>(group, options, std::move(reports))),
+          timeout_(options.timeout) {}
 
     /// Applies the command once on every node. Completes with `(error_code, answer)` once the command is durable on a
     /// majority and applied here. After errc::outcome_unknown it may be applied; after any other error it never is.

@@ -148,9 +148,20 @@ wing wing_of(std::string_view path) {
         "base/",      "concepts/", "content/",    "storage/", "transport/",           "watch/",
         "os/",        "testing/",  "version.hpp", "fwd.hpp",  "default_policies.hpp", "default_tls_policies.hpp",
         "tls_src.hpp"};
-    static const names library = {"raft/",           "codec/",   "member/", "transfer/",   "snapshot/",
-                                  "machine/",        "cluster/", "embed/",  "cluster.hpp", "standard_policies.hpp",
-                                  "tls_policies.hpp"};
+    static const names library = {"raft/",
+                                  "codec/",
+                                  "member/",
+                                  "transfer/",
+                                  "snapshot/",
+                                  "machine/",
+                                  "cluster/",
+                                  "embed/",
+                                  "cluster.hpp",
+                                  "standard_policies.hpp",
+                                  "tls_policies.hpp",
+                                  "groups/",
+                                  "group_embed/",
+                                  "group_host.hpp"};
     constexpr std::string_view root = "include/lockstep/";
     if (!path.starts_with(root)) return wing::directory;
     path.remove_prefix(root.size());
@@ -181,7 +192,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
     static const names below_node =
         with(with(mirror, below_cluster), {"watch", "cluster", "folder_codec", "folder_transfer", "history", "spares",
                                            "folder_snapshot", "mirror", "rendezvous"});
-    static const names simulated = with(below_node, {"node", "testing", ""});
+    static const names simulated = with(below_node, {"node", "groups", "testing", ""});
     static const std::map<std::string, area_rule, std::less<>> table = {
         // The base.
         {"base", {{}, {"boost/intrusive", "boost/smart_ptr", "boost/system", "xxhash.h"}}},
@@ -202,6 +213,8 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
          {{"base", "concepts", "raft", "content", "codec", "storage", "member", "transfer", "snapshot"}, {"cereal/"}}},
         {"cluster", {below_cluster, {}}},
         {"embed", {with(below_cluster, {"cluster", "os"}), {"boost/asio"}, false}},
+        {"groups", {with(below_cluster, {"cluster"}), {}}},
+        {"group_embed", {with(below_cluster, {"cluster", "groups", "os", "embed"}), {}, false}},
         // The directory.
         {"folder", {{"base", "content"}, {}}},
         {"folder_codec", {{"base", "codec", "folder"}, {}}},
@@ -231,7 +244,10 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
          {with(simulated, {"sim", "os", "http"}),
           {"CLI/", "boost/asio", "boost/beast", "boost/json", "boost/locale"},
           false}},
-        {"", {with(simulated, {"os", "embed", "folder_embed", "http"}), {"boost/system", "boost/asio"}, false}},
+        {"",
+         {with(simulated, {"os", "embed", "group_embed", "folder_embed", "http"}),
+          {"boost/system", "boost/asio"},
+          false}},
     };
     return table;
 }

@@ -72,7 +72,7 @@ public:
           marks_(member_, kind, tuning.window_time_max, tuning.resend_after), time_(member_, rt, kind),
           digests_(member_, machine_, rt, tuning.withhold_time_max),
           commands_(member_, rt, origin_options_of(options_, tuning), kind.version),
-          reads_(member_, machine_, rt, options_.reads_max) {
+          reads_(member_, machine_, rt, options_.reads_max), notes_(rt, tuning.note_interval) {
         member_.watch([this] {
             events_.look();
             leadership_.look();
@@ -109,13 +109,21 @@ public:
     /// Ends all pending calls with halted or outcome_unknown, syncs the note of the applied entry, and commits a
     /// machine on disk. Blocking. Precondition: the node has stopped, and no background job of it runs.
     void abandon_calls() {
+        fail_calls();
+        sync_machine();
+    }
+    /// The part of abandon_calls() that does not block.
+    void fail_calls() {
         commands_.abandon();
         reads_.abandon();
         events_.abandon();
         leadership_.abandon();
         fail_snapshot_calls(errc::halted);
-        notes_.finish();
-        if constexpr (TakesStores) machine_.finish();
+    }
+    /// The rest of abandon_calls(), for any thread. It also destroys the machine.
+    void close_machine() {
+        sync_machine();
+        machine_.destroy_state();
     }
 
     // --- calls -------------------------------------------------------------------------------------------------------
@@ -379,6 +387,11 @@ private:
 
     // --- stopping ----------------------------------------------------------------------------------------------------
 
+    void sync_machine() {
+        notes_.finish();
+        if constexpr (TakesStores) machine_.finish();
+    }
+
     void hand_over_by(time_point deadline, unique_function<void()> done) {
         constexpr duration look_interval = std::chrono::milliseconds(5);
         const bool waits = !commands_.is_empty() && may_get_answers() && rt_.now() < deadline;
@@ -504,7 +517,7 @@ private:
     read_calls<member_type, machine_type, runtime_type> reads_;
     cluster_event_feed<machine_node, runtime_type> events_{*this, rt_};
     leadership_waits<member_type, machine_type> leadership_{member_, machine_};
-    applied_notes<runtime_type, file_system_type> notes_{rt_};
+    applied_notes<runtime_type, file_system_type> notes_;
     std::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket
     std::uint64_t last_ticket_ = 0;
     std::uint64_t saved_ = 0;   ///< snapshots whose predecessor was released for garbage collection

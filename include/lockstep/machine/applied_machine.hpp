@@ -194,6 +194,8 @@ public:
     void finish() {
         if (state_ && state_->has_unsaved()) (void)state_->commit(/*durable=*/true);
     }
+    /// Runs the machine's destructor in the calling thread. Only finish() may follow.
+    void destroy_state() noexcept { state_.reset(); }
 
     // -----------------------------------------------------------------------------------------------------------------
 

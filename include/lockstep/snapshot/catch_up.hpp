@@ -33,6 +33,18 @@ inline std::string unusable_snapshot_text(const std::string& name, const storage
     return error.code == errc::machine_failed ? name + " cannot be loaded: " + error.detail : std::string();
 }
 
+namespace detail {
+
+/// A runtime that many nodes share may let only some of them fetch a snapshot at a time. await_catch_up() runs its task
+/// in this node's turn. follow_catch_up() learns whether the node still needs that turn, and how many bytes it has got.
+template <class R>
+concept limits_catch_ups = requires(R& r, task fetch, bool is_under_way, std::uint64_t bytes_received) {
+    {r.await_catch_up(std::move(fetch))};
+    {r.follow_catch_up(is_under_way, bytes_received)};
+};
+
+}  // namespace detail
+
 /// `Member` is a lockstep::member, `State` a kept_snapshot and `Exchange` a content_exchange. snapshot_keeper describes
 /// `Snapshots`. Runs on the event loop.
 template <class Member, class State, runtime Runtime, class Exchange, class Snapshots>
@@ -60,7 +72,7 @@ public:
         drop();
         job_ = std::make_shared<job>();
         job_->wanted = wanted;
-        if (fetches_) return ask();
+        if (fetches_) return ask_in_turn();
         job_->snapshot = {.at = wanted.at, .manifest = {}, .configuration = wanted.configuration};
         keep();
     }
@@ -81,6 +93,8 @@ public:
     }
 
     void turn() {
+        if constexpr (detail::limits_catch_ups<Runtime>)
+            rt_.follow_catch_up(under_way(), member_.links().transport().counters().bulk_bytes_received);
         // Keep a job that is writing: dropping it would also drop the deferred request in `next`.
         if (!job_ || job_->storing || job_->keeping) return;
         if (state_.applied().index >= job_->wanted.at.index) return drop();
@@ -114,6 +128,11 @@ private:
         return [mine = std::weak_ptr<job>(job_), f = std::move(f)](auto&&... args) mutable {
             if (mine.lock()) f(std::forward<decltype(args)>(args)...);
         };
+    }
+
+    void ask_in_turn() {
+        if constexpr (detail::limits_catch_ups<Runtime>) rt_.await_catch_up(guarded([this] { ask(); }));
+        else ask();
     }
 
     void ask() {

@@ -57,6 +57,7 @@ public:
         if (!failed()) commit();
         if (failed() && !written_.final) discard_unsynced();
         reserve_ = nullptr;
+        buffer_ = byte_buffer();  // a process may have a thousand idle stores
         return std::exchange(written_, {});
     }
 

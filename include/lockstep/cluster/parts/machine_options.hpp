@@ -30,6 +30,8 @@ struct machine_tuning {
     // For a machine on disk.
     duration commit_interval = std::chrono::seconds(1);
     duration checkpoint_keep_time = std::chrono::seconds(60);  ///< after the last member has asked for it
+
+    duration note_interval = std::chrono::milliseconds(150);  ///< between two writes of the file `applied`
 };
 
 /// Not the group of a `replicated`, so that the two kinds of node never share a log.

@@ -10,7 +10,6 @@
 #include <lockstep/cluster/state/member_state.hpp>
 #include <lockstep/concepts/runtime.hpp>
 
-#include <chrono>
 #include <functional>
 #include <memory>
 #include <span>
@@ -51,7 +50,7 @@ public:
     /// Called on the machine's lane, before a caller sees the state at this position. Blocking.
     using shown_function = std::function<void(log_position)>;
 
-    explicit applied_notes(Runtime& rt) : rt_(rt) {}
+    applied_notes(Runtime& rt, duration write_interval) : rt_(rt), write_interval_(write_interval) {}
 
     /// `noted` comes from read_applied_notes().
     void open(std::shared_ptr<member_state<FileSystem>> state, log_position noted) {
@@ -91,11 +90,9 @@ public:
     }
 
 private:
-    static constexpr duration write_interval = std::chrono::milliseconds(150);
-
     void write_soon() {
         is_write_due_ = true;
-        rt_.schedule(rt_.now() + write_interval, alive_.guard([this] { write(); }));
+        rt_.schedule(rt_.now() + write_interval_, alive_.guard([this] { write(); }));
     }
     void write() {
         auto job = [state = state_, note = encode_applied_note(cluster_, applied_)] {
@@ -108,6 +105,7 @@ private:
     }
 
     Runtime& rt_;
+    duration write_interval_;
     std::shared_ptr<member_state<FileSystem>> state_;
     cluster_id cluster_;
     log_position at_start_;
