@@ -105,9 +105,7 @@ public:
     void attach(group_id group, detail::group_endpoint& member) { groups_.emplace(group, &member); }
     void detach(group_id group) { groups_.erase(group); }
 
-    bool reaches(node_id host) const {
-        return hosts_.contains(host) && transport_.is_connected(host, channel::control);
-    }
+    bool reaches(node_id host) const { return hosts_.contains(host) && hosts_.at(host).is_connected; }
     /// Precondition: not reaches(host).
     std::string why_unreached(node_id host) const {
         if (!is_running_) return "this host has stopped";
@@ -148,13 +146,17 @@ public:
     void flush(node_id host) {
         if (!reaches(host)) return;  // `connected` flushes again
         remote_host& to = hosts_.at(host);
-        for (const channel on : {channel::urgent, channel::control, channel::bulk})
-            if (fill_window(host, on, to.outlet_of(on)) == next_flush::by_timer) flush_later(host, to);
+        for (const channel on : {channel::urgent, channel::control, channel::bulk}) {
+            const obstacle met = fill_window(host, on, to.outlet_of(on));
+            if (met == obstacle::no_room) flush_later(host, to);
+            // `connected` may have reported a connection that only receives. For bulk, `drained` flushes again.
+            if (met == obstacle::no_connection && on == channel::control) to.is_connected = false;
+        }
     }
 
 private:
     using change = detail::host_link_change;
-    enum class next_flush : std::uint8_t { by_event, by_timer };
+    enum class obstacle : std::uint8_t { none, no_room, no_connection };
 
     struct outlet {
         detail::bundle_queue waiting;
@@ -164,6 +166,7 @@ private:
         std::array<outlet, 3> outlets;
         std::uint64_t run = 0;              ///< from its last hello; 0 if the transport carries none
         detail::bundle_stamp last_signals;  ///< of the newest bundle with signals that it has sent
+        bool is_connected = false;
         bool is_flush_posted = false;
         bool is_flush_scheduled = false;
 
@@ -218,12 +221,16 @@ private:
         if (!state) return;
         if (state->run != 0 && state->run != host.run) lose(host.node);
         state->run = host.run;
+        state->is_connected = true;
         tell_groups(host.node, change::found);
         flush_soon(host.node, *state);
     }
 
     void lose(node_id host) {
-        if (remote_host* const state = find(host)) state->outlets.fill(outlet());
+        if (remote_host* const state = find(host)) {
+            state->is_connected = false;
+            state->outlets.fill(outlet());
+        }
         tell_groups(host, change::lost);
     }
 
@@ -252,20 +259,20 @@ private:
         }));
     }
 
-    next_flush fill_window(node_id host, channel wanted, outlet& out) {
+    obstacle fill_window(node_id host, channel wanted, outlet& out) {
         while (!out.bundle.empty() || !out.waiting.empty()) {
             const channel on = carrier_of(host, wanted);
             const std::size_t queued = transport_.queued_bytes(host, on);
-            if (queued >= options_.window_bytes) return next_flush::by_timer;
+            if (queued >= options_.window_bytes) return obstacle::no_room;
             if (out.bundle.empty()) out.bundle = next_bundle(wanted, out.waiting);
             const bool is_taken = transport_.send(host, on, out.bundle);
-            const bool must_wait = !is_taken && (queued > 0 || !transport_.is_connected(host, on));
-            if (must_wait) return on == channel::bulk && queued == 0 ? next_flush::by_event : next_flush::by_timer;
+            if (!is_taken && queued > 0) return obstacle::no_room;
+            if (!is_taken && !transport_.is_connected(host, on)) return obstacle::no_connection;
             // An empty queue has refused the bundle, so it will never fit. It must not block the other groups.
             if (!is_taken) report("dropped frames for " + name_of(host) + ": they are too long for the transport");
             out.bundle = {};
         }
-        return next_flush::by_event;
+        return obstacle::none;
     }
 
     channel carrier_of(node_id host, channel wanted) const {
