@@ -65,7 +65,8 @@ public:
         return sum;
     }
 
-    /// Later appends are synchronous, direct writes, as far as the file system allows it. Precondition: start() has succeeded.
+    /// While later appends are small, they are synchronous, direct writes, as far as the file system allows it.
+    /// Precondition: start() has succeeded.
     void bypass_page_cache() {
         if (bypasses_cache_) return;
         bypasses_cache_ = true;
@@ -244,6 +245,8 @@ private:
     }
     storage_error write_synchronously(const std::string& name) {
         const byte_view blocks = blocks_.append(offset_, buffer_);
+        // Direct writes save a busy log nothing, and lengthen its slowest commits.
+        if (usual_write_bytes_ >= large_write_bytes) return write_and_sync(name);
         const std::uint64_t at = offset_ - offset_ % direct_write_alignment;
         if (!is_synced_ || blocks.empty() || at + blocks.size() > current().size) return write_and_sync(name);
         const result<> written = fs_.write_at(*synchronous_, at, blocks);
