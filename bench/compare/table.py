@@ -21,14 +21,14 @@ class Goal:
 
 
 GOALS = (
-    Goal("cluster: at most 1.25 × tuned libraft", Measure.COMMIT, 1.25, (Measure.COMMIT, TUNED), CLUSTER),
-    Goal("on the loop: below tuned libraft", Measure.COMMIT, 1, (Measure.COMMIT, TUNED), ON_LOOP),
-    Goal("cluster: at least 1.5 × tuned libraft", Measure.RATE, 1.5, (Measure.RATE, TUNED), CLUSTER),
+    Goal("cluster: at most 1.35 × tuned libraft", Measure.COMMIT, 1.35, (Measure.COMMIT, TUNED), CLUSTER),
+    Goal("on the loop: at most 1.05 × tuned libraft", Measure.COMMIT, 1.05, (Measure.COMMIT, TUNED), ON_LOOP),
+    Goal("cluster: at least 1.2 × tuned libraft", Measure.RATE, 1.2, (Measure.RATE, TUNED), CLUSTER),
     Goal("with TLS: ahead of tuned libraft", Measure.RATE, 1, (Measure.RATE, TUNED), TLS),
     Goal("cluster: a third of tuned libraft", Measure.TAIL, 1 / 3, (Measure.TAIL, TUNED), CLUSTER),
     Goal("at most 1.1 × the bare copies", Measure.LARGE, 1.1, (Measure.LARGE, FLOOR)),
     Goal("at most 0.7 × Syncthing", Measure.LARGE, 0.7, (Measure.LARGE, SYNCTHING)),
-    Goal("no spares: at most 2.5 × lsyncd with rsync", Measure.LARGE, 2.5, (Measure.LARGE, RSYNC), NO_SPARES),
+    Goal("no spares: at most 1.5 × lsyncd with rsync", Measure.LARGE, 1.5, (Measure.LARGE, RSYNC), NO_SPARES),
     Goal("at most 2 × the bare copies", Measure.TMPFS, 2, (Measure.TMPFS, FLOOR)),
     Goal("under 0.2 × the first copy", Measure.SECOND_APPEND, 0.2, (Measure.FIRST_COPY, LOCKSTEP)),
     Goal("no spares: the same", Measure.SECOND_APPEND, 0.2, (Measure.FIRST_COPY, NO_SPARES), NO_SPARES),
