@@ -28,7 +28,7 @@ void open_bulk(site& s) {
 
 TEST_CASE_METHOD(site, "a thousand groups share their bundles, and need no timers for open links or a dead host") {
     constexpr std::uint64_t groups = 1000;
-    const auto total = [this](auto of) {
+    const auto total = [](auto of) {
         std::size_t sum = 0;
         for (std::uint64_t group = 1; group <= groups; ++group) sum += of(group);
         return sum;
