@@ -15,6 +15,7 @@ target_link_libraries(lockstep_test_main
 set(libraries_of_cluster lockstep_standard_cluster)
 set(libraries_of_embed lockstep_real_node)
 set(libraries_of_explore lockstep_sim_compiled)
+set(libraries_of_groups lockstep_standard_groups lockstep_tls_compiled)
 set(libraries_of_manual lockstep_standard_cluster)
 set(libraries_of_mirror lockstep_sim_compiled)
 set(libraries_of_node lockstep_real_node lockstep_standard_cluster)
@@ -33,7 +34,7 @@ set(thorough_tests program_embed)
 # The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.
 set(address_tests codec history http machine os storage transport watch)
 # The thread sanitizer also finds uses of freed memory in the real node.
-set(threads_tests cluster node os)
+set(threads_tests cluster groups node os)
 
 # The tests of real nodes mostly wait, so they start first.
 set(properties_of_program COST 1900)

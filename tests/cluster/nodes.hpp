@@ -99,8 +99,8 @@ std::vector<std::string> lines_of(cluster<Machine>& node) {
 }
 
 /// Cuts the whole log of `node`, so that the stopped member `absent` needs a snapshot if `node` ever leads it.
-template <class Machine>
-void leave_behind(cluster<Machine>& node, node_id absent) {
+template <class Machine, class Policies>
+void leave_behind(cluster<Machine, Policies>& node, node_id absent) {
     const auto is_gone = [absent](const cluster_status& s) {
         return std::ranges::none_of(s.members, [&](const member_info& m) { return m.id == absent && m.reachable; });
     };

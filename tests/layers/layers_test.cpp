@@ -63,13 +63,14 @@ TEST_CASE("the Raft library includes nothing of the directory, and the base noth
     CHECK(check_wing("include/lockstep/storage/a.hpp", "#include <lockstep/raft/core.hpp>").size() == 1);
 }
 
-TEST_CASE("a program with only a cluster reads no header of the directory", "[layers]") {
+TEST_CASE("a program with only a cluster reads no header of the directory or of groups", "[layers]") {
     std::size_t headers = 0;
     for (const std::string& file : parse_dependencies(read(dependency_dir / "only_raft.d"))) {
         const auto at = file.rfind("include/lockstep/");
         if (at == file.npos) continue;
         INFO(file);
         CHECK(wing_of(file.substr(at)) != wing::directory);
+        CHECK(file.find("group", at) == file.npos);
         ++headers;
     }
     CHECK(headers > 100);

@@ -1,0 +1,34 @@
+// Hosts with tls_policies talk only to the keys that they list.
+#include <lockstep/tls_policies.hpp>
+
+#include <tests/groups/hosts.hpp>
+
+using namespace groups_test;
+
+TEST_CASE("hosts with keys link once each lists the key of the other", "[groups]") {
+    hosts<tls_policies> net(2);
+    net.start_hosts();
+    CHECK(net.reports_soon("host 2 is listed without a key"));
+    net.start(1, 1);
+    net.start(2, 1);
+    const auto times_out = [&] {
+        return error_of(net.at(1, 1).async_apply("early", within{2s}, use_future)) != error_code();
+    };
+    CHECK(times_out());
+
+    for (peer_address& listed : net.all) listed.key = get(net.host(listed.node.value).async_key(use_future));
+    std::vector<peer_address> mistyped = net.all;
+    mistyped[1].key.bytes[0] ^= 1U;
+    get(net.host(1).async_set_hosts(mistyped, use_future));
+    get(net.host(2).async_set_hosts(net.all, use_future));
+    CHECK(times_out());
+
+    get(net.host(1).async_set_hosts(net.all, use_future));
+    add_line(net.at(1, 1), "secret");
+
+    net.destroy_host(2);
+    const group_host_options in_clear{.id = node_id(2), .directory = net.directory(2)};
+    check_refusal(std::make_unique<group_host<>>(net.pool.get_executor(), in_clear), errc::unsupported, "tls_policies");
+    CHECK(get(net.start_host(2).async_key(use_future)) == net.all[1].key);
+    CHECK(read_all(net.start(2, 1)) == lines{"secret"});
+}
