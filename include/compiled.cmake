@@ -54,6 +54,7 @@ lockstep_write_source(cluster lockstep/embed/impl/standard_cluster.ipp)
 lockstep_write_source(groups lockstep/group_embed/impl/standard_groups.ipp)
 lockstep_write_source(folder lockstep/folder_embed/impl/standard_folder.ipp)
 lockstep_write_source(tls_cluster lockstep/embed/impl/standard_tls_cluster.ipp)
+lockstep_write_source(tls_host lockstep/group_embed/impl/standard_tls_host.ipp)
 lockstep_write_source(tls_folder lockstep/folder_embed/impl/standard_tls_folder.ipp)
 
 lockstep_add_archive(lockstep_part_common SOURCES common)
@@ -68,6 +69,8 @@ lockstep_add_archive(lockstep_part_folder AS compiled_folder SOURCES folder
 lockstep_add_archive(lockstep_part_tls_cluster AS compiled_tls_cluster SOURCES tls_cluster
     DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_CLUSTER
     LINKS lockstep_part_tls)
+lockstep_add_archive(lockstep_part_tls_groups AS compiled_tls_groups SOURCES tls_host
+    DEFINES LOCKSTEP_COMPILED_TLS_HOST LINKS lockstep_part_groups lockstep_part_tls)
 lockstep_add_archive(lockstep_part_tls_folder AS compiled_tls_folder SOURCES tls_folder
     DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_FOLDER
     LINKS lockstep_part_tls lockstep_part_folder_bodies)

@@ -41,7 +41,10 @@ if(LOCKSTEP_INSTALL)
         -DCMAKE_PREFIX_PATH=${consumer_prefix} -DMANUAL=${manual_dir})
     add_consumer_test(thorough parts ${CMAKE_CURRENT_SOURCE_DIR}/parts "${CMAKE_CTEST_COMMAND};--output-on-failure"
         -DCMAKE_PREFIX_PATH=${consumer_prefix})
-    set_tests_properties(consumer_package consumer_compiled consumer_parts PROPERTIES FIXTURES_REQUIRED installed_lockstep)
+    add_consumer_test(thorough groups ${CMAKE_CURRENT_SOURCE_DIR}/groups "${CMAKE_CTEST_COMMAND};--output-on-failure"
+        -DCMAKE_PREFIX_PATH=${consumer_prefix} -DMANUAL=${manual_dir})
+    set_tests_properties(consumer_package consumer_compiled consumer_parts consumer_groups
+        PROPERTIES FIXTURES_REQUIRED installed_lockstep)
 endif()
 
 # The packages of docs/installing.md.

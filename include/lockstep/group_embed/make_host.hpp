@@ -136,5 +136,8 @@ made_node make_host(asio_runtime& rt, report_handler reports, const group_host_o
 #ifdef LOCKSTEP_COMPILED_GROUPS
 extern template made_node make_host<standard_policies>(asio_runtime&, report_handler, const group_host_options&);
 #endif
+#ifdef LOCKSTEP_COMPILED_TLS_HOST
+extern template made_node make_host<tls_policies>(asio_runtime&, report_handler, const group_host_options&);
+#endif
 
 }  // namespace lockstep::embed
