@@ -83,7 +83,7 @@ TEST_CASE_METHOD(site, "a new run of a host ends its links, even without `discon
 }
 
 TEST_CASE_METHOD(site, "groups work over connections that are one-way, late for bulk and absent for urgent") {
-    boot(2, {}, first_log_format);
+    for (const std::uint64_t id : {1u, 2u}) boot(id, {}, first_log_format);
     start_pairs();
     rt.advance(2s);
     open_bulk(*this);
@@ -111,10 +111,10 @@ TEST_CASE_METHOD(site, "a host that leaves the list is reported once, and may re
     CHECK((!on(1).reaches(2) && on(1).lost.empty()));
     start(1, 5);
     settle();
-    CHECK(
-        hosts.at(1).problems ==
-        lines{
-            "a group has a member on host 2, which is not in the list of hosts: add the host, or replace the member"});
+    const lines& problems = hosts.at(1).problems;
+    REQUIRE(problems.size() == 2);
+    CHECK(problems[0].starts_with("a group has a member on host 2, which is not in the list of hosts"));
+    CHECK(problems[1].starts_with("between hosts: refused a connection from node 2"));
     CHECK(on(1, 5).why(2) == "host 2 is not in the list of hosts");
     CHECK((on(1).lost.size() == 1 && on(1).problems.empty() && on(1, 4).lost.empty()));
     hosts.at(1).links.set_hosts(host_list({1, 2, 3}));

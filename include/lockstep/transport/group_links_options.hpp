@@ -8,7 +8,7 @@
 namespace lockstep {
 
 struct group_links_options {
-    /// Bounds of the back-off between greetings that get no welcome. The back-off doubles with each greeting. The actual
+    /// Bounds of the back-off between greetings that get no welcome. The back-off doubles with each greeting. The
     /// delay is random, between 50% and 100% of the back-off. A member or host that starts is greeted at once.
     duration back_off_min = std::chrono::milliseconds(100);
     duration back_off_max = std::chrono::seconds(5);

@@ -17,7 +17,8 @@
 
 namespace lockstep {
 
-/// Models `transport`, `measures_links` and `changes_peers` (docs/concepts/transport.md). Addresses come from on_host().
+/// Models `transport`, `measures_links` and `changes_peers` (docs/concepts/transport.md).
+/// Addresses come from on_host().
 ///
 /// `GroupRuntime` is a `runtime` that also has group(), links() for the host's group_links, and contain(f). Every
 /// callback runs inside contain(), so that an exception harms no other group.
