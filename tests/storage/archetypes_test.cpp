@@ -4,6 +4,7 @@
 #include <lockstep/storage/durable_file.hpp>
 #include <lockstep/storage/journal.hpp>
 #include <lockstep/storage/memory_log.hpp>
+#include <lockstep/storage/shared_log.hpp>
 #include <lockstep/storage/wal.hpp>
 #include <lockstep/testing/archetypes/file_system.hpp>
 #include <lockstep/testing/archetypes/log_storage.hpp>
@@ -56,6 +57,14 @@ static_assert(!file_system<no_exchange> && !file_system<plain_answer>);
     (void)journal.rewrite({});
     (void)storage::read_file(fs, dir, "name");
     (void)storage::replace_file_durably(fs, dir, "name", {});
+}
+
+[[maybe_unused]] void shares(runtime_archetype& rt, testing::log_storage_archetype& inner) {
+    storage::shared_log log(rt, inner);
+    log.open({}, {});
+    log.append({}, {}, {});
+    log.read({});
+    log.close();
 }
 
 }  // namespace

@@ -52,7 +52,8 @@ public:
         group_index& group = index_.find_or_add(found.newest.group);
         group.set_head(found.newest);
         std::ranges::reverse(current);
-        for (const found_run& run : current) group.add_entries({run.first, run.term}, {{run.slot, run.bytes}, run.last()});
+        for (const found_run& run : current)
+            group.add_entries({run.first, run.term}, {{run.slot, run.bytes}, run.last()});
         return {};
     }
 
