@@ -13,6 +13,12 @@ add_to_suites(thorough example_follow_folder NEEDS lockstep-follow-folder)
 add_executable(lockstep-kv kv/main.cpp)
 target_link_libraries(lockstep-kv PRIVATE lockstep_standard_cluster lockstep_warnings lockstep_quickest_build)
 
+add_executable(lockstep-sharded-kv sharded_kv/main.cpp)
+target_link_libraries(lockstep-sharded-kv PRIVATE lockstep_standard_groups lockstep_warnings lockstep_quickest_build)
+add_test(NAME example_sharded_kv COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sharded_kv/demo.sh $<TARGET_FILE:lockstep-sharded-kv>)
+set_tests_properties(example_sharded_kv PROPERTIES TIMEOUT 600 LABELS groups)
+add_to_suites(long example_sharded_kv NEEDS lockstep-sharded-kv)
+
 add_subdirectory(policies)
 add_subdirectory(sqlite)
 
