@@ -71,6 +71,20 @@ foreach(shape readers witness)
     add_to_suites(thorough bench_${shape} NEEDS lockstep_main)
 endforeach()
 
+# Measures many groups on three hosts: python3 bench/groups.
+file(CONFIGURE OUTPUT standard_groups.cpp CONTENT "#include <lockstep/group_embed/impl/standard_groups.ipp>\n" @ONLY)
+add_library(bench_standard_groups STATIC standard_groups.cpp)
+target_compile_definitions(bench_standard_groups INTERFACE LOCKSTEP_COMPILED_GROUPS)
+target_link_libraries(bench_standard_groups PUBLIC lockstep_compiled PRIVATE lockstep_warnings)
+add_executable(bench_groups groups/host.cpp groups/syncs.cpp)
+set_target_properties(bench_groups PROPERTIES OUTPUT_NAME groups_host)
+target_link_libraries(bench_groups PRIVATE bench_standard_groups bench_standard_cluster lockstep_warnings)
+add_dependencies(benchmarks bench_groups)
+add_test(NAME bench_groups COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/groups --program $<TARGET_FILE:bench_groups>
+    --turns 2 --seconds 0.3 --some 4 --many 12)
+set_tests_properties(bench_groups PROPERTIES TIMEOUT 900 LABELS "bench;groups")
+add_to_suites(thorough bench_groups NEEDS bench_groups)
+
 # The comparison with peers is a Python program: python3 bench/compare.
 set(compare_test python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/compare/smoke_test.py $<TARGET_FILE:lockstep_main>
     ${CMAKE_CURRENT_BINARY_DIR})
