@@ -101,6 +101,7 @@ endif()
 set(manual_dir ${PROJECT_BINARY_DIR}/generated/manual)   # the code blocks of the manual, as files
 add_subdirectory(consumer)
 add_subdirectory(failpoints)
+add_subdirectory(groups/trial)
 add_subdirectory(layers)
 add_subdirectory(manual)
 add_subdirectory(policies)

@@ -14,5 +14,6 @@ check() {
 # mypy takes one __main__.py at a time.
 check bench/compare/*.py examples/packaging/conan/*.py sim/mutants/*.py
 check bench/database/*.py tests/sqlite/*.py
+check bench/groups/*.py tests/groups/trial/*.py
 check tests/program/nodes.py tests/program/container/*.py
 MYPYPATH=tests/program:tests/program/web check tests/sim/play/*.py
