@@ -28,7 +28,7 @@ set(libraries_of_sim lockstep_sim_program)
 # real nodes run the code of member, mirror, snapshot and transfer.
 set(long_tests embed explore manual member mirror policies sim snapshot transfer traps
     content_chunker codec_tree_snapshot raft_cluster raft_changing_cluster
-    program_rendezvous
+    cluster_preferred_leader program_rendezvous
     program_file_systems program_full_disk program_hosts program_mounts program_publish program_restored_state program_subvolumes)
 set(thorough_tests program_embed)
 # The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.

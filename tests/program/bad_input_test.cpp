@@ -73,6 +73,8 @@ TEST_CASE("invalid values are refused, and the error names the option and the va
          {"2", "=127.0.0.1:1", "x=127.0.0.1:1", "0=127.0.0.1:1", "1=127.0.0.1:1", "99999999999999999999=127.0.0.1:1"})
         check_refused(run(s, run_with(dir, "--peer", bad)), {"--peer", bad});
     for (const char* bad : {"0", "-1", "one", "1.5"}) check_refused(run(s, run_with(dir, "--id", bad)), {"--id"});
+    for (const char* bad : {"0", "-1", "node2", "2,3", ""})
+        check_refused(run(s, run_with(dir, "--preferred-leader", bad)), {"--preferred-leader", bad});
     for (const char* bad : {"", "node.example:80", "*.example"})
         check_refused(run(s, run_with(dir, "--admin-host", bad)), {"--admin-host", bad});
     check_refused(run(s, run_with(dir, "--watcher", "eyes")), {"--watcher", "eyes", "inotify"});

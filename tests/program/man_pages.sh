@@ -71,6 +71,7 @@ has lockstep-sim-explore .TP "--witness Excludes: --change" "the last node is a 
 completes barrier lockstep bar
 completes promote lockstep -C run member pro
 completes --force lockstep member remove 3 --f
+completes --preferred-leader lockstep run --pref
 completes "" lockstep run --election-timeout --l
 completes "play all demo consensus machine rendezvous explore view check-history" lockstep-sim ''
 completes "" lockstep-sim --replay --s

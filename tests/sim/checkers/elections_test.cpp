@@ -4,6 +4,7 @@
 #include <sim/checkers/election_safety.hpp>
 #include <sim/checkers/election_timer.hpp>
 #include <sim/checkers/leader_completeness.hpp>
+#include <sim/checkers/leaders_settle.hpp>
 #include <sim/checkers/pre_vote.hpp>
 #include <sim/checkers/quorum_contact.hpp>
 #include <sim/checkers/steady_leader.hpp>
@@ -371,4 +372,31 @@ TEST_CASE("on slow links a new term is detected once all have followed one leade
     CHECK(b.verdict() == expected);
     if (expected.empty()) return;
     CHECK(b.failed_checker() == "steady_leader");
+}
+
+TEST_CASE("a preferred voter that never takes over is detected") {
+    consensus_bench<leaders_settle> b([](node_id) { return time_point{}; });
+    b.checker.await_leader(n2, [] { return true; });
+    CHECK(b.verdict().empty());
+    b.checker.await_leader(n2, [] { return false; });
+    CHECK(b.verdict() == "node 2 is preferred and can lead, but does not take over");
+    CHECK(b.failed_checker() == "leaders_settle");
+}
+
+TEST_CASE("hand-overs between rivals that do not become rarer are detected") {
+    time_point now;
+    consensus_bench<leaders_settle> b([&now](node_id) { return now; });
+    const auto hand_over = [&](duration at, std::uint64_t t) {
+        b.w.after(at, trace_kind::world, nullptr, 0, [&b, &now, t] {
+            now = b.w.now();
+            b.say(n1, n2, t, raft::timeout_now{});
+        });
+    };
+    const bool doubles = GENERATE(true, false);
+    hand_over(1s, 1);
+    hand_over(2s, 1);
+    hand_over(11s, 3);
+    hand_over(doubles ? 31s : 30s, 5);
+    b.checker.watch_rivals();
+    CHECK(b.verdict() == (doubles ? "" : "node 1 hands over again within 20 s in term 5"));
 }
