@@ -178,7 +178,7 @@ TEST_CASE("drawn runs vary every tunable, up to production sizes") {
         if (t.machine_on_disk) varied.emplace("machine-on-disk");
         if (t.runtime.lends_loop) varied.emplace("on-loop");
     }
-    for (std::uint64_t seed = 0; seed < 100; ++seed) {
+    for (std::uint64_t seed = 0; seed < 300; ++seed) {
         const tunables t = draw_any(seed).tuned;
         if (t.lock_work != first.lock_work) varied.emplace("lock-work");
         if (t.lock_start != first.lock_start) varied.emplace("lock-start");
