@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/cluster/machine_node.hpp>
+#include <lockstep/groups/group_directory.hpp>
 #include <lockstep/groups/group_runtime.hpp>
 #include <lockstep/groups/host_directory.hpp>
 #include <lockstep/storage/group_log.hpp>
@@ -77,7 +78,8 @@ public:
     group_node(host_type& host, group_id group, const cluster_options& options, const machine_kind& kind,
                typename P::file_system& fs, typename P::observer& observer, const machine_tuning& tuning)
         : host_(host), fs_(fs), observer_(observer), rt_(host, group, [this](const std::string& what) { threw(what); }),
-          node_(placed_on(host.options, group, options), kind, rt_, fs, streams_, observer, tuning) {}
+          node_(placed_on(host.options, group, options), kind, rt_, fs, streams_, observer, tuning),
+          may_be_new_(!founding_rules_of(options, {}).is_forbidden) {}
     group_node(const group_node&) = delete;
     group_node& operator=(const group_node&) = delete;
     ~group_node() { stop(); }
@@ -119,18 +121,14 @@ private:
         if (host_.system.free_descriptors() < needed)
             return end_start({errc::too_many_open_files,
                               "too few file descriptors are left for another group: raise the limit (ulimit -n)"});
-        if (!host_.log.holds(rt_.group())) return start_node();
-        // A new identity must not adopt the votes and entries of a former member.
-        const std::string path = group_path(host_.options.directory, rt_.group());
-        auto lacks_identity = [&fs = fs_, path] {
-            auto state = fs.open_directory(path);
-            return (state ? fs.status_at(*state, identity_file_name).error() : state.error()) == errc::not_found;
+        const bool is_logged = host_.log.holds(rt_.group());
+        if (!is_logged) host_.log.set_stamp(rt_.group(), rt_.random());
+        auto job = [&fs = fs_, path = group_path(host_.options.directory, rt_.group()),
+                    stamp = host_.log.stamp_of(rt_.group()), is_logged, may_be_new = may_be_new_] {
+            return is_logged ? check_stamp(fs, path, stamp) : write_stamp(fs, path, stamp, may_be_new);
         };
-        offload(rt_, lane::files, std::move(lacks_identity), [this, path](bool is_lost) {
-            if (!is_lost) return start_node();
-            end_start({errc::corrupt, path + " is lost, but the host's log holds the group. Put it back, or call "
-                                             "async_erase() and replace this member"});
-        });
+        offload(rt_, lane::files, std::move(job),
+                [this](start_result why) { why.code ? end_start(std::move(why)) : start_node(); });
     }
 
     void start_node() {
@@ -153,6 +151,7 @@ private:
     typename P::runtime rt_;
     typename P::byte_streams streams_;
     machine_node<P, TakesStores> node_;
+    const bool may_be_new_;
     unique_function<void(start_result)> started_;
     bool has_thrown_ = false;
     lifetime alive_;

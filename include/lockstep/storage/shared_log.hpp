@@ -58,10 +58,15 @@ public:
     }
     bool holds(group_id group) const { return heads_.contains(group); }
 
+    /// Chooses a number that is stored from the group's first write until its erasure. Precondition: not holds(group).
+    void set_stamp(group_id group, std::uint64_t stamp) { unwritten_[group].stamp = stamp; }
+    std::uint64_t stamp_of(group_id group) const { return head_of(group).stamp; }
+
     /// Makes the log of the group blank. Precondition: the group has no open group_log.
     void erase(group_id group, handler durable) {
         if (refusal_.code) return refuse(std::move(durable));
         heads_.erase(group);
+        unwritten_.erase(group);
         enqueue({detail::encode_group_record(detail::group_record_kind::erasure, group, {}), std::move(durable)});
     }
 
@@ -116,7 +121,7 @@ public:
 
     void reset(group_id group, log_position at, lockstep::term term, node_id voted_for, handler done) {
         if (refusal_.code) return refuse(std::move(done));
-        write(group, {term, voted_for, at, at.index}, {}, std::move(done));
+        write(group, {term, voted_for, at, at.index, stamp_of(group)}, {}, std::move(done));
     }
 
     void drop_prefix(group_id group, log_position to) {
@@ -165,13 +170,14 @@ private:
     }
 
     detail::group_head head_of(group_id group) const {
-        const auto found = heads_.find(group);
-        return found != heads_.end() ? found->second : detail::group_head{};
+        if (const auto found = heads_.find(group); found != heads_.end()) return found->second;
+        return unwritten_.contains(group) ? unwritten_.at(group) : detail::group_head{};
     }
 
     void write(group_id group, const detail::group_head& head, std::span<const log_record> entries, handler done) {
         enqueue({detail::encode_group_record(detail::group_record_kind::write, group, head, entries), std::move(done)});
         heads_[group] = head;
+        unwritten_.erase(group);
     }
 
     void enqueue(write_call call) {
@@ -279,8 +285,9 @@ private:
     detail::shared_log_reader<Runtime, Log> reader_{rt_, log_, index_, options_};
     handler opened_;
     handler failed_;
-    storage_error refusal_{errc::halted, {}};       ///< why calls fail; no error while the log works
-    std::map<group_id, detail::group_head> heads_;  ///< unlike the index, these include unanswered writes
+    storage_error refusal_{errc::halted, {}};           ///< why calls fail; no error while the log works
+    std::map<group_id, detail::group_head> heads_;      ///< unlike the index, these include unanswered writes
+    std::map<group_id, detail::group_head> unwritten_;  ///< groups that have only a stamp
     std::deque<write_call> waiting_;
     std::vector<log_record> batch_;  ///< the records that the inner log is writing
     std::vector<handler> writing_;   ///< the handlers of that batch

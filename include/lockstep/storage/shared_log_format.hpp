@@ -14,7 +14,7 @@ namespace lockstep::storage::detail {
 /// The term of the inner log and of all its records: "LSGROUPS". No election reaches it.
 inline constexpr term shared_log_term{0x5350'554f'5247'534c};
 inline constexpr std::uint8_t shared_log_version = 1;
-inline constexpr std::size_t group_record_header_bytes = 62;
+inline constexpr std::size_t group_record_header_bytes = 70;
 inline constexpr std::size_t group_entry_header_bytes = 13;
 inline constexpr std::uint64_t group_record_bytes_max = std::numeric_limits<std::uint32_t>::max();
 /// The most entries that a group can have after its base.
@@ -43,6 +43,7 @@ struct group_head {
     node_id voted_for;
     log_position base;
     log_index last;
+    std::uint64_t stamp = 0;  ///< see shared_log::set_stamp()
 };
 
 enum class group_record_kind : std::uint8_t { write, erasure };
@@ -92,7 +93,7 @@ inline byte_buffer encode_group_record(group_record_kind kind, group_id group, c
     bytes.reserve(size);
     append_bytes(bytes, bytes_le(shared_log_version, static_cast<std::uint8_t>(kind), no_serial_yet, group.value,
                                  head.term.value, head.voted_for.value, head.base.index.value, head.base.term.value,
-                                 head.last.value, static_cast<std::uint32_t>(entries.size())));
+                                 head.last.value, head.stamp, static_cast<std::uint32_t>(entries.size())));
     for (const log_record& entry : entries) {
         append_bytes(bytes, bytes_le(entry.term.value, entry.kind, static_cast<std::uint32_t>(entry.data.size())));
         append_bytes(bytes, entry.data.view());
@@ -119,7 +120,7 @@ inline result<group_record> decode_group_record(const log_record& stored) {
     record.kind = group_record_kind{in.number<std::uint8_t>()};
     record.serial = log_slot(number());
     record.group = group_id(number());
-    head = {term(number()), node_id(number()), {log_index(number()), term(number())}, log_index(number())};
+    head = {term(number()), node_id(number()), {log_index(number()), term(number())}, log_index(number()), number()};
     record.count = in.number<std::uint32_t>();
     record.entries = in.bytes(in.left());
 
