@@ -55,7 +55,10 @@ public:
     }
     hosts(const hosts&) = delete;
     hosts& operator=(const hosts&) = delete;
-    ~hosts() { apply_gate.open(); }
+    ~hosts() {
+        apply_gate.open();
+        save_gate.open();
+    }
 
     std::string directory(std::uint64_t id) const { return place_.path() + "/" + std::to_string(id); }
     group_host_options host_options(std::uint64_t id) const {

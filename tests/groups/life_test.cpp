@@ -39,6 +39,7 @@ TEST_CASE("a member moves to another host and back", "[groups]") {
         net.start(to, 1, o);
         get(net.at(1, 1).async_replace_member(old, {newcomer, on_host(node_id(to))}, use_future));
         CHECK(error_of(net.at(from, 1).async_stopped(use_future)) == errc::removed);
+        CHECK(net.at(from, 1).failure().find("async_erase") != std::string::npos);
         get(net.host(from).async_erase(group_id(1), use_future));
         CHECK(read_all(net.at(to, 1)) == lines{"moved"});
     };
@@ -65,6 +66,8 @@ TEST_CASE("groups that need a snapshot get it one after the other", "[groups]") 
     for (std::uint64_t id = 1; id <= 4; ++id) {
         CHECK(read_all(net.at(3, id)) == lines{"missed"});
         CHECK(get(net.at(3, id).async_status(use_future)).installs == 1);
+        net.destroy(3, id);
+        CHECK(read_all(net.start(3, id)) == lines{"missed"});
     }
 }
 
@@ -83,6 +86,12 @@ TEST_CASE("an erased group begins empty, and its neighbour is untouched", "[grou
         get(net.host(1).async_erase(group_id(1), use_future));
     }
     SECTION("by the start after an interrupted erasure") { fs::rename(groups / "1", groups / "erased-1"); }
+    SECTION("after it got the directory of another group") {
+        fs::remove_all(groups / "1");
+        fs::copy(groups / "2", groups / "1", fs::copy_options::recursive);
+        check_refusal(net.make(1, 1), errc::corrupt, "does not belong to the group");
+        get(net.host(1).async_erase(group_id(1), use_future));
+    }
     SECTION("after its directory was lost") {
         fs::remove_all(groups / "1");
         check_refusal(net.make(1, 1), errc::corrupt, "async_erase");

@@ -86,3 +86,36 @@ TEST_CASE("a group may be destroyed on the thread of its host", "[groups]") {
     get(net.start(1, 1).async_wait_status(destroy, use_future));
     CHECK(!error_of(std::move(ended)));
 }
+
+TEST_CASE("a group may be destroyed by its own read", "[groups]") {
+    hosts net(1);
+    net.start_hosts();
+    std::unique_ptr<group> doomed = started(net.make(1, 1));
+    auto ended = doomed->async_stopped(use_future);
+    apply_gate.close();
+    const auto destroy = [&](const diary<>&) {
+        apply_gate.pass();
+        doomed.reset();
+    };
+    doomed->async_read(destroy, [](error_code) {});
+    apply_gate.open();
+    CHECK(!error_of(std::move(ended)));
+}
+
+TEST_CASE("a group stops while its snapshot waits for a thread", "[groups]") {
+    hosts net(1);
+    group_host_options one_thread = net.host_options(1);
+    one_thread.snapshot_threads = 1;
+    net.start_host(one_thread);
+    net.found(2);
+    for (const std::uint64_t id : {1U, 2U}) add_line(net.at(1, id), "saved");
+    save_gate.close();
+    auto slow = net.at(1, 1).async_snapshot(use_future);
+    save_gate.await_visitors(1);
+    auto waiting = net.at(1, 2).async_snapshot(use_future);
+    CHECK(waiting.wait_for(500ms) == std::future_status::timeout);
+    get(net.at(1, 2).async_stop(use_future));
+    CHECK(error_of(std::move(waiting)) == errc::halted);
+    save_gate.open();
+    get(std::move(slow));
+}

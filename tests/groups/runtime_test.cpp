@@ -26,7 +26,7 @@ struct two_groups {
     standard_policies::file_system fs;
     asio_streams streams{loop};
     handler_observer observer;
-    lockstep::detail::host_workers workers{loop, 1};
+    lockstep::detail::host_workers workers{loop, {.machine_threads = 1}};
     lockstep::detail::host_node<standard_policies> host{{.catch_ups_max = 1}, loop, fs, streams, workers, observer};
     std::string thrown;
     runtime_type first{host.parts(), group_id(1), [this](const std::string& what) { thrown += what; }};

@@ -5,6 +5,7 @@
 
 #include <lockstep/embed/threaded_host.hpp>
 #include <lockstep/group_embed/hosted_groups.hpp>
+#include <lockstep/os/worker_pool.hpp>
 
 #include <exception>
 #include <future>
@@ -32,7 +33,9 @@ public:
 
     void close() override {
         post([this] { end(); });
-        if (!lender_->runs_in_this_thread()) has_finished_.wait();
+        // A read may drop the last reference to the handle, and the end waits for that read.
+        if (!lender_->runs_in_this_thread() && !lockstep::detail::worker_pool::runs_in_this_thread())
+            has_finished_.wait();
     }
     asio_runtime& loop() override { return lender_->loop(); }
 

@@ -30,7 +30,7 @@ inline std::string check_group(const group_host_options& host, group_id group, c
     const auto unset = [](const std::string& name, const std::string& value) {
         return value.empty() ? std::string() : name + ": must be empty for a group";
     };
-    if (o.id == no_node) return "id: must not be 0";
+    if (o.id == no_node) return "id: must not be 0. async_groups() gives 0 if the directory of a group is lost";
     if (o.founding_wait != duration::zero()) return "founding_wait: must be 0 for a group; begin with group_options()";
     return first_of({unset("directory", o.directory), unset("listen", o.listen), unset("advertise", o.advertise),
                      unset("join", o.join), check_places("founders", o.founders, o.id, host.id),
@@ -38,11 +38,20 @@ inline std::string check_group(const group_host_options& host, group_id group, c
                      check_options(lockstep::detail::placed_on(host, group, o), {.has_host_ports = false})});
 }
 
+/// A node advises a new state directory, but a group also has a part of the host's log.
+inline std::string with_group_advice(std::string text, report_kind kind) {
+    if (kind == report_kind::needs_new_state || text.ends_with(lost_state_advice))
+        text += ". For a group, async_erase() does that";
+    return text;
+}
+
 template <class P, bool TakesStores>
 struct group_parts {
     group_parts(lent_parts& host, group_id id, report_handler reports, const cluster_options& options,
                 const machine_kind& kind)
-        : observer{std::move(reports)},
+        : observer{[to = std::move(reports)](const report& r) {
+              to({r.severity, with_group_advice(r.text, r.kind), r.kind});
+          }},
           group(host, id, options, kind, fs, observer, lockstep::detail::group_tuning(options)) {}
 
     typename P::file_system fs;
@@ -57,8 +66,10 @@ public:
     using real_cluster<Parts, hosted_group>::real_cluster;
 
     void start(unique_function<void(error_code, std::string)> started) override {
-        this->parts().group.start(
-            [this, tell = std::move(started)](const start_result& r) { this->end_start(r, tell); });
+        this->parts().group.start([this, tell = std::move(started)](start_result r) {
+            r.text = with_group_advice(r.text, r.kind);
+            this->end_start(r, tell);
+        });
     }
     void stop() override { this->parts().group.stop(); }
     void end(task ended) override { this->parts().group.end(std::move(ended)); }

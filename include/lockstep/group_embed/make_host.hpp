@@ -10,7 +10,6 @@
 #include <chrono>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,11 +24,13 @@ inline std::string check_options(const group_host_options& o, policy_traits trai
         return "listen: must not be empty, unless the host runs alone";
     if (!traits.has_keys && std::ranges::any_of(o.hosts, [](const peer_address& h) { return !h.key.empty(); }))
         return "hosts: a key needs tls_policies";
-    if (o.machine_threads > group_host_options::machine_threads_max)
-        return "machine_threads: must not be more than " + std::to_string(group_host_options::machine_threads_max);
+    const std::string too_many = ": must not be more than " + std::to_string(group_host_options::threads_max);
+    if (o.machine_threads > group_host_options::threads_max) return "machine_threads" + too_many;
+    if (o.snapshot_threads > group_host_options::threads_max) return "snapshot_threads" + too_many;
     return first_of({check_address("listen", o.listen, traits),
                      check_members("hosts", o.hosts, group_host_options::hosts_max, traits),
                      check_above_zero({{"machine_threads", o.machine_threads > 0},
+                                       {"snapshot_threads", o.snapshot_threads > 0},
                                        {"groups_max", o.groups_max > 0},
                                        {"starts_max", o.starts_max > 0},
                                        {"catch_ups_max", o.catch_ups_max > 0}})});
@@ -38,15 +39,13 @@ inline std::string check_options(const group_host_options& o, policy_traits trai
 template <class P>
 class real_host final : public hosted_groups {
 public:
-    static constexpr duration stuck_after = std::chrono::seconds(5);
-
     real_host(asio_runtime& rt, report_handler reports, const group_host_options& options)
-        : rt_(rt), streams_(rt), observer_{std::move(reports)}, workers_(rt, options.machine_threads),
+        : rt_(rt), streams_(rt), observer_{std::move(reports)}, workers_(rt, options),
           node_(options, rt, fs_, streams_, workers_, observer_) {}
 
     void start(unique_function<void(error_code, std::string)> started) override {
         node_.start([tell = std::move(started)](const start_result& r) { tell_start(r, "hosts", tell); });
-        watch_machines();
+        watch_workers();
     }
     void hand_over(task done) override {
         if (guests_.empty()) return done();
@@ -99,14 +98,14 @@ public:
     lent_parts& parts() override { return node_.parts(); }
 
 private:
-    void watch_machines() {
-        rt_.schedule(rt_.now() + stuck_after / 5, [this] { watch_machines(); });
-        const std::set<group_id> before = std::exchange(stuck_, workers_.stuck_since(rt_.now() - stuck_after));
-        if (stuck_ == before) return;
-        if (stuck_.empty()) return observer_.observe({report::level::info, "a machine thread is free again"});
-        std::string text = "no group applies commands, because the machines of these groups hold all machine_threads:";
-        for (const group_id group : stuck_) text += " " + std::to_string(group.value);
-        observer_.observe({report::level::error, std::move(text)});
+    static constexpr duration watch_interval = std::chrono::seconds(1);
+
+    void watch_workers() {
+        rt_.schedule(rt_.now() + watch_interval, [this] { watch_workers(); });
+        const std::string before = std::exchange(blockage_, workers_.blockage(rt_.now()));
+        if (blockage_ == before) return;
+        observer_.observe(blockage_.empty() ? report{report::level::info, "the host's threads serve all groups again"}
+                                            : report{report::level::error, blockage_});
     }
 
     asio_runtime& rt_;
@@ -117,7 +116,7 @@ private:
     lockstep::detail::host_node<P> node_;
     std::map<group_id, std::shared_ptr<borrowing_host>> guests_;
     task after_guests_;
-    std::set<group_id> stuck_;  ///< as last reported
+    std::string blockage_;  ///< as last reported
 };
 
 template <class Policies>

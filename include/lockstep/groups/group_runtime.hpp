@@ -136,6 +136,7 @@ public:
     /// Calls `done` later, once no job runs. It may destroy the runtime. Precondition: stop() was called.
     void await_jobs(task done) {
         after_jobs_ = std::move(done);
+        host_.system.withdraw(group_);
         tell_if_idle();
     }
 

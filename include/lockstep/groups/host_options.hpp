@@ -12,17 +12,18 @@ namespace lockstep {
 
 struct group_host_options {
     static constexpr std::size_t hosts_max = 256;
-    static constexpr std::size_t machine_threads_max = 1024;
+    static constexpr std::size_t threads_max = 1024;  ///< of each kind
 
     node_id id{};             ///< of the host; its groups have ids of their own
     std::string directory{};  ///< holds the log and all groups; created if it is missing
     std::string listen{};     ///< "host:port"; may be empty for a host that runs alone
     /// The hosts that this one talks to. It may list itself. With tls_policies, only hosts with a key are linked.
     std::vector<peer_address> hosts{};
-    std::size_t machine_threads = 4;  ///< so many machines work at once
-    std::size_t groups_max = 1024;    ///< limit on the groups that run
-    std::size_t starts_max = 16;      ///< so many groups open their state at once; the others wait
-    std::size_t catch_ups_max = 8;    ///< so many groups fetch a snapshot at once; the others wait
+    std::size_t machine_threads = 4;   ///< so many machines work at once
+    std::size_t snapshot_threads = 4;  ///< so many snapshots and checkpoints are saved or loaded at once
+    std::size_t groups_max = 1024;     ///< limit on the groups that run
+    std::size_t starts_max = 16;       ///< so many groups open their state at once; the others wait
+    std::size_t catch_ups_max = 8;     ///< so many groups fetch a snapshot at once; the others wait
 };
 
 struct stored_group {

@@ -24,6 +24,8 @@ public:
 
     /// Like runtime::offload(), but jobs may run in parallel and in any order.
     virtual void run(group_id owner, lane l, task job, task done) = 0;
+    /// May skip the jobs of `owner` that have not begun. Their `done` still follows.
+    virtual void withdraw([[maybe_unused]] group_id owner) {}
     /// An estimate.
     virtual std::size_t free_descriptors() const { return std::numeric_limits<std::size_t>::max(); }
 };

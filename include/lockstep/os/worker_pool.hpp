@@ -38,6 +38,19 @@ public:
         wake_.notify_one();
     }
 
+    /// Destroys the queued jobs of `owner`, and posts their `done`.
+    void withdraw(group_id owner) {
+        std::deque<work> dropped;
+        std::unique_lock hold(mutex_);
+        for (work& queued : std::exchange(queue_, {}))
+            (queued.owner == owner ? dropped : queue_).push_back(std::move(queued));
+        hold.unlock();
+        for (work& skipped : dropped) loop_.post(std::move(skipped.done));
+    }
+
+    /// Whether the caller is a job of any pool. For any thread.
+    static bool runs_in_this_thread() noexcept { return is_worker(); }
+
     /// The owners of the running jobs, if every thread runs one that began before `time`. Otherwise empty.
     std::set<group_id> blocked_since(time_point time) {
         const std::lock_guard hold(mutex_);
@@ -72,7 +85,13 @@ private:
         time_point began_at = never;  ///< of the running job; guarded by mutex_
     };
 
+    static bool& is_worker() noexcept {
+        thread_local bool flag = false;
+        return flag;
+    }
+
     void serve(worker& self) {
+        is_worker() = true;
         std::unique_lock hold(mutex_);
         for (;;) {
             self.began_at = never;
