@@ -117,7 +117,7 @@ private:
 
     void check_at_rest() {
         for (int events = 0; world_.step(); ++events) demand(events < 50'000, "cleaning ends");
-        demand(host().failures.empty() && host().shared.unsynced_bytes() == 0, "all writes succeed");
+        demand(host().failures.empty(), "all writes succeed");
         std::uint64_t live = 0;
         for (const group& g : groups_) {
             demand(g.unanswered == 0 && g.is != stage::opening, "each call is answered");

@@ -25,11 +25,9 @@ TEST_CASE("the appends of one turn of the loop share one sync") {
     std::size_t answered = 0;
     for (std::uint64_t id = 1; id <= 100; ++id)
         f.group(id).append(one_record(1, "x"), [&](const storage_error&) { ++answered; });
-    CHECK(f.host->shared.unsynced_bytes() == 100 * (62 + 13 + 1));
     CHECK(f.host->shared.groups().size() == 100);
     REQUIRE(f.drive([&] { return answered == 100; }));
     CHECK(f.disk.files().syncs() == syncs + 1);
-    CHECK(f.host->shared.unsynced_bytes() == 0);
 }
 
 TEST_CASE("records that die in time are dropped without a read") {
@@ -136,8 +134,8 @@ TEST_CASE("a record of the shared log has the documented bytes") {
     using u64 = std::uint64_t;
     const log_record& stored = f.disk.kept->records.at(1);
     CHECK(equal(bytes_le(stored.term.value), as_bytes("LSGROUPS")));
-    CHECK(equal(stored.data.view(), bytes_le(u8{1}, u8{0}, u64{2}, u64{7}, u64{5}, u64{9}, u64{20}, u64{3}, u64{21}, 1u,
-                                             u64{4}, u8{1}, 1u, u8{'x'})));
+    CHECK(equal(stored.data.view(), bytes_le(u8{1}, u8{0}, u64{2}, u64{7}, u64{5}, u64{9}, u64{20}, u64{3}, u64{21},
+                                             u64{0}, 1u, u64{4}, u8{1}, 1u, u8{'x'})));
 }
 
 TEST_CASE("a start refuses a shared log that it cannot trust") {
@@ -152,10 +150,10 @@ TEST_CASE("a start refuses a shared log that it cannot trust") {
     }
     SECTION("version 0") { set_byte(second, 0, 0); }
     SECTION("a wrong kind, serial, base, last index, count or length") {
-        set_byte(second, GENERATE(1u, 2u, 34u, 57u, 58u, 71u), 200);
+        set_byte(second, GENERATE(1u, 2u, 34u, 57u, 66u, 79u), 200);
     }
-    SECTION("bytes left over") { set_byte(second, 71, 0); }
-    SECTION("missing bytes") { second.data = second.data.slice(0, GENERATE(0u, 1u, 61u, 62u, 75u)); }
+    SECTION("bytes left over") { set_byte(second, 79, 0); }
+    SECTION("missing bytes") { second.data = second.data.slice(0, GENERATE(0u, 1u, 69u, 70u, 83u)); }
     SECTION("a gap") {
         set_byte(second, 10, 8);  // the group
         expected.detail = "the shared log lacks entry 2 of group 7";

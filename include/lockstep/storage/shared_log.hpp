@@ -24,6 +24,7 @@ namespace lockstep::storage {
 
 /// The writes of all groups become durable, and are answered, in the order of the calls. The inner log gets one batch
 /// at a time. Callbacks may close or destroy this object. The runtime and the inner log must outlive it.
+/// The writers must limit their unanswered writes.
 template <runtime Runtime, log_storage Log>
 class shared_log {
 public:
@@ -70,9 +71,6 @@ public:
         enqueue({detail::encode_group_record(detail::group_record_kind::erasure, group, {}), std::move(durable)});
     }
 
-    /// The size of the unanswered writes of all groups. This class does not limit it: the writers must.
-    std::uint64_t unsynced_bytes() const noexcept { return unsynced_bytes_; }
-
     /// Closes the inner log, and drops the handlers that have not run. Later calls fail with `halted`.
     void close() {
         alive_.begin_anew();
@@ -81,7 +79,6 @@ public:
         failed_ = {};
         waiting_.clear();
         writing_.clear();
-        unsynced_bytes_ = 0;
         reader_.close();
         log_.close();
     }
@@ -181,7 +178,6 @@ private:
     }
 
     void enqueue(write_call call) {
-        unsynced_bytes_ += call.record.size();
         waiting_.push_back(std::move(call));
         if (!is_writing_) work_soon();
     }
@@ -254,7 +250,6 @@ private:
         for (const log_record& stored : batch_) index_.apply(detail::decode_group_record(stored).value());
         batch_.clear();
         cleaner_.batch_written(new_bytes);
-        unsynced_bytes_ -= new_bytes;
         is_writing_ = false;
         const std::vector<handler> written = std::exchange(writing_, {});
         work();
@@ -263,7 +258,6 @@ private:
 
     void fail(const storage_error& error) {
         refusal_ = error;
-        unsynced_bytes_ = 0;
         std::vector<handler> unanswered = std::exchange(writing_, {});
         unanswered.insert(unanswered.begin(), std::move(failed_));
         for (write_call& call : std::exchange(waiting_, {})) unanswered.push_back(std::move(call.done));
@@ -292,7 +286,6 @@ private:
     std::vector<log_record> batch_;  ///< the records that the inner log is writing
     std::vector<handler> writing_;   ///< the handlers of that batch
     detail::log_slot last_;          ///< the last slot that was given to the inner log
-    std::uint64_t unsynced_bytes_ = 0;
     bool is_writing_ = false;
     bool is_work_posted_ = false;
     lifetime alive_;
