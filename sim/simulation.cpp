@@ -110,7 +110,9 @@ public:
             return contents_.must_serve(id, file, reaches_all());
         };
         past_.may_forget = std::bind_front(&folder_cluster::may_forget, this);
-        past_.on_purged = [this](node_id id, const content_hash& hash) { contents_.purged(id, hash); };
+        past_.on_purged = [this](node_id id, const content_hash& hash, bool warned) {
+            contents_.purged(id, hash, warned);
+        };
         add_onlooker(folders_.pulls());
         add_onlooker(roles_);
         if (what.tuned.witnesses != 0) add_onlooker(needless_);

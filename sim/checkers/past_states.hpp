@@ -50,7 +50,8 @@ public:
     /// Optional. Tells whether a fault may have cost a node the record of an entry committed at that time.
     std::function<bool(node_id, time_point)> may_forget;
     /// Optional. Called when a node reports the end of a purge, with a former content of that path.
-    std::function<void(node_id, const content_hash&)> on_purged;
+    /// `warned`: the result says that this node may still have it.
+    std::function<void(node_id, const content_hash&, bool warned)> on_purged;
 
     /// Whether the node's history has to keep the tree of this index.
     bool must_remember(node_id node, log_index index) const {
@@ -156,7 +157,7 @@ private:
         reader.purge(std::move(path), purge_timeout,
                      [this, node, was_former = is_former(file), hash = file.hash](const history::purge_result& r) {
                          if (on_purged && was_former && r.refusal.empty() && r.waiting_for.empty())
-                             on_purged(node, hash);
+                             on_purged(node, hash, r.left.contains(node));
                      });
     }
 
