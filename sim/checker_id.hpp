@@ -12,13 +12,16 @@ namespace lockstep::sim {
 #define LOCKSTEP_CHECKERS(X)                                                                                           \
     X(absent_files)                                                                                                    \
     X(ack_durability)                                                                                                  \
+    X(acknowledged_bytes)                                                                                              \
     X(administrator)                                                                                                   \
     X(admitted_keys)                                                                                                   \
+    X(announced_room)                                                                                                  \
     X(append_shape)                                                                                                    \
     X(append_window)                                                                                                   \
     X(apply_order)                                                                                                     \
     X(authors_copy)                                                                                                    \
     X(barrier_promise)                                                                                                 \
+    X(bounded_log)                                                                                                     \
     X(bounds)                                                                                                          \
     X(call_promises)                                                                                                   \
     X(certain_stops)                                                                                                   \
@@ -30,14 +33,17 @@ namespace lockstep::sim {
     X(confinement)                                                                                                     \
     X(contained_damage)                                                                                                \
     X(content_checker)                                                                                                 \
+    X(counted_commands)                                                                                                \
     X(counted_peers)                                                                                                   \
     X(election_safety)                                                                                                 \
     X(election_timer)                                                                                                  \
     X(entry_provenance)                                                                                                \
+    X(erased_groups)                                                                                                   \
     X(exactly_once)                                                                                                    \
     X(feed_listing)                                                                                                    \
     X(flaws_noticed)                                                                                                   \
     X(follower_commit)                                                                                                 \
+    X(frame_routes)                                                                                                    \
     X(honest_answers)                                                                                                  \
     X(honest_time)                                                                                                     \
     X(idle_cluster)                                                                                                    \
@@ -52,6 +58,7 @@ namespace lockstep::sim {
     X(lock_holds_updates)                                                                                              \
     X(log_file_checker)                                                                                                \
     X(log_matching)                                                                                                    \
+    X(lone_failures)                                                                                                   \
     X(machine_operator)                                                                                                \
     X(match_progress)                                                                                                  \
     X(member_roles)                                                                                                    \

@@ -19,6 +19,7 @@ enum class workload_kind : std::uint8_t {
     consensus,   ///< clients propose to replicated state machines, and read
     machine,     ///< clients use a `cluster` of a plain struct, with snapshots, sessions and changes of members
     rendezvous,  ///< machines with one list of names and one secret form a cluster, and lose their volumes
+    groups,      ///< each machine is a host of several groups, which share its log and its connections
 };
 
 struct scenario {
@@ -79,7 +80,7 @@ inline std::vector<node_id> spares_of(const scenario& s) {
 }
 
 inline bool can_prefer_leader(const scenario& s) {
-    return s.workload == workload_kind::folder || s.workload == workload_kind::machine;
+    return s.workload != workload_kind::consensus && s.workload != workload_kind::rendezvous;
 }
 
 /// A pure function of its arguments.

@@ -22,6 +22,7 @@
 #include <sim/folder_liveness.hpp>
 #include <sim/folder_program.hpp>
 #include <sim/folder_status.hpp>
+#include <sim/groups/group_run.hpp>
 #include <sim/members/administrator.hpp>
 #include <sim/members/lying_readers.hpp>
 #include <sim/rendezvous/rendezvous_run.hpp>
@@ -540,6 +541,7 @@ run_result simulate(const scenario& what, const run_hooks& hooks) {
     if (what.workload == workload_kind::consensus) return simulate_consensus(what, hooks);
     if (what.workload == workload_kind::machine) return simulate_word_lists(what, hooks);
     if (what.workload == workload_kind::rendezvous) return rendezvous_run(what, hooks).run();
+    if (what.workload == workload_kind::groups) return simulate_groups(what, hooks);
     return folder_cluster(what, hooks).run();
 }
 

@@ -2,6 +2,7 @@
 // each. It is used to generate, print and parse scenarios.
 #pragma once
 
+#include <sim/groups/host_tunables.hpp>
 #include <sim/machine/machine.hpp>
 #include <sim/network/sim_transport.hpp>
 #include <sim/replicated/operations.hpp>
@@ -85,9 +86,10 @@ struct tunables {
     std::uint64_t many_files = disk_options{}.many_files;
     bool state_disk = false;   ///< with `state_apart`: the state has a file system of its own
     duration commit_within{};  ///< the limit of checkers/timely_edits.hpp; 0: none
-    /// For folders and machines: the node that all prefer as their leader; 0: none.
+    /// For folders, machines and groups: the node that all prefer as their leader; 0: none.
     std::uint64_t preferred_leader = 0;
     std::uint64_t rival_leader = 0;  ///< unless it is 0, the preferred node itself prefers this one
+    host_tunables hosts;
 };
 
 inline bool lists(std::uint64_t digits, node_id machine) {
@@ -321,6 +323,19 @@ void for_each_tunable(T& t, F f) {
     number("many-files", t.many_files, 1, 1'000);
     number("preferred-leader", t.preferred_leader, 0, 9);
     number("rival-leader", t.rival_leader, 0, 9);
+
+    number("host-groups", t.hosts.groups, 1, 9);
+    number("host-starts", t.hosts.starts_max, 1, 16);
+    number("host-catch-ups", t.hosts.catch_ups_max, 1, 8);
+    number("host-log-slack", t.hosts.log.slack_bytes, 1, 64 << 20);
+    number("host-log-piece", t.hosts.log.piece_bytes, 1, 2 << 20);
+    number("host-log-batch", t.hosts.log.batch_bytes_max, 1, 2 << 20);
+    number("host-log-reads", t.hosts.log.reads_max, 1, 4);
+    number("host-log-places", t.hosts.log.read_places_max, 1, 256);
+    time("host-ballast", t.hosts.ballast, duration::zero(), seconds(60));
+    number("host-window", t.hosts.links.window_bytes, 1, 4 << 20);
+    number("host-bulk-queue-bytes", t.hosts.links.bulk_queue_bytes_max, 1, 4 << 20);
+    number("host-queue-frames", t.hosts.links.queue_frames_max, 16, 8192);
 }
 
 /// Disables random faults.

@@ -57,6 +57,10 @@ public:
         vary_faults({part::snapshots});
     }
     void rendezvous() { begin({.workload = workload_kind::rendezvous, .swarm = random_.one_in(2)}); }
+    void groups() {
+        begin({.workload = workload_kind::groups, .faulty = 12s, .swarm = random_.one_in(4)});
+        if (random_.one_in(3)) aim_at(one_of(random_, std::array{part::consensus, part::snapshots}), s_);
+    }
 
     void thin_files() {
         begin_folder(one_of(random_, std::array{2u, 3u, 3u, 3u, 3u, 5u}));
@@ -275,15 +279,21 @@ constexpr theme themes[] = {
     {&themed_run::slow_links, 3},
 };
 
-}  // namespace
-
-scenario draw_any(std::uint64_t seed) {
+auto theme_of(std::uint64_t seed) {
+    // A further weight would give most seeds another theme, and the kill matrix counts seeds.
+    if (seed % 12 == 2) return &themed_run::groups;
     std::uint64_t ticket =
         world(seed).fork("theme").below(ranges::accumulate(themes, std::uint64_t{0}, {}, &theme::weight));
     const theme* chosen = themes;
     for (; ticket >= chosen->weight; ++chosen) ticket -= chosen->weight;
+    return chosen->draw;
+}
+
+}  // namespace
+
+scenario draw_any(std::uint64_t seed) {
     themed_run run(seed);
-    (run.*chosen->draw)();
+    (run.*theme_of(seed))();
     return std::move(run).take();
 }
 

@@ -55,6 +55,7 @@ private:
     static bool agrees(const durable_log& disk, const recovered_log& found) {
         if (disk.term() != found.term || disk.voted_for() != found.voted_for || disk.last() != found.last_index)
             return false;
+        if (disk.term_at(found.base.index).value_or(found.base.term) != found.base.term) return false;
         for (std::size_t i = 0; i < found.runs.size(); ++i) {
             const log_index last = i + 1 < found.runs.size() ? found.runs[i + 1].first - 1 : found.last_index;
             for (const log_index at : {found.runs[i].first, last})

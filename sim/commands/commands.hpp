@@ -20,6 +20,8 @@ int run_consensus(int argc, char** argv);
 /// Runs seeds of clusters that replicate a plain struct, as lockstep::cluster does.
 int run_machine(int argc, char** argv);
 int run_rendezvous(int argc, char** argv);
+/// Runs hosts of several groups.
+int run_groups(int argc, char** argv);
 /// Checks histories in files for linearizability.
 int check_history(int argc, char** argv);
 /// Shows a trace.

@@ -364,8 +364,8 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
                "1 wrong usage, or a file cannot be read or written; 127 a node crashed;\n"
                "128 something did not happen in time; 129 a property was violated.\n\n"
                "Other commands, each with --help:\n"
-               "lockstep-sim play, all, demo, consensus, machine, rendezvous, explore, view,\n"
-               "check-history. `lockstep-sim run` is the same as `lockstep-sim`.");
+               "lockstep-sim play, all, demo, consensus, machine, rendezvous, groups, explore,\n"
+               "view, check-history. `lockstep-sim run` is the same as `lockstep-sim`.");
     try {
         app.parse(argc, argv);
     } catch (const CLI::Success& asked) {  // --help, --version
@@ -433,6 +433,12 @@ int run_rendezvous(int argc, char** argv) {
     constexpr const char* what =
         "Gives all nodes one list of names and one secret, wipes their volumes, and checks that they form one cluster.";
     return run_workload(workload_kind::rendezvous, what, "lockstep-sim rendezvous", argc, argv);
+}
+
+int run_groups(int argc, char** argv) {
+    constexpr const char* what =
+        "Runs hosts whose groups share a log and connections, and stop, fail, move and get erased.";
+    return run_workload(workload_kind::groups, what, "lockstep-sim groups", argc, argv);
 }
 
 }  // namespace lockstep::sim::commands

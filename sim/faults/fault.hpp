@@ -71,6 +71,11 @@ enum class fault_kind : std::uint8_t {
     kill_disk,       ///< the same with a disk whose writes all fail
     readdress,       ///< all nodes of a user's machine end, and start at new addresses within `lasts`
     lose_store,      ///< after `lasts`, a node restarts without its machine on disk; if `by` is 1, with that of now
+    stop_group,      ///< a host stops its member of group `by` for `lasts`
+    stall_group,     ///< the machine of that member hangs for `lasts`
+    fail_group,      ///< that member throws an exception, and is started again
+    move_group,      ///< a newcomer on another host replaces that member, which is then erased
+    erase_group,     ///< all hosts erase group `by`, and found it again after `lasts`
 };
 
 /// Whether this kind of fault is aimed at a step of a change of members (change_faults.hpp).
@@ -106,6 +111,10 @@ inline bool is_of_machines(fault_kind kind) noexcept {
            kind == fault_kind::promote || kind == fault_kind::demote || kind == fault_kind::readdress ||
            kind == fault_kind::lose_store || waits_for_change(kind);
 }
+
+inline bool is_of_groups(fault_kind kind) noexcept { return kind >= fault_kind::stop_group; }
+/// Whether this kind of fault applies to the workload `groups`.
+inline bool is_of_hosts(fault_kind kind) noexcept { return !is_of_folders(kind) || is_of_groups(kind); }
 
 /// The syntax of a fault in a scenario: its keyword, and its arguments other than the target nodes.
 struct fault_grammar {
@@ -170,6 +179,11 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "kill-disk", .by = true, .lasts = true, .low = 0, .high = 1},
     {.name = "readdress", .lasts = true, .anybody = true},
     {.name = "lose-store", .by = true, .lasts = true, .low = 0, .high = 1},
+    {.name = "stop-group", .by = true, .lasts = true, .low = 2, .high = 9},
+    {.name = "stall-group", .by = true, .lasts = true, .low = 2, .high = 9},
+    {.name = "fail-group", .by = true, .low = 2, .high = 9},
+    {.name = "move-group", .by = true, .low = 2, .high = 9},
+    {.name = "erase-group", .by = true, .lasts = true, .anybody = true, .low = 2, .high = 9},
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 

@@ -4,6 +4,7 @@
 #include <sim/faults/draw_changes.hpp>
 #include <sim/faults/draw_roles.hpp>
 #include <sim/faults/slow_links.hpp>
+#include <sim/groups/draw_groups.hpp>
 #include <sim/rendezvous/draw_rendezvous.hpp>
 #include <sim/scenario.hpp>
 #include <sim/user_machine/draw_machine_changes.hpp>
@@ -58,6 +59,7 @@ inline std::uint64_t draw_nodes(const world& w, const drawing& how) {
     constexpr std::uint64_t others[] = {1, 2, 4, 5, 5, 7};
     random_generator random = w.fork("nodes");
     if (how.nodes) return *how.nodes;
+    if (how.workload == workload_kind::groups) return random.one_in(4) ? random.between(1, 5) : 4;  // a move needs four
     return (how.swarm || how.workload == workload_kind::machine) && random.one_in(4)
                ? others[random.below(std::size(others))]
                : 3;
@@ -129,7 +131,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "many-files",
                                           "commit-within",
                                           "round-trip"};
-    return std::ranges::find(apart, name) != std::end(apart);
+    return name.starts_with("host-") || std::ranges::find(apart, name) != std::end(apart);
 }
 
 /// Most runs keep a history, in segments so small that there are several.
@@ -339,6 +341,31 @@ inline void draw_workload(const world& w, scenario& s) {
     order_by_time(s.edits);
 }
 
+/// Draws a run of hosts. Its groups have the small logs and the frequent faults of the machine workload.
+inline void draw_hosts(const world& w, const drawing& how, scenario& s) {
+    random_generator random = w.fork("hosts");
+    fault_rates rates;
+    if (how.swarm) {
+        draw_tunables(w, random, s.tuned);
+        draw_rates(w, random, rates);
+    }
+    s.tuned.clients = {};
+    keep_to_machine(w, s.tuned, rates);
+    draw_host_limits(w, s.tuned);
+    s.tuned.clients.pause_max = std::chrono::milliseconds(random.between(100, 300));
+    if (random.one_in(4)) s.tuned.preferred_leader = random.between(1, s.nodes);
+    make_legal(s.tuned);
+    draw_workload(w, s);
+    if (!how.faults) return make_quiet(s.tuned);
+    s.faults = fault_drawer(w, s.nodes, s.faulty, rates).draw();
+    // At the full rates, the groups commit too little to fill the log.
+    const std::uint64_t kept_one_in = random.between(1, 4);
+    std::erase_if(s.faults, [&](const fault& f) { return !is_of_hosts(f.kind) || !random.one_in(kept_one_in); });
+    std::ranges::copy(draw_group_faults(w, s.nodes, s.tuned.hosts.groups, s.faulty), std::back_inserter(s.faults));
+    order_by_time(s.faults);
+    keep_to_claimed_drift(s);
+}
+
 /// Draws file system limitations, such as coarse timestamps, no atomic exchange, or case-insensitive names.
 inline void draw_disks(const world& w, std::uint64_t nodes, tunables& t) {
     if (random_generator names = w.fork("disks without exchange"); names.one_in(4))
@@ -442,6 +469,10 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     if (how.workload == workload_kind::rendezvous) {
         if (how.faults) s.faults = draw_rendezvous_faults(w, s.nodes, how.faulty);
         else make_quiet(s.tuned);
+        return s;
+    }
+    if (how.workload == workload_kind::groups) {
+        detail::draw_hosts(w, how, s);
         return s;
     }
     const auto changes = detail::draw_members(w, how, s);

@@ -102,7 +102,7 @@ private:
             const auto kind = place_of(next(), workload_names);
             ok = kind.has_value();
             s.workload = static_cast<workload_kind>(kind.value_or(0));
-            check_later([this] { return is_rendezvous() ? beyond_rendezvous() : ""; });
+            check_later([this] { return is_rendezvous() || has_groups() ? beyond_workload() : ""; });
         } else if (what == "seed") {
             ok = parse_whole(next(), s.seed);
         } else if (what == "seeds") {
@@ -217,7 +217,8 @@ private:
                 [this]() -> std::string { return out_.what.tuned.state_apart ? "" : "state-disk needs state-apart"; });
         if (name == "preferred-leader")
             check_later([this]() -> std::string {
-                return can_prefer_leader(out_.what) ? "" : "preferred-leader needs the workload folder or machine";
+                return can_prefer_leader(out_.what) ? ""
+                                                    : "preferred-leader needs the workload folder, machine or groups";
             });
         if (name == "learners" || name == "readers" || name == "witnesses")
             check_later([this]() -> std::string { return out_.what.keys ? "" : "roles need the line \"keys\""; });
@@ -430,6 +431,7 @@ private:
         if ((f.who.it || f.from_whom.it) && !f.when) return "\"it\" needs \"when\" before the fault";
         if (f.kind == fault_kind::come_back && f.who != some_nodes{}) return "come-back takes no target";
         if (f.kind == fault_kind::readdress && f.who != some_nodes{}) return "readdress takes no target";
+        if (f.kind == fault_kind::erase_group && f.who != some_nodes{}) return "erase-group takes no target";
         if (!fault_grammars[static_cast<std::size_t>(f.kind)].anybody && f.who == some_nodes{})
             return "the fault needs a target, such as a node id or \"leader\"";
         check_later([this, f]() -> std::string {
@@ -438,7 +440,8 @@ private:
             };
             if (!there(f.who) || !there(f.from_whom)) return no_such_node;
             if (is_rendezvous() && !is_of_rendezvous(f.kind)) return unavailable("this fault is");
-            if (is_rendezvous()) return f.at < out_.what.faulty ? "" : after_the_end;
+            if (has_groups() ? !is_of_hosts(f.kind) : is_of_groups(f.kind)) return unavailable("this fault is");
+            if (is_rendezvous() || has_groups()) return f.at < out_.what.faulty ? "" : after_the_end;
             if (is_consensus() ? is_of_folders(f.kind) : has_clients() && !is_of_machines(f.kind))
                 return unavailable("this fault is");
             if ((f.kind == fault_kind::readdress || f.kind == fault_kind::lose_store) && !has_clients())
@@ -462,11 +465,12 @@ private:
     }
     bool is_consensus() const { return out_.what.workload == workload_kind::consensus; }
     bool is_rendezvous() const { return out_.what.workload == workload_kind::rendezvous; }
-    std::string beyond_rendezvous() const {
+    bool has_groups() const { return out_.what.workload == workload_kind::groups; }
+    std::string beyond_workload() const {
         for (const char* word : {"founders", "without", "idle", "set messages"})
             if (said_.contains(word)) return unavailable(word + std::string(":"));
         const bool has_only_faults = out_.what.operations.empty() && out_.what.expected.empty();
-        return has_only_faults ? "" : unavailable("operations and expectations are");
+        return has_only_faults || has_groups() ? "" : unavailable("operations and expectations are");
     }
     bool has_clients() const { return out_.what.workload != workload_kind::folder; }
     std::string unavailable(const std::string& what) const {

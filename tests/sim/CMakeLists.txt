@@ -34,6 +34,7 @@ add_sim_test(long sim_repeats sim ${sim} --seeds 40..44 --swarm-seeds 210..214 -
 add_sim_test(long sim_consensus sim ${sim} consensus --seeds ${LOCKSTEP_PLAIN_SEEDS} --swarm-seeds ${LOCKSTEP_PLAIN_SEEDS} --jobs 2 --check-determinism)
 add_sim_test("everyday;address" sim_machine_seeds sim ${sim} machine --seeds ${LOCKSTEP_PLAIN_SEEDS} --faulty 8 --jobs 2)
 add_sim_test("everyday;address" sim_rendezvous_seeds sim ${sim} rendezvous --seeds ${LOCKSTEP_PLAIN_SEEDS} --jobs 2)
+add_sim_test("everyday;address" sim_groups_seeds sim ${sim} groups --seeds 0..9 --faulty 8 --jobs 2)
 # Tests the command line, including the messages for bad usage.
 add_sim_test(long sim_commands sim ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/commands)
 add_sim_test(long sim_costs sim ${CMAKE_CURRENT_SOURCE_DIR}/costs.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/costs)
@@ -63,6 +64,7 @@ add_sim_test(thorough sim_repeats_more sim ${sim} --seeds 300..339 --swarm-seeds
 add_sim_test(thorough sim_consensus_more sim ${sim} consensus --seeds 40..299 --jobs 2 --check-determinism)
 add_sim_test(thorough sim_machine_more sim ${sim} machine --seeds 40..299 --swarm-seeds 0..39 --jobs 2 --check-determinism)
 add_sim_test(thorough sim_rendezvous_more sim ${sim} rendezvous --seeds 40..199 --swarm-seeds 200..299 --jobs 2 --check-determinism)
+add_sim_test(thorough sim_groups_more sim ${sim} groups --seeds 10..39 --swarm-seeds 0..9 --jobs 2 --check-determinism)
 add_sim_test(thorough explore_more explore ${sim} explore --nodes 3 --terms 2 --entries 2 --crashes 1 --drops 1 --memory 2048 --quiet)
 
 # Tests the trace viewer in a real browser. It measures load and drawing times, so it runs alone.
@@ -82,7 +84,8 @@ add_sim_test(thorough mutants mutants
     covered_entries_applied_again read_before_own_term_commit lease_before_own_term_commit conflict_name_of_ones_own
     damaged_frame_believed)
 
-set(on_two_cores sim_all_probes sim_all_checkers sim_every_seed sim_repeats_more sim_consensus_more sim_machine_more sim_rendezvous_more mutants)
+set(on_two_cores sim_all_probes sim_all_checkers sim_every_seed sim_repeats_more sim_consensus_more sim_machine_more sim_rendezvous_more
+    sim_groups_more mutants)
 set_tests_properties(${on_two_cores} PROPERTIES PROCESSORS 2)
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
     set_tests_properties(${on_two_cores} explore_more sim_view sim_replay_more PROPERTIES DISABLED ON)

@@ -178,6 +178,13 @@ TEST_CASE("drawn runs vary every tunable, up to production sizes") {
         if (t.machine_on_disk) varied.emplace("machine-on-disk");
         if (t.runtime.lends_loop) varied.emplace("on-loop");
     }
+    how.workload = workload_kind::groups;
+    for (std::uint64_t seed = 0; seed < 20; ++seed) {
+        const tunables t = draw_scenario(seed, how).tuned;
+        for_each_tunable(t, [&](std::string_view name, const auto& value, auto, auto) {
+            if (name.starts_with("host-") && text(value) != usual[std::string(name)]) varied.emplace(name);
+        });
+    }
     for (std::uint64_t seed = 0; seed < 300; ++seed) {
         const tunables t = draw_any(seed).tuned;
         if (t.lock_work != first.lock_work) varied.emplace("lock-work");

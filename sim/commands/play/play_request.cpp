@@ -24,7 +24,8 @@ bool take_workload(const std::string& word, run_request& r) {
                                                            {"run", workload_kind::folder},
                                                            {"consensus", workload_kind::consensus},
                                                            {"machine", workload_kind::machine},
-                                                           {"rendezvous", workload_kind::rendezvous}};
+                                                           {"rendezvous", workload_kind::rendezvous},
+                                                           {"groups", workload_kind::groups}};
     if (!commands.contains(word)) return false;
     r.word = word;
     r.how.workload = commands.at(word);
@@ -69,7 +70,7 @@ std::optional<int> parse_play_request(int argc, char** argv, play_request& out) 
     CLI::App app{"Serves a page on which you break a simulated cluster by hand. It runs until Ctrl-C.",
                  "lockstep-sim play"};
     app.footer("A workload may stand first, as in `lockstep-sim play all 42`:\n"
-               "all, consensus, machine or rendezvous.\n\n"
+               "all, consensus, machine, rendezvous or groups.\n\n"
                "Exit status: 0 ended by Ctrl-C or SIGTERM;\n"
                "1 wrong usage, a bad scenario, or the port cannot be used.");
     run_request r;

@@ -149,7 +149,7 @@ export class Card {
         label: "Wipe",
         help: "The node restarts without its log and its votes",
         line: `wipe ${id} for 0.5s`,
-        isIdle: isDown || run.workload === "consensus",
+        isIdle: isDown || ["consensus", "groups"].includes(run.workload),
       },
     ];
   }

@@ -117,7 +117,7 @@ exits 0 --seeds 0..2 --faulty 1 --verbose
 says "probes: "
 exits 0 explore --terms 1 --entries 0 --crashes 0 --drops 0
 [[ $said == "passed: "* ]] || fail "explore: $said"
-for command in run consensus machine rendezvous explore view check-history demo play; do
+for command in run consensus machine rendezvous groups explore view check-history demo play; do
     exits 0 "$command" --help
     says "Exit status: 0 "
 done

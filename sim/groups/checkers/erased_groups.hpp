@@ -1,0 +1,59 @@
+// Checks that an erased group stays erased, and that an interrupted erasure removes all of a group or nothing.
+// Source: docs/formats/hosts.md.
+#pragma once
+
+#include <sim/groups/group_place.hpp>
+#include <sim/world.hpp>
+
+#include <cstdint>
+#include <string>
+
+namespace lockstep::sim {
+
+/// The parts of a group that a host stores.
+struct group_remains {
+    bool directory = false;
+    bool renamed_directory = false;
+    bool log = false;
+};
+
+/// One group on one host, across all restarts.
+class erased_groups {
+public:
+    erased_groups(world& w, group_place place) : world_(w), place_(place) {}
+
+    void member_starts() noexcept { phase_ = phase::stored; }
+    void write_acknowledged() noexcept { has_log_ = true; }
+    void erasure_begins() noexcept {
+        if (phase_ == phase::stored) phase_ = phase::erasing;
+    }
+    void erasure_succeeded(const group_remains& left) {
+        phase_ = phase::erased;
+        has_log_ = false;
+        check(left);
+    }
+
+    /// Call when the host has started.
+    void check(const group_remains& left) {
+        if (phase_ == phase::stored) return;
+        world_.judged(checker_id::erased_groups);
+        if (phase_ == phase::erased && left.log) wrong("was erased, but is in the log");
+        if (phase_ == phase::erased && (left.directory || left.renamed_directory)) wrong("was erased, but has files");
+        if (has_log_ && left.directory && !left.log) wrong("has lost its log, but kept its directory");
+        if (left.log && !left.directory && !left.renamed_directory) wrong("has lost its directory, but kept its log");
+    }
+    /// Whether the host must still have all that the group has written.
+    bool is_whole(const group_remains& left) const noexcept { return phase_ == phase::stored || left.directory; }
+
+private:
+    enum class phase : std::uint8_t { stored, erasing, erased };
+
+    void wrong(const std::string& what) { world_.fail(exit_class::correctness, place_.name() + " " + what); }
+
+    world& world_;
+    group_place place_;
+    phase phase_ = phase::stored;
+    bool has_log_ = false;
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,46 @@
+// Checks that a failed neighbour stops nobody. A member may stop only for its own exception, for its removal, or for a
+// call that its disk has refused while it ran.
+#pragma once
+
+#include <sim/groups/group_place.hpp>
+#include <sim/world.hpp>
+
+#include <lockstep/base/errc.hpp>
+
+#include <cstdint>
+#include <stdexcept>
+#include <string>
+
+namespace lockstep::sim {
+
+/// The calls that faults have made fail on one disk.
+struct disk_refusals {
+    std::uint64_t for_room = 0;
+    std::uint64_t for_io = 0;
+};
+
+/// One run of one member.
+class lone_failures {
+public:
+    lone_failures(world& w, group_place place, disk_refusals before) : world_(w), place_(place), before_(before) {}
+
+    /// The exception that a fault makes this member throw.
+    std::runtime_error planted() const { return std::runtime_error("planted in " + place_.name()); }
+
+    void stopped(const std::string& why, disk_refusals now, bool is_leaving) {
+        const auto says = [&](const std::string& words) { return why.find(words) != std::string::npos; };
+        world_.judged(checker_id::lone_failures);
+        if (says(planted().what())) return;
+        if (is_leaving && says("was removed from the cluster")) return;
+        if (now.for_room != before_.for_room && says(error_code(errc::no_space).message())) return;
+        if (now.for_io != before_.for_io && says(error_code(errc::io_error).message())) return;
+        world_.fail(exit_class::correctness, place_.name() + " stopped: " + why);
+    }
+
+private:
+    world& world_;
+    group_place place_;
+    disk_refusals before_;
+};
+
+}  // namespace lockstep::sim

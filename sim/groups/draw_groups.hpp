@@ -1,0 +1,80 @@
+// How a seed draws the limits of simulated hosts, and the faults of their groups.
+#pragma once
+
+#include <sim/faults/fault.hpp>
+#include <sim/tunables.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <vector>
+
+namespace lockstep::sim {
+
+/// The limits are tiny. So the log is cleaned all the time, and groups wait for each other.
+inline void draw_host_limits(const world& w, tunables& t) {
+    random_generator random = w.fork("host limits");
+    host_tunables& h = t.hosts;
+    h.groups = random.between(3, random.one_in(4) ? 9 : 5);
+    h.starts_max = random.between(1, 4);
+    h.catch_ups_max = random.between(1, 3);
+    h.log.slack_bytes = std::uint64_t{1} << random.between(6, 13);
+    h.log.piece_bytes = std::size_t{1} << random.between(6, 12);
+    h.log.batch_bytes_max = std::size_t{1} << random.between(7, 14);
+    h.log.reads_max = random.between(1, 4);
+    h.log.read_places_max = random.between(1, 8);
+    if (!random.one_in(4)) h.links.bulk_queue_bytes_max = std::size_t{1} << random.between(0, 10);
+    if (!random.one_in(4)) h.links.window_bytes = std::size_t{1} << random.between(0, 10);
+    if (random.one_in(4)) h.links.queue_frames_max = random.between(16, 64);
+    if (random.one_in(2)) t.node.pulls.query_chunks_max = 1;
+    if (random.one_in(3)) h.ballast = std::chrono::seconds(random.between(2, 10));
+    if (random.one_in(2)) t.runtime.job_time_max = std::chrono::milliseconds(random.between(2, 8));  // fuller batches
+    t.policies.log.segment_size = random.between(12, 24) << 10;
+    t.messages = false;  // links need connections that lose no frame
+    t.runtime.lends_loop = false;
+    t.upgraded_max = duration::zero();
+}
+
+namespace detail {
+
+/// A crash that meets one of the steps after `cause`, or that soon recovers their result.
+inline fault draw_crash_after(random_generator& random, const fault& cause, node_id host) {
+    using std::chrono::milliseconds;
+    fault f;
+    f.at = cause.at + (random.one_in(2) ? duration() : draw(random, {}, milliseconds(1500)));
+    f.who.ids = {host};
+    f.how = random.one_in(3) ? crash_kind::process : crash_kind::power;
+    f.at_sync = random.one_in(2);
+    f.call = random.between(1, f.at_sync ? 6 : 30);
+    f.lasts = draw(random, milliseconds(1), milliseconds(100));
+    return f;
+}
+
+}  // namespace detail
+
+/// Returns faults before `end`, in any order.
+inline std::vector<fault> draw_group_faults(const world& w, std::uint64_t hosts, std::uint64_t groups, duration end) {
+    using enum fault_kind;
+    using std::chrono::milliseconds;
+    constexpr fault_kind kinds[] = {stop_group, stop_group, stop_group, stall_group, fail_group,
+                                    fail_group, move_group, move_group, erase_group};
+    random_generator random = w.fork("group faults");
+    const duration gap_max = milliseconds(random.between(300, 1500));
+    std::vector<fault> faults;
+    for (duration at = draw(random, {}, gap_max); at < end; at += draw(random, {}, gap_max)) {
+        const node_id host(random.between(1, hosts));
+        fault f;
+        f.at = at;
+        f.kind = kinds[random.below(std::size(kinds))];
+        f.by = static_cast<std::int64_t>(random.between(2, groups));
+        if (f.kind != erase_group) f.who.ids = {host};
+        if (fault_grammars[static_cast<std::size_t>(f.kind)].lasts)
+            f.lasts = draw(random, milliseconds(1), milliseconds(random.one_in(2) ? 50 : 4000));
+        faults.push_back(f);
+        if (f.kind == erase_group || random.one_in(6)) faults.push_back(detail::draw_crash_after(random, f, host));
+    }
+    std::erase_if(faults, [end](const fault& f) { return f.at >= end; });
+    return faults;
+}
+
+}  // namespace lockstep::sim

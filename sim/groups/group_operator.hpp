@@ -1,0 +1,238 @@
+// Simulates the program around each host. It starts, ends, moves and erases members until the hosts follow the plan of
+// each group. The faults of groups change those plans, or trouble one member.
+#pragma once
+
+#include <sim/groups/group_plan.hpp>
+#include <sim/groups/host_program.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <utility>
+
+namespace lockstep::sim {
+
+/// Lifetime: outlives the events of the world.
+class group_operator {
+public:
+    using phase = hosted_member::phase;
+
+    /// `made` gets each new member before its start. `reported` gets its reports; a refused start is a fatal one.
+    group_operator(world& w, const scenario& what, const host_site& site, std::function<void(hosted_member&)> made,
+                   std::function<void(group_place, const report&)> reported)
+        : world_(w), what_(what), site_(site), made_(std::move(made)), reported_(std::move(reported)),
+          random_(w.fork("group operator")) {
+        for (group_id group(1); group.value <= what.tuned.hosts.groups; ++group) found(group);
+    }
+    group_operator(const group_operator&) = delete;
+    group_operator& operator=(const group_operator&) = delete;
+
+    const std::map<group_id, group_plan>& plans() const noexcept { return plans_; }
+
+    /// Call once a host has started. Goes on until its process ends.
+    void attend(host_program& p) {
+        for (const auto& [group, plan] : plans_) follow_plan(p, group);
+        p.watch.space().check(p.watch.log_file_bytes());
+        world_.after(look_every, trace_kind::user, p.system.who, 0, [this, &p] { attend(p); });
+    }
+
+    /// Returns whether the fault has an effect.
+    bool carry_out(const fault& f, node_id host) {
+        const group_place place{host, group_id(static_cast<std::uint64_t>(f.by))};
+        if (!plans_.contains(place.group)) return false;
+        if (f.kind == fault_kind::erase_group) return dissolve(place.group, f.lasts);
+        if (f.kind == fault_kind::move_group) return begin_move(place);
+        hosted_member* const m = site_.serving(place);
+        if (!m || !plans_.at(place.group).seats.contains(host)) return false;
+        if (f.kind == fault_kind::fail_group) {
+            m->watch.throws_at = static_cast<throw_site>(random_.below(throw_site_count));
+        } else {
+            const time_point end = world_.now() + f.lasts;
+            troubles_[place] = {f.kind, end < time_point(what_.faulty) ? end : never};
+            follow_plan_soon(place);
+        }
+        return true;
+    }
+
+    /// A stop or a stall that outlasts the faults goes on until end_troubles().
+    bool is_troubled(group_id group) const {
+        return std::ranges::any_of(troubles_,
+                                   [&](const auto& t) { return t.first.group == group && t.second.until == never; });
+    }
+    void end_troubles() { troubles_.clear(); }
+
+private:
+    static constexpr duration look_every = std::chrono::milliseconds(50);
+    static constexpr duration restart_pause = std::chrono::milliseconds(500);
+    static constexpr duration change_timeout = std::chrono::seconds(1);
+
+    struct trouble {
+        fault_kind kind{};
+        time_point until{};
+    };
+
+    bool suffers(group_place place, fault_kind kind) const {
+        const auto t = troubles_.find(place);
+        return t != troubles_.end() && t->second.kind == kind && world_.now() < t->second.until;
+    }
+
+    // --- plans -------------------------------------------------------------------------------------------------------
+
+    void found(group_id group) {
+        plans_.insert_or_assign(group, group_plan(group, what_.nodes));
+        commands_[group] = std::make_shared<counted_commands>(world_, group);
+    }
+
+    bool dissolve(group_id group, duration pause) {
+        group_plan& plan = plans_.at(group);
+        if (plan.seats.empty()) return false;
+        plan.dissolve();
+        next_step_at_[group] = world_.now() + pause;
+        for (const node_id host : plan.to_erase) follow_plan_soon({host, group});
+        return true;
+    }
+
+    /// A member that misses two moves may know none of the others. So all must have heard of the previous move.
+    bool begin_move(group_place from) {
+        group_plan& plan = plans_.at(from.group);
+        if (plan.is_changing() || !plan.seats.contains(from.host) || plan.seats.size() == what_.nodes) return false;
+        const auto knows_newest = [&](const auto& seat) {
+            const hosted_member* const m = site_.serving({seat.first, from.group});
+            const raft::core* const core = m ? m->group.node().core() : nullptr;
+            return core && core->committed_configuration().value.is_voter(plan.highest);
+        };
+        const bool has_moved = plan.highest.value > plan.founders.size();
+        if (has_moved && !std::ranges::all_of(plan.seats, knows_newest)) return false;
+        node_id to = from.host;
+        while (plan.seats.contains(to)) to = node_id(random_.between(1, what_.nodes));
+        plan.begin_move({from.host, to});
+        return true;
+    }
+
+    // --- one host ----------------------------------------------------------------------------------------------------
+
+    void follow_plan_soon(group_place place) {
+        if (host_program* const p = site_.open(place.host))
+            p->system.runtime.post([this, p, place] { follow_plan(*p, place.group); });
+    }
+
+    void follow_plan(host_program& p, group_id group) {
+        if (!site_.open(p.id())) return;
+        const group_place place{p.id(), group};
+        const group_plan& plan = plans_.at(group);
+        const bool is_due = world_.now() >= next_step_at_[group];
+        if (plan.seats.empty() && plan.to_erase.empty() && is_due) found(group);
+        if (!suffers(place, fault_kind::stall_group)) p.workers.resume(group);
+        else if (site_.serving(place)) p.workers.stall(group);
+
+        const bool should_run = plan.seats.contains(p.id()) && !suffers(place, fault_kind::stop_group);
+        if (hosted_member* const m = p.find(group)) {
+            if (!should_run) stop(p, *m);
+            else if (plan.move && is_due && random_.one_in(plan.seats.size())) ask_for_move(*m);
+        } else if (plan.to_erase.contains(p.id())) {
+            erase(p, group);
+        } else if (should_run && world_.now() >= plan.seats.at(p.id()).starts_at && !p.host.refusal_of(group).code) {
+            start(p, group);
+        }
+    }
+
+    cluster_options options_of(group_place place) const {
+        const group_plan& plan = plans_.at(place.group);
+        cluster_options o = cluster_options_of(what_.tuned);
+        o.id = plan.seats.at(place.host).member;
+        o.may_found = plan.seats.at(place.host).may_found;
+        o.founders = plan.founders;
+        o.preferred_leader = place.group == watched_group ? leader_preferred_by(what_.tuned, o.id)
+                                                          : node_id(what_.tuned.preferred_leader);
+        return o;
+    }
+
+    void start(host_program& p, group_id group) {
+        const group_place place{p.id(), group};
+        member_watch& watch =
+            p.workers.watches.emplace(group, member_watch{world_, place, p.watch, commands_[group]}).first->second;
+        watch.ballast_until = time_point(what_.tuned.hosts.ballast);
+        watch.stored().erasure.member_starts();
+        p.members.try_emplace(group, p.host, p.system.file_system, watch, options_of(place),
+                              machine_tuning_of(what_.tuned.node));
+        hosted_member& m = p.members.at(group);
+        m.observer.tell = [this, &p, &m](const report& r) { hear(p, m, r); };
+        made_(m);
+        m.group.start([this, &p, &m, &plan = plans_.at(group)](const start_result& r) {
+            if (r.code)
+                return hear(p, m, {report::level::fatal, "does not start: " + r.text + ": " + r.code.message()});
+            if (m.is == phase::starting) m.is = phase::running;
+            if (plan.seats.contains(p.id())) plan.seats.at(p.id()).may_found = false;
+        });
+    }
+
+    void hear(host_program& p, hosted_member& m, const report& r) {
+        if (!p.system.who->alive || p.is_ending) return;
+        const group_place place = m.watch.place;
+        reported_(place, r);
+        if (r.severity != report::level::fatal || place.group == watched_group) return;
+        group_plan& plan = plans_.at(place.group);
+        m.watch.failures.stopped(r.text, p.watch.refusals(), plan.is_leaving(place.host));
+        if (plan.seats.contains(place.host))
+            plan.seats.at(place.host).starts_at = world_.now() + (random_.one_in(2) ? restart_pause : duration());
+        end(p, m);
+    }
+
+    /// Like async_stop(), or like the destructor of a `cluster`.
+    void stop(host_program& p, hosted_member& m) {
+        if (m.is == phase::handing_over) return;
+        if (m.is != phase::running || random_.one_in(2)) return end(p, m);
+        m.is = phase::handing_over;
+        m.group.node().hand_over([this, &p, &m] { end(p, m); });
+    }
+
+    /// May be called inside a function of the member.
+    void end(host_program& p, hosted_member& m) {
+        if (std::exchange(m.is, phase::ending) == phase::ending) return;
+        auto ended = [this, &p, place = m.watch.place] {
+            LOCKSTEP_ASSERT(p.members.at(place.group).pending_calls == 0);
+            p.members.erase(place.group);
+            p.workers.watches.erase(place.group);
+            follow_plan_soon(place);
+        };
+        p.system.runtime.post([&m, ended] { m.group.end(ended); });
+    }
+
+    /// The next look repeats an erasure that has failed, and gets `busy` during one that runs.
+    void erase(host_program& p, group_id group) {
+        p.watch.of(group).erasure.erasure_begins();
+        p.host.erase(group, [this, &p, group](error_code error) {
+            if (error) return;
+            p.watch.erased(group, p.host.parts().log);
+            plans_.at(group).to_erase.erase(p.id());
+        });
+    }
+
+    void ask_for_move(hosted_member& m) {
+        if (m.is != phase::running || !m.group.node().core()) return;
+        group_plan& plan = plans_.at(m.watch.place.group);
+        next_step_at_[m.watch.place.group] = world_.now() + change_timeout;
+        const member_change change{.kind = member_change::what::replace,
+                                   .node = plan.highest,
+                                   .address = on_host(plan.move->to),
+                                   .replaces = plan.seats.at(plan.move->from).member};
+        m.group.node().change_members(change, change_timeout, [&plan, newcomer = plan.highest](const change_result& r) {
+            if (r.outcome == change_result::what::done && plan.move && plan.highest == newcomer) plan.end_move();
+        });
+    }
+
+    world& world_;
+    const scenario& what_;
+    const host_site& site_;
+    std::function<void(hosted_member&)> made_;
+    std::function<void(group_place, const report&)> reported_;
+    random_generator random_;
+    std::map<group_id, group_plan> plans_;
+    std::map<group_id, std::shared_ptr<counted_commands>> commands_;
+    std::map<group_id, time_point> next_step_at_;  ///< of a request for a move, or of a new founding
+    std::map<group_place, trouble> troubles_;
+};
+
+}  // namespace lockstep::sim

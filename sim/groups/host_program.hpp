@@ -1,0 +1,116 @@
+// The process of a simulated host: the shipped host_node, and a group_node for each member that runs there.
+#pragma once
+
+#include <sim/groups/counting_machine.hpp>
+#include <sim/groups/watched_policies.hpp>
+#include <sim/members/census.hpp>
+#include <sim/user_machine/machine_program.hpp>
+
+#include <lockstep/groups/host_node.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <utility>
+
+namespace lockstep::sim {
+
+/// The shipped transport, with the options of its machine. Its frames are bundles, which no checker reads.
+struct bundle_transport : stream_transport<sim_runtime, sim_streams> {
+    bundle_transport(sim_runtime& rt, sim_streams& streams)
+        : stream_transport(rt, streams, streams.transport_options()) {}
+};
+
+/// The shipped log. Asserts that no copy follows the erasure of its group: few recoveries would reveal that.
+class record_log : public sim_wal {
+public:
+    using sim_wal::sim_wal;
+
+    void append(log_batch batch, appended_handler done) {
+        for (const log_record& stored : batch.records) {
+            const auto record = storage::detail::decode_group_record(stored).value();
+            LOCKSTEP_ASSERT(record.serial > erased_at_[record.group]);
+            if (record.kind == storage::detail::group_record_kind::erasure) erased_at_[record.group] = record.serial;
+        }
+        sim_wal::append(std::move(batch), std::move(done));
+    }
+
+private:
+    std::map<group_id, storage::detail::log_slot> erased_at_;
+};
+
+struct sim_host_policies : sim_policies<program_observer> {
+    using transport = bundle_transport;
+    using log_storage = record_log;
+};
+using sim_host = lockstep::detail::host_node<sim_host_policies>;
+
+/// One run of one member.
+struct hosted_member {
+    enum class phase : std::uint8_t { starting, running, handing_over, ending };
+
+    hosted_member(sim_host& host, sim_file_system& fs, member_watch& checkers, const cluster_options& options,
+                  const machine_tuning& tuning)
+        : watch(checkers),
+          group(host.parts(), watch.place.group, options, counting_machine::kind(watch), fs, observer, tuning) {}
+
+    member_watch& watch;
+    phase is = phase::starting;
+    std::uint64_t pending_calls = 0;
+    bool has_served = false;  ///< it has answered a command that was sent after the faults
+    program_observer observer;
+    lockstep::detail::group_node<watched_policies, /*TakesStores=*/false> group;
+};
+
+inline group_host_options host_options_of(const scenario& s, node_id host) {
+    group_host_options o{.id = host, .directory = host_path, .listen = machine_address(host.value)};
+    for (node_id id(1); id.value <= s.nodes; ++id) o.hosts.push_back({id, machine_address(id.value)});
+    o.starts_max = s.tuned.hosts.starts_max;
+    o.catch_ups_max = s.tuned.hosts.catch_ups_max;
+    return o;
+}
+
+inline lockstep::detail::host_tuning host_tuning_of(const tunables& t) {
+    return {
+        .links = t.hosts.links, .log = t.hosts.log, .reused_log_bytes = t.policies.log.segment_size, .has_keys = false};
+}
+
+struct host_program {
+    host_program(const scenario& what, node_system& s, host_watch& checkers)
+        : system(s), watch(checkers), workers(s.runtime),
+          host(host_options_of(what, id()), s.runtime, s.file_system, s.streams, workers, observer,
+               host_tuning_of(what.tuned)) {}
+
+    node_id id() const noexcept { return system.who->node; }
+    hosted_member* find(group_id group) { return members.contains(group) ? &members.at(group) : nullptr; }
+    /// Of the watched group.
+    const raft::core* core() const {
+        return members.contains(watched_group) ? members.at(watched_group).group.node().core() : nullptr;
+    }
+
+    node_system& system;
+    host_watch& watch;
+    bool is_ending = false;  ///< the host or its watched member has failed, and the process is about to end
+    program_observer observer;
+    sim_workers workers;
+    sim_host host;
+    std::map<group_id, hosted_member> members;
+};
+
+/// The hosts, as clients and the operator reach them.
+struct host_site {
+    std::function<host_program*(node_id)> program_of;
+
+    /// Null unless the host takes calls.
+    host_program* open(node_id host) const {
+        host_program* const p = program_of(host);
+        return p && p->host.is_open() && !p->is_ending ? p : nullptr;
+    }
+    /// Null unless the member takes calls.
+    hosted_member* serving(group_place place) const {
+        hosted_member* const m = open(place.host) ? open(place.host)->find(place.group) : nullptr;
+        return m && m->is == hosted_member::phase::running ? m : nullptr;
+    }
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,78 @@
+// The checkers of one simulated host's disk. They outlive its processes.
+#pragma once
+
+#include <sim/groups/checkers/acknowledged_bytes.hpp>
+#include <sim/groups/checkers/bounded_log.hpp>
+#include <sim/groups/checkers/erased_groups.hpp>
+#include <sim/groups/checkers/lone_failures.hpp>
+#include <sim/tunables.hpp>
+
+#include <lockstep/groups/host_directory.hpp>
+#include <lockstep/groups/shared_parts.hpp>
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+namespace lockstep::sim {
+
+class host_watch {
+public:
+    using log_type = lockstep::detail::shared_parts<sim_runtime>::log_type;
+
+    struct group_checkers {
+        group_checkers(world& w, group_place place) : bytes(w, place), erasure(w, place) {}
+        acknowledged_bytes bytes;
+        erased_groups erasure;
+    };
+
+    host_watch(world& w, machine& m, const tunables& t)
+        : world_(w), machine_(m), space_(w, m.id(), t.hosts.log, t.policies.log.segment_size) {}
+
+    group_checkers& of(group_id group) {
+        return groups_.try_emplace(group, world_, group_place{machine_.id(), group}).first->second;
+    }
+    bounded_log& space() noexcept { return space_; }
+
+    disk_refusals refusals() const { return {machine_.disk().refused_for_room(), machine_.counts().failed_calls}; }
+    std::uint64_t log_file_bytes() const {
+        std::uint64_t bytes = 0;
+        if (const inode_ptr log = machine_.disk().find(lockstep::detail::host_log_path(host_path)))
+            for_each_file(*log, [&](const disk_inode& file) { bytes += file.content.size(); });
+        return bytes;
+    }
+
+    /// Also checks the groups that will not start.
+    void host_started(const log_type& log) {
+        for (auto& [group, checkers] : groups_) {
+            const group_remains left = remains_of(group, log);
+            checkers.erasure.check(left);
+            if (!checkers.erasure.is_whole(left)) continue;
+            const recovered_log found = log.describe(group);
+            checkers.bytes.recovered(found);
+            space_.set_base(group, found.base.index);
+        }
+    }
+
+    void erased(group_id group, const log_type& log) {
+        of(group).erasure.erasure_succeeded(remains_of(group, log));
+        of(group).bytes.erased();
+        space_.erased(group);
+    }
+
+private:
+    group_remains remains_of(group_id group, const log_type& log) const {
+        const auto exists = [&](const std::string& prefix) {
+            const std::string name = prefix + std::to_string(group.value);
+            return machine_.disk().find(lockstep::detail::groups_path(host_path) + "/" + name) != nullptr;
+        };
+        return {.directory = exists(""), .renamed_directory = exists("erased-"), .log = log.holds(group)};
+    }
+
+    world& world_;
+    machine& machine_;
+    bounded_log space_;
+    std::map<group_id, group_checkers> groups_;
+};
+
+}  // namespace lockstep::sim

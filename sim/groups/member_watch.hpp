@@ -1,0 +1,33 @@
+// Leads the policies and the machine of one member to their checkers, and to the exception that a fault has planted.
+#pragma once
+
+#include <sim/groups/checkers/counted_commands.hpp>
+#include <sim/groups/host_watch.hpp>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+namespace lockstep::sim {
+
+enum class throw_site : std::uint8_t { apply, job, frame_callback, log_callback };
+inline constexpr std::uint64_t throw_site_count = 4;
+
+/// A run destroys its checkers before its last processes, so no destructor may use them.
+struct member_watch {
+    world& w;
+    group_place place;
+    host_watch& host;
+    std::shared_ptr<counted_commands> commands;
+    time_point ballast_until{};
+    const sim_streams::frame_taps* taps = nullptr;  ///< of the consensus checkers; null for a neighbour
+    lone_failures failures{w, place, host.refusals()};
+    std::optional<throw_site> throws_at{};
+
+    host_watch::group_checkers& stored() const { return host.of(place.group); }
+    void pass(throw_site site) const {
+        if (throws_at == site) throw failures.planted();
+    }
+};
+
+}  // namespace lockstep::sim
