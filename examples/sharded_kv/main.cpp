@@ -111,9 +111,14 @@ struct server {
     }
 };
 
+asio::ip::tcp::acceptor listen_on(const asio::any_io_executor& executor, std::string ip, std::uint64_t port) try {
+    return {executor, {asio::ip::make_address_v4(ip), static_cast<std::uint16_t>(port)}};
+} catch (const boost::system::system_error& failed) {
+    throw std::runtime_error("cannot listen on " + ip + ':' + to_string(port) + ": " + failed.code().message());
+}
+
 asio::awaitable<void> run(lockstep::group_host<>& host, server& s, bool founds) {
-    const auto port = static_cast<std::uint16_t>(http_ports + s.me.value);
-    asio::ip::tcp::acceptor listener(host.get_executor(), {asio::ip::make_address_v4(s.ips[s.me.value - 1]), port});
+    auto listener = listen_on(host.get_executor(), s.ips[s.me.value - 1], http_ports + s.me.value);
     const auto [error] = co_await host.async_start(with_error);
     if (error) co_return;  // main() prints the reason
     co_await s.mine.reopen();
