@@ -26,7 +26,7 @@ set(libraries_of_sim lockstep_sim_program)
 
 # Areas and entries that take long to build or to run. All others are everyday tests. Among those, the simulator and the
 # real nodes run the code of member, mirror, snapshot and transfer.
-set(long_tests embed explore manual member mirror policies sim snapshot transfer traps
+set(long_tests embed explore groups manual member mirror policies sim snapshot transfer traps
     content_chunker codec_tree_snapshot raft_cluster raft_changing_cluster
     cluster_preferred_leader program_rendezvous
     program_file_systems program_full_disk program_hosts program_mounts program_publish program_restored_state program_subvolumes)
@@ -62,7 +62,7 @@ function(add_file_test area file)
         endif()
     endforeach()
     foreach(sanitizer address threads)
-        if(area IN_LIST ${sanitizer}_tests AND everyday IN_LIST suites)
+        if(area IN_LIST ${sanitizer}_tests AND NOT name IN_LIST long_tests)
             list(APPEND suites ${sanitizer})
         endif()
     endforeach()
