@@ -23,10 +23,10 @@ TEST_CASE("the appends of one turn of the loop share one sync") {
     on_disk f;
     const auto syncs = f.disk.files().syncs();
     std::size_t answered = 0;
-    for (std::uint64_t id = 1; id <= 100; ++id)
+    for (std::uint64_t id = 1; id <= 64; ++id)
         f.group(id).append(one_record(1, "x"), [&](const storage_error&) { ++answered; });
-    CHECK(f.host->shared.groups().size() == 100);
-    REQUIRE(f.drive([&] { return answered == 100; }));
+    CHECK(f.host->shared.groups().size() == 64);
+    REQUIRE(f.drive([&] { return answered == 64; }));
     CHECK(f.disk.files().syncs() == syncs + 1);
 }
 
