@@ -1,5 +1,5 @@
 // Knows the live records of a shared log: those that hold the head or a current entry of a group. Pure. It learns of a
-// record only once that is durable, so every crash leaves what it describes.
+// record only once that is durable, so every record in the index survives a crash.
 #pragma once
 
 #include <lockstep/storage/shared_log_format.hpp>
