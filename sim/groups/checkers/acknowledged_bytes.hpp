@@ -1,4 +1,4 @@
-// Checks that a group gets back from the shared log what it wrote. A recovered log must result from a prefix of the
+// Checks that the shared log returns each group's written bytes. A recovered log must result from a prefix of the
 // writes that includes every acknowledged one. It may lack only dropped entries, and each read returns the written bytes.
 // Source: docs/concepts/log_storage.md; raft-engine #288.
 #pragma once
