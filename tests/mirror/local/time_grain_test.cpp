@@ -64,6 +64,16 @@ TEST_CASE("extreme times are compared without overflow") {
     CHECK(until_time_tells(last, 1000 * second, grain) == 0);
 }
 
+TEST_CASE("an mtime that is set back by a second is an edit on a disk with whole seconds") {
+    const std::int64_t wanted = 1001 * second + 5;
+    const file_status known = stamped(1001 * second, 2000 * second);
+    file_status disk = stamped(1000 * second, 3000 * second);
+    CHECK_FALSE(sync::has_known_mtime(disk, known, wanted));
+    CHECK(sync::has_known_mtime(disk, stamped(wanted, 2000 * second + 7), wanted));  // a cache had not rounded yet
+    disk.inode = known.inode + 1;                                                    // a copy on a coarser disk
+    CHECK(sync::has_known_mtime(disk, known, wanted));
+}
+
 TEST_CASE("an mtime beyond the range of the disk is preserved until the file gets another one") {
     const std::int64_t in_2100 = 4'102'444'800 * second + 5, in_2038 = 2'147'483'647 * second;
     const file_status known = stamped(in_2038, 1000 * second), edited = stamped(2000 * second, 2000 * second);

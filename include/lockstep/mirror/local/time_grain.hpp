@@ -70,7 +70,11 @@ inline bool keeps_mtime(const file_status& disk, std::int64_t wanted_ns) noexcep
 /// Whether the mtime in `disk` shows no edit: it matches the previous stat result `known`, or the replicated mtime
 /// `known_ns`. Those two can differ, because a file system may round an mtime, or clamp it to a year such as 2038.
 inline bool has_known_mtime(const file_status& disk, const file_status& known, std::int64_t known_ns) noexcept {
-    return disk.mtime_ns == known.mtime_ns || keeps_mtime(disk, known_ns);
+    if (disk.mtime_ns == known.mtime_ns) return true;
+    // A disk with whole seconds has already rounded `known`, and does not round it again.
+    const bool was_rounded = disk.inode == known.inode && may_be_coarse(known.ctime_ns) && keeps_mtime(known, known_ns);
+    const bool is_set_back = was_rounded && disk.mtime_ns < known.mtime_ns;
+    return !is_set_back && keeps_mtime(disk, known_ns);
 }
 
 /// The mtime to replicate for an edited file: normally the one in `disk`. The exception is a file system that could not
