@@ -75,6 +75,7 @@ public:
         for (const node_id id : std::exchange(left_out_, {})) {
             links_.set_apart(id, false);
             log_.mended(id, fault_kind::cut);
+            at(id).hold_starts(false);
             revive(at(id));
         }
     }
@@ -369,9 +370,12 @@ private:
                 system->runtime.stop_stalls();
                 system->kernel_events.calm();
             }
-            if (!left_out_.contains(m->id())) revive(*m);
-            else if (left_out_down_) m->crash(crash_kind::power);
-            else {
+            if (!left_out_.contains(m->id())) {
+                revive(*m);
+            } else if (left_out_down_) {
+                m->hold_starts(true);  // a restart may already be scheduled
+                m->crash(crash_kind::power);
+            } else {
                 links_.set_apart(m->id(), true);
                 log_.add(m->id(), fault_kind::cut, never);
                 revive(*m);
