@@ -70,6 +70,10 @@ public:
             const std::size_t wanted = linked == names.end() ? 1 : linked->second;
             const auto has = [&, k = key](const auto& disk) { return disk.contains(k) && disk.at(k) >= wanted; };
             if (committed_(key) >= wanted && std::ranges::all_of(there, has)) continue;
+            // The barrier does not wait for another node's rename. If that was committed as a write and a removal, a
+            // disk may have done only the removal so far.
+            const bool is_rewritten = c.moved_on != no_node && c.moved_on != node && committed_(key) > wanted;
+            if (is_rewritten && std::ranges::any_of(there, has)) continue;
             return world_.fail(exit_class::correctness,
                                "a barrier passed on node " + std::to_string(node.value) +
                                    " without the content previously closed there as " + c.path + " (" +

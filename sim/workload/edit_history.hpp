@@ -28,6 +28,7 @@ public:
         bool committed = false;   ///< the content is in the log, so `maybe_lost` does not excuse its loss
         bool move_lost = false;   ///< a power failure undid a move of the file; excuses the loss even if committed
         time_point moved_at{};    ///< when a user last moved the file
+        node_id moved_on{};       ///< the node of that user
     };
 
     /// A bit of a file has flipped.
@@ -109,7 +110,10 @@ public:
         const std::uint64_t k = key(content);
         moves_[node][k].insert(from);
         ever_moved_[node].insert(k);
-        if (const auto found = contents_.find(k); found != contents_.end()) found->second.moved_at = at;
+        if (const auto found = contents_.find(k); found != contents_.end()) {
+            found->second.moved_at = at;
+            found->second.moved_on = node;
+        }
     }
     /// Records a power failure on `node`. `standing` maps each surviving path to its content key. A move counts as lost
     /// if the content is missing, or exists only at paths that it was moved from.

@@ -495,6 +495,25 @@ TEST_CASE("a passed barrier requires contents closed earlier on its node to be o
     CHECK(here.verdict() == "a barrier passed on node 1 without the content previously closed there as f (4 bytes)");
 }
 
+TEST_CASE("a passed barrier does not wait for another node's rename onto an existing file") {
+    disk_bench here(1), there(2);
+    edit_history history;
+    std::size_t entries = 2;
+    barrier_promise promise(here.w, "/data", history, [&](std::uint64_t) { return entries; });
+    history.closed(node_id(1), "f", as_bytes("text"), {}, false);
+    history.moved(node_id(2), as_bytes("text"), "f", {});
+    there.write("/data", "g", "text");
+    const auto passes = [&] {
+        promise.passed(node_id(1), {time_point(std::chrono::seconds(1)), {}}, here.disk, {&here.disk, &there.disk});
+        return !here.w.failed();
+    };
+    CHECK(passes());
+    SECTION("the rename is of the barrier's node") { history.moved(node_id(1), as_bytes("text"), "f", {}); }
+    SECTION("the rename wrote no second entry") { entries = 1; }
+    SECTION("no disk has the content") { there.remove("/data", "g"); }
+    CHECK_FALSE(passes());
+}
+
 TEST_CASE("a passed barrier requires a content under every hard link of its file") {
     disk_bench here(1), there(2);
     edit_history history;
