@@ -584,22 +584,26 @@ TEST_CASE("a collection keeps contents that are being fetched or prepared, or we
     CHECK(!named().first.contains(pinned.name));
 }
 
-TEST_CASE("the content of a dropped proposal stays complete for as long as collections keep it") {
+TEST_CASE("the last handler of a hint is called once, while the content is complete") {
     exchange_world w(2);
     const made_content c = make_content(1, 10);
-    const auto kept = [&] {
-        std::vector<content_hash> manifests, chunks;
-        w[1].exchange->begin_collection(manifests, chunks);
-        return manifests.size();
+    std::vector<int> calls;
+    const auto hint = [&](int number) {
+        w[1].exchange->hint(c.manifest, node_id(2), [&, number] {
+            CHECK(w[1].exchange->complete(c.manifest));
+            calls.push_back(number);
+        });
     };
-    REQUIRE(w[1].put(c.all()));
+    REQUIRE(w[2].put(c.all()));
+    hint(1);
+    hint(2);
     w[1].exchange->hint(c.manifest, node_id(2));
     REQUIRE(w.pass(1s));
-    CHECK(kept() == 1);
-    CHECK(w[1].exchange->complete(c.manifest));
-    REQUIRE(w.pass(61s));
-    CHECK(kept() == 0);
-    CHECK(!w[1].exchange->complete(c.manifest));
+    CHECK(calls == std::vector{2});
+    w[1].exchange->doubt();
+    hint(3);
+    REQUIRE(w.pass(1s));
+    CHECK(calls == std::vector{2, 3});
 }
 
 TEST_CASE("on a full disk, fetched chunks wait for room and are not requested again") {

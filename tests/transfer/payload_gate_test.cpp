@@ -40,7 +40,10 @@ struct contents {
     }
     void cancel(int w) { REQUIRE(wishes.erase(w) == 1); }
     void excuse(int, log_position at) { excused.insert(at.index.value); }
-    void hint(const shared_bytes& manifest, node_id source) { hints.emplace_back(sha256(manifest.view()), source); }
+    void hint(const shared_bytes& manifest, node_id source, unique_function<void()> arrived = {}) {
+        if (arrived) ensure(manifest, source, std::move(arrived));
+        else hints.emplace_back(sha256(manifest.view()), source);
+    }
 
     /// Marks a content as stored, and completes all requests for it.
     void arrives(std::uint64_t number) {
@@ -250,9 +253,21 @@ TEST_CASE("proposals are cut before the first content that is missing, and all t
     CHECK(c.host.hints[0] == std::pair(sha256(manifest_of(2).view()), node_id(3)));
     CHECK(c.host.hints[1] == std::pair(sha256(manifest_of(3).view()), node_id(3)));
 
-    c.propose({chunked(2), chunked(1)});  // the whole proposal is dropped
+    c.propose({chunked(2), chunked(1)});  // the whole proposal waits
     CHECK(c.host.through.size() == 1);
     CHECK(c.host.hints.size() == 3);
+}
+
+TEST_CASE("the rest of a proposal follows its contents in order, without a resend") {
+    guarded_core c;
+    c.propose({chunked(1), chunked(2), chunked(3)});
+    c.host.arrives(3);
+    CHECK(c.host.through.empty());
+    c.host.arrives(1);
+    c.host.arrives(2);
+    REQUIRE(c.host.through.size() == 2);
+    CHECK(std::get<raft::forwarded_proposal>(c.host.through[0].body).commands == std::vector{chunked(1)});
+    CHECK(std::get<raft::forwarded_proposal>(c.host.through[1].body).commands == std::vector{chunked(2), chunked(3)});
 }
 
 TEST_CASE("an entry that cannot be decoded passes at once") {
@@ -300,7 +315,7 @@ TEST_CASE("waiting appends are limited in bytes, but one append of each leader m
     CHECK(c.gate.waiting() == 2);
 }
 
-TEST_CASE("all missing contents of a proposal are fetched together, not one for each resend") {
+TEST_CASE("all missing contents of a proposal are fetched together") {
     guarded_core c;
     c.propose({chunked(1), chunked(2), chunked(3)});
     CHECK(c.host.through.empty());

@@ -1,7 +1,8 @@
-// Queues incoming Raft appends until the chunks that their entries reference are durable on this node. To the consensus
-// core, the delay looks like a slow network. Appends of one leader stay in order; other messages never wait.
+// Holds incoming Raft appends and proposals until the chunks that they reference are durable on this node. To the
+// consensus core, the delay looks like a slow network. Appends of one leader stay in order; other messages never wait.
 #pragma once
 
+#include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/folder_transfer/named_manifest.hpp>
@@ -13,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,7 +33,8 @@ public:
         : exchange_(exchange), let_through_(std::move(let_through)) {}
 
     void pass(raft::message m) {
-        if (auto* forwarded = std::get_if<raft::forwarded_proposal>(&m.body)) return pass_proposal(m, *forwarded);
+        if (auto* forwarded = std::get_if<raft::forwarded_proposal>(&m.body))
+            return pass_proposal(m, forwarded->commands);
         const auto* append = std::get_if<raft::append_request>(&m.body);
         if (!append) return let_through_(std::move(m));
         forget_before(m.term);
@@ -159,12 +162,17 @@ private:
         std::vector<missing_content> missing;
     };
 
+    /// The command's manifest, unless its content is known to be complete.
+    std::optional<shared_bytes> missing_of(const shared_bytes& command) const {
+        auto manifest = manifest_named_by(command);
+        if (manifest && exchange_.complete(*manifest)) return std::nullopt;
+        return manifest;
+    }
     std::vector<missing_content> missing_of(const raft::append_request& append) const {
         std::vector<missing_content> missing;
         for (const auto& e : append.entries) {
             if (e.kind != raft::entry_kind::command) continue;
-            if (auto manifest = manifest_named_by(e.data); manifest && !exchange_.complete(*manifest))
-                missing.push_back({e.index, e.term, std::move(*manifest)});
+            if (auto manifest = missing_of(e.data)) missing.push_back({e.index, e.term, std::move(*manifest)});
         }
         return missing;
     }
@@ -181,20 +189,24 @@ private:
         return index > highest_commit_ && fruitless_terms_ >= fruitless_terms_max;
     }
 
-    /// Truncates a forwarded proposal at the first command whose chunks are missing, since a session's commands must be
-    /// applied in order. The proposer resends the dropped commands. The chunks for all of them are fetched now;
-    /// otherwise each resend would advance by only one command.
-    void pass_proposal(raft::message& m, raft::forwarded_proposal& proposal) {
-        std::size_t whole = proposal.commands.size();
-        for (std::size_t i = 0; i < proposal.commands.size(); ++i) {
-            const auto manifest = manifest_named_by(proposal.commands[i]);
-            if (!manifest || exchange_.complete(*manifest)) continue;
-            sometimes(probe::proposal_without_its_content);
-            exchange_.hint(*manifest, m.from);
-            whole = std::min(whole, i);
-        }
-        proposal.commands.resize(whole);
-        if (!proposal.commands.empty()) let_through_(std::move(m));
+    /// Splits a forwarded proposal at the first command whose chunks are missing, since a session's commands must be
+    /// applied in order. The rest follows as soon as that content is complete. Waiting for a resend could take for
+    /// ever, because each collection and each edit of a thin file can make complete() false again.
+    void pass_proposal(raft::message& m, std::vector<shared_bytes>& commands) {
+        const auto must_wait = [this](const shared_bytes& command) { return missing_of(command).has_value(); };
+        const auto first = std::ranges::find_if(commands, must_wait);
+        if (first == commands.end()) return let_through_(std::move(m));
+        sometimes(probe::proposal_without_its_content);
+        const node_id from = m.from;
+        const shared_bytes awaited = *missing_of(*first);
+        for (const shared_bytes& command : std::span(first, commands.end()))
+            if (const auto manifest = missing_of(command)) exchange_.hint(*manifest, from);
+
+        raft::message rest = m;
+        rest.body = raft::forwarded_proposal{{first, commands.end()}};
+        commands.erase(first, commands.end());
+        if (!commands.empty()) let_through_(std::move(m));
+        exchange_.hint(awaited, from, alive_.guard([this, rest = std::move(rest)] { pass(rest); }));
     }
 
     /// Drops queued appends of earlier terms. The new leader sends the entries of its own log.
@@ -239,6 +251,7 @@ private:
     log_index highest_commit_;
     std::size_t fruitless_terms_ = 0;  ///< terms that have ended with waiting appends since the last commit
     log_position excused_for_;         ///< the commit index and the term of the last append
+    lifetime alive_;
 };
 
 }  // namespace lockstep

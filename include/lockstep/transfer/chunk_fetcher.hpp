@@ -127,10 +127,9 @@ public:
 
     /// Call when a garbage collection begins. Adds the manifests and chunks of pending requests, which must be kept.
     /// Also clears the cache behind complete(), which forces new lookups in the store. A lookup protects a chunk from
-    /// the running collection. A manifest stays in the cache if `stays(manifest)`. The collection must keep such contents.
-    template <class F>
-    void begin_collection(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks, F stays) {
-        std::erase_if(complete_, [&](const content_hash& manifest) { return !stays(manifest); });
+    /// the running collection.
+    void begin_collection(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) {
+        complete_.clear();
         for (const auto& [ticket, w] : wishes_) {
             if (w.manifest) manifests.push_back(*w.manifest);
             else

@@ -152,7 +152,9 @@ public:
         preparer_.send_ahead(chunks, first, label_to_send(file));
     }
     void stop_preparing(id ticket) { preparer_.stop_preparing(ticket); }
-    void hint(const shared_bytes& manifest, node_id from) { preparer_.hint(manifest, from); }
+    void hint(const shared_bytes& manifest, node_id from, unique_function<void()> arrived = {}) {
+        preparer_.hint(manifest, from, std::move(arrived));
+    }
     void applied(const shared_bytes& manifest) { preparer_.applied(manifest); }
     void forget_unconfirmed_requests() { preparer_.forget_unconfirmed_requests(); }
     std::size_t preparing() const noexcept { return preparer_.preparing(); }
@@ -160,10 +162,8 @@ public:
     /// Call when a garbage collection begins. Adds the manifests and chunks of transfers in progress, which must be
     /// kept.
     void begin_collection(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) {
+        fetcher_.begin_collection(manifests, chunks);
         preparer_.add_roots(manifests, chunks);
-        // A repeated proposal must find its content complete, however often collections begin.
-        const auto stays = [this](const content_hash& manifest) { return preparer_.expects_proposal(manifest); };
-        fetcher_.begin_collection(manifests, chunks, stays);
     }
 
     // --- other members -----------------------------------------------------------------------------------------------

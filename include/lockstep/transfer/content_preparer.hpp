@@ -74,8 +74,15 @@ public:
         ahead_.asked(from, list->bytes, rt_.now(), q.file.path);
         fetch_for(from, q.manifest, q.id, q.file.path);
     }
-    /// Fetches a content that a peer is about to propose. Precondition: the bytes are a well-formed manifest.
-    void hint(const shared_bytes& manifest, node_id from) { fetch_for(from, manifest, std::nullopt); }
+    /// Fetches a content that a peer proposes, and then calls `arrived`. A later handler for this peer and content
+    /// replaces it. It is dropped if the peer stops asking. Precondition: the bytes are a well-formed manifest.
+    void hint(const shared_bytes& manifest, node_id from, unique_function<void()> arrived) {
+        fetch_for(from, manifest, std::nullopt);
+        if (!arrived) return;
+        const auto wish = for_peers_.find({from, sha256(manifest.view())});
+        if (wish == for_peers_.end()) arrived();
+        else wish->second.arrived = std::move(arrived);
+    }
     void handle(node_id from, const prepare_answer& a) {
         const auto at = preparations_.find(a.id);
         if (at == preparations_.end()) return;
@@ -92,12 +99,8 @@ public:
     void add_roots(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) {
         ahead_.add_roots(chunks, rt_.now());
         for (const auto& [ticket, p] : preparations_) manifests.push_back(sha256(p.manifest.view()));
-        std::erase_if(pins_, [now = rt_.now()](const auto& pin) { return pin.second.until <= now; });
-        for (const auto& [manifest, pin] : pins_) manifests.push_back(manifest);
-    }
-    /// Whether the content is pinned because of a hint(). Its proposal was dropped, and the peer will repeat it.
-    bool expects_proposal(const content_hash& manifest) const {
-        return pins_.contains(manifest) && pins_.at(manifest).is_hinted;
+        std::erase_if(pins_, [now = rt_.now()](const auto& pin) { return pin.second <= now; });
+        for (const auto& [manifest, until] : pins_) manifests.push_back(manifest);
     }
 
     void reachable(node_id peer) {
@@ -155,14 +158,11 @@ private:
     /// While the disk is full, fetching a content stops this long after the peer's last request for it.
     static constexpr duration stale_after = std::chrono::seconds(5);
 
-    struct content_pin {
-        time_point until;
-        bool is_hinted = false;
-    };
     struct peer_wish {
         id ticket{};
         time_point until;
         std::set<id> questions;  ///< ids of the peer's unanswered queries
+        unique_function<void()> arrived;
     };
     struct preparation {
         shared_bytes manifest;
@@ -179,9 +179,9 @@ private:
         fetch(key, manifest, question, [this, key, path, bytes = content::decode_manifest(manifest.view())->bytes] {
             const auto had = for_peers_.extract(key);
             ahead_.arrived(key.first, bytes, path);
-            if (pins_.size() < pins_max)
-                pins_[key.second] = {.until = rt_.now() + pinned_for, .is_hinted = had.mapped().questions.empty()};
+            if (pins_.size() < pins_max) pins_[key.second] = rt_.now() + pinned_for;
             for (const id q : had.mapped().questions) member_.send(key.first, prepare_answer{q}, channel::urgent);
+            if (had.mapped().arrived) had.mapped().arrived();
         });
     }
     void fetch_ahead(node_id peer, const prepare_query& q, const std::vector<content::chunk_ref>& chunks) {
@@ -254,7 +254,7 @@ private:
     Runtime& rt_;
     Fetcher& fetcher_;
     std::map<id, preparation> preparations_;
-    std::map<content_hash, content_pin> pins_;  ///< the manifests that were fetched for peers, and must be kept
+    std::map<content_hash, time_point> pins_;  ///< manifests fetched for peers, and until when they must be kept
     std::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< contents being fetched at a peer's request
     chunks_ahead ahead_;
     time_point forget_peers_at_ = never;
