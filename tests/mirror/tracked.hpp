@@ -72,11 +72,11 @@ struct tracked {
         tracker.find(f, generation);
         if (f.disk.type == file_type::directory) proposes_moves();
     }
-    /// Proposes delayed moves, after the pause in which another directory could take an old name. `wait` is how long
-    /// the moves may wait for edits below the directories; zero means that all were found.
-    void proposes_moves(duration wait = {}) {
+    /// Proposes delayed moves, after the pause in which another directory could take an old name. `amount` is what
+    /// is still to be read below the directories.
+    void proposes_moves(sync::unread amount = sync::unread::nothing) {
         for (int n = 0; n < 2; ++n) {
-            tracker.propose_moves(now, [=](const std::string&) { return wait; });
+            tracker.propose_moves(now, [=](const std::string&) { return amount; });
             now += std::chrono::milliseconds(20);
         }
     }

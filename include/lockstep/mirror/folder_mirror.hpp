@@ -447,8 +447,8 @@ private:
     void propose_moves() {
         for (entry_id id : names_.take_due(context_.now()))
             if (!context_.options.is_reader) tracker_.restore_name(id, committed_, context_.generation);
-        const auto wait_max = [this](const std::string& path) { return reader_.wait_for_changes_in(path); };
-        if (!paused_for_) tracker_.propose_moves(context_.now(), wait_max);
+        const auto unread_in = [this](const std::string& path) { return reader_.unread_in(path); };
+        if (!paused_for_) tracker_.propose_moves(context_.now(), unread_in);
         collect();
     }
 

@@ -45,7 +45,7 @@ TEST_CASE("a renamed directory gets its new name once the edits in it are propos
     CHECK(t.proposed().empty());
     CHECK(t.tracker.is_busy(t.local("site").id));
     CHECK(t.tracker.oldest_generation() == t.generation);
-    t.proposes_moves(std::chrono::seconds(2));
+    t.proposes_moves(sync::unread::little);
     CHECK(t.proposed().empty());
     t.appears("site/page", 11, "text");
     t.proposes_moves();
@@ -62,11 +62,27 @@ TEST_CASE("the move of a directory waits only a limited time for edits in it") {
     t.decide();
     t.moves_unread("new", "site");
     const time_point start = t.now;
-    t.proposes_moves(std::chrono::seconds(2));
+    t.proposes_moves(sync::unread::little);
     CHECK(t.tracker.delayed().next_due(t.now) == start + std::chrono::seconds(2));
     t.now = start + std::chrono::seconds(2);
-    t.proposes_moves(std::chrono::seconds(2));
+    t.proposes_moves(sync::unread::little);
     CHECK(t.names() == names_t{"site"});
+}
+
+TEST_CASE("the time for large or many files does not use up the wait of a move for the last ones") {
+    using namespace std::chrono_literals;
+    const auto [reading, deadline] = GENERATE(std::pair(10s, 12s), std::pair(59s, 60s));
+    moving t;
+    t.makes("new", 10);
+    t.decide();
+    t.moves_unread("new", "site");
+    const time_point start = t.now;
+    t.proposes_moves(sync::unread::much);
+    CHECK(t.tracker.delayed().next_due(t.now) == start + 60s);
+    t.now = start + reading;
+    t.proposes_moves(sync::unread::little);
+    CHECK(t.proposed().empty());
+    CHECK(t.tracker.delayed().next_due(t.now) == start + deadline);
 }
 
 TEST_CASE("a directory keeps its name until the one that takes it can be moved") {

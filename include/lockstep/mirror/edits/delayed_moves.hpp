@@ -6,6 +6,7 @@
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/folder/tree.hpp>
+#include <lockstep/mirror/edits/publication_wait.hpp>
 #include <lockstep/mirror/local/local_tree.hpp>
 
 #include <algorithm>
@@ -24,7 +25,7 @@ public:
         folder::placement from;  ///< the directory's committed place
         std::uint64_t generation = 0;
         bool incomplete = false;  ///< edits made in the directory before the move are not all scanned yet
-        std::optional<time_point> since{};
+        std::optional<publication_wait> wait{};
         time_point due = never;  ///< when the move stops waiting for scans or for a second rename
     };
     struct step {

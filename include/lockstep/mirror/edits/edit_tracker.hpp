@@ -135,9 +135,9 @@ public:
     /// Call after installing a snapshot that includes this session's commands up to sequence number `last`. A snapshot
     /// has no outcomes, so they are inferred from `committed`.
     LOCKSTEP_DECL void decided_in_snapshot(log_index index, std::uint64_t last, const folder::tree& committed);
-    /// Proposes each delayed directory move once the edits inside the directory are proposed. `wait_max(path)` returns
-    /// how long a move may wait in total for pending edits below `path`; zero if there are none.
-    LOCKSTEP_DECL void propose_moves(time_point now, const std::function<duration(const std::string&)>& wait_max);
+    /// Proposes each delayed directory move once the edits inside the directory are proposed. `unread_in(path)` returns
+    /// how much is still to be read below `path`.
+    LOCKSTEP_DECL void propose_moves(time_point now, const std::function<unread(const std::string&)>& unread_in);
     /// Proposes to rename an entry from its temporary_name() back to its original name. Does nothing if the entry has a
     /// pending edit, or if the local tree does not have the temporary name.
     LOCKSTEP_DECL void restore_name(entry_id entry, const folder::tree& committed, std::uint64_t generation);

@@ -72,6 +72,7 @@ public:
                     context_.scan_after(options_.open_file_interval, std::move(target), context_.generation);
                 else if (is_own_rename(h)) context_.scan_after(options_.racy, std::move(target), context_.generation);
                 else queue_.add_changed(std::move(target), context_.generation);
+                if (h.moved_here && queue_.is_ready(h.path)) links_.expect_change(h.path);
             }
         }
     }
@@ -119,11 +120,13 @@ public:
                saves_.any_waits_in(path);
     }
 
-    /// The move of a directory is proposed after the edits inside it. Returns how long in total the move to `path` may
-    /// wait for these edits to be read; zero if none are pending.
-    duration wait_for_changes_in(const std::string& path) const {
-        if (large_.any_read_in(path)) return waiting_links::large_wait_max;
-        return has_changes_in(path) ? waiting_links::wait_max : duration{};
+    sync::unread unread_in(const std::string& path) const {
+        // The polls of a large tree may follow each other without a pause, so only their new files count.
+        const auto counts = [this, polls = context_.watcher.counters().polling](const sync::scan_target& target) {
+            return !links_.contains(target.path) && (!polls || is_new(target));
+        };
+        if (large_.any_read_in(path) || queue_.has_much_in(path, counts)) return sync::unread::much;
+        return has_changes_in(path) ? sync::unread::little : sync::unread::nothing;
     }
 
     /// Whether saves of some file wait for their turn (save_pace.hpp).
@@ -293,6 +296,12 @@ private:
     /// Queues a scan of the current generation: barriers that have begun do not wait for it.
     void request_scan(sync::scan_target target) { queue_.add(std::move(target), context_.generation); }
 
+    /// Whether the local tree has none of the names that this scan looks at.
+    bool is_new(const sync::scan_target& target) const {
+        const auto id = tracker_.local().resolve(target.path);
+        return !id || (target.inside && !tracker_.local().has_children(*id));
+    }
+
     /// Nodes that found a cluster together often have the same files, and each proposes all of them. So their first scan
     /// puts only tiny contents into the log. The others go by their hashes, and travel only to nodes that lack them.
     std::uint64_t inline_max() const {
@@ -349,6 +358,7 @@ private:
         bool learned = false;
         for (const auto& target : targets) saves_.scanned(target.path);
         later_.scanned(result.findings);
+        links_.forget_replaced(result.findings);
         for (auto& found : result.findings) {
             doubt_removal(found);
             if (ignore_.postpones(found)) continue;
@@ -374,6 +384,7 @@ private:
         for (const auto& found : result.complete) tracker_.found_complete(found);
         tracker_.scan_ended();
         std::erase_if(emptied_, [this](entry_id id) { return tracker_.held().contains(id); });
+        links_.forget_unqueued(queue_);
         context_.reports.held(tracker_);
         context_.reports.coarse(result.coarse_volumes);
         return {.learned = learned, .targets = std::move(targets)};
@@ -485,20 +496,23 @@ private:
     /// findings of the same scan.
     bool has_to_wait(const sync::finding& found, const std::vector<sync::finding>& all, std::uint64_t generation) {
         if (found.what == sync::finding::kind::vanished &&
-            (is_being_read_elsewhere(found.entry) || links_.is_old_target(found.path, context_.now()))) {
+            (is_being_read_elsewhere(found.entry) || links_.is_old_target(found.path))) {
             context_.scan_after(options_.settle, {.path = found.path, .grace_over = true}, generation);
+            return true;
+        }
+        const auto unread_at_target = [this](const std::string& path) {
+            return std::max(unread_in(path),
+                            tracker_.delays_move_at(path) ? sync::unread::little : sync::unread::nothing);
+        };
+        if (found.disk.type == file_type::symlink && links_.has_to_wait(found, all, context_.now(), unread_at_target)) {
+            context_.scan_after(waiting_links::pause, {.path = found.path}, generation);
             return true;
         }
         if (context_.room_for_proposals() == 0) {
             queue_.add({.path = found.path, .grace_over = found.grace_over}, generation);
             return true;
         }
-        if (found.disk.type != file_type::symlink) return false;
-        const bool waits = links_.has_to_wait(
-            found, all, context_.now(), [this](const std::string& path) { return large_.any_read_in(path); },
-            [this](const std::string& path) { return has_changes_in(path) || tracker_.delays_move_at(path); });
-        if (waits) context_.scan_after(waiting_links::pause, {.path = found.path}, generation);
-        return waits;
+        return false;
     }
 
     void tell_tracker(sync::finding found, std::uint64_t generation) {

@@ -180,6 +180,23 @@ public:
                is_change(delayed_, [](const delayed_item& i) { return i.grace_over != never; });
     }
 
+    /// Whether a recursive scan or many scans are ready at or below `directory`. Ignores background scans, and those
+    /// for which `counts(target)` is false.
+    template <class F>
+    bool has_much_in(const std::string& directory, F counts) const {
+        constexpr std::size_t many = 16;
+        std::size_t scans = 0;
+        for (auto at = ready_.lower_bound(key{directory, false}); at != ready_.end(); ++at) {
+            const auto& [target, generation] = at->second;
+            if (!target.path.starts_with(directory)) break;
+            if (generation == background || !lies_in(target.path, directory) || !counts(target)) continue;
+            if (target.deep || ++scans == many) return true;
+        }
+        return false;
+    }
+
+    /// Whether a scan of the name at `path` is queued, with or without a delay.
+    bool contains(const std::string& path) const { return is_ready(path) || delayed_.contains(key{path, false}); }
     /// Whether a scan of the name at `path` is queued without a delay.
     bool is_ready(const std::string& path) const { return ready_.contains(key{path, false}); }
     bool idle() const noexcept { return ready_.empty(); }

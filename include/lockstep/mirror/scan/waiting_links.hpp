@@ -3,12 +3,15 @@
 #pragma once
 
 #include <lockstep/base/time.hpp>
+#include <lockstep/mirror/edits/publication_wait.hpp>
 #include <lockstep/mirror/local/link_targets.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/local/staging.hpp>
+#include <lockstep/mirror/scan/scan_queue.hpp>
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -21,20 +24,21 @@ public:
     /// The pause before a waiting link is scanned again.
     static constexpr duration pause = std::chrono::milliseconds(5);
 
-    static constexpr duration wait_max = std::chrono::seconds(2);
-    /// The longest wait of a link while large files at its target are being read. A limit is needed because in some
-    /// directories a large file is always being written.
-    static constexpr duration large_wait_max = std::chrono::seconds(60);
-
     /// Lifetime: both arguments must outlive this object.
     waiting_links(sync::link_targets& targets, const sync::local_tree& local) : targets_(targets), local_(local) {}
 
-    /// Whether the link must wait. `all` are the findings of the same scan, in order. `reads(path)` returns whether
-    /// large files below the path are being read, and `has_changes(path)` whether changes below it will be scanned.
-    template <class Reads, class Changes>
-    bool has_to_wait(const sync::finding& link, const std::vector<sync::finding>& all, time_point now, Reads reads,
-                     Changes has_changes) {
-        forget_old(now);
+    /// If `path` is a known symlink, keeps its old target from now on. In a long queue, the scan of the link can fall
+    /// behind the scans of later removals.
+    void expect_change(const std::string& path) {
+        const sync::known_record old = local_.find_path(path);
+        if (old && old->type == folder::entry_type::symlink)
+            waiting_[path].old_way = targets_.way(local_, path, old->hash);
+    }
+
+    /// Whether the link must wait. `all` are the findings of the same scan, in order. `unread_in(path)` returns
+    /// how much is still to be read at or below the path.
+    template <class F>
+    bool has_to_wait(const sync::finding& link, const std::vector<sync::finding>& all, time_point now, F unread_in) {
         sync::link_way way = way_of(link);
         const auto is_later = [&](const sync::finding& other) {
             const auto passes_it = [&](const std::string& goal) { return sync::lies_in(goal, other.path); };
@@ -42,28 +46,38 @@ public:
             return &other > &link &&
                    (sync::leads_to(way, other.path) || (is_link && std::ranges::any_of(way, passes_it)));
         };
-        const bool waits_for_large = std::ranges::any_of(way, reads);
-        if (waits_for_large || std::ranges::any_of(all, is_later) || std::ranges::any_of(way, has_changes)) {
-            waiting_link& known = waiting_.try_emplace(link.path, waiting_link{now}).first->second;
-            known.seen = now;
+        sync::unread amount = std::ranges::any_of(all, is_later) ? sync::unread::little : sync::unread::nothing;
+        for (const std::string& path : way) amount = std::max(amount, unread_in(path));
+        if (amount != sync::unread::nothing) {
+            expect_change(link.path);
+            waiting_link& known = waiting_[link.path];
             known.way = std::move(way);
-            const sync::known_record old = local_.find(link.entry);
-            if (old && old->type == folder::entry_type::symlink)
-                known.old_way = targets_.way(local_, link.path, old->hash);
-            if (now - known.since < (waits_for_large ? large_wait_max : wait_max)) return true;
+            if (!known.wait) known.wait.emplace(now);
+            if (now < known.wait->update(amount, now)) return true;
         }
         waiting_.erase(link.path);
         return false;
     }
 
+    bool contains(const std::string& path) const { return waiting_.contains(path); }
+
     /// Whether the removal of `path` must wait for a delayed symlink. After `ln -sfn v2 current; rm -r v1`, the other
     /// nodes' `current` still points to v1, so v1 must stay until the symlink is proposed.
-    bool is_old_target(const std::string& path, time_point now) {
-        forget_old(now);
+    bool is_old_target(const std::string& path) const {
         return std::ranges::any_of(waiting_, [&](const auto& link) {
             return link.first != path && sync::leads_to(link.second.old_way, path) &&
                    !sync::leads_to(link.second.way, path);
         });
+    }
+
+    /// Call with the findings of each scan, before has_to_wait().
+    void forget_replaced(const std::vector<sync::finding>& all) {
+        for (const sync::finding& found : all)
+            if (found.disk.type != file_type::symlink) waiting_.erase(found.path);
+    }
+    /// Call after each scan. A link that still waits has another scan in the queue.
+    void forget_unqueued(const sync::scan_queue& queue) {
+        std::erase_if(waiting_, [&](const auto& link) { return !queue.contains(link.first); });
     }
 
 private:
@@ -71,8 +85,7 @@ private:
     static constexpr std::size_t way_max = 8;
 
     struct waiting_link {
-        time_point since;
-        time_point seen{};
+        std::optional<sync::publication_wait> wait{};
         sync::link_way way{};
         sync::link_way old_way{};
     };
@@ -90,11 +103,6 @@ private:
                     other != waiting_.end() && other->second.way.size() < way_max)
                     all.insert(other->second.way.begin(), other->second.way.end());
         return {all.begin(), all.end()};
-    }
-
-    /// Forgets links that no scan has found for `wait_max`. If such a link is found again, its wait starts anew.
-    void forget_old(time_point now) {
-        std::erase_if(waiting_, [now](const auto& known) { return now - known.second.seen > wait_max; });
     }
 
     sync::link_targets& targets_;

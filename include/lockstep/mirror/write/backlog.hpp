@@ -75,6 +75,7 @@ public:
 
     bool has_ready() const noexcept { return !ready_.empty(); }
     bool has_deferred() const noexcept { return !deferred_.empty(); }
+    std::size_t deferred() const noexcept { return deferred_.size(); }
     bool empty() const noexcept { return since_.empty(); }
     std::size_t size() const noexcept { return since_.size(); }
 

@@ -75,7 +75,11 @@ public:
         if (now && now->content_version == edit.content_base && now->where == edit.where && now->mode == edit.mode)
             backlog_.reached(edit.entry, context_.committed_index);
     }
-    void plan_deferred() { backlog_.ready_all(); }
+    /// All files below a delayed move are deferred. If they are many, only the timer retries them: planning them again
+    /// after each commit would take quadratic time.
+    void plan_deferred() {
+        if (tracker_.delayed().empty() || backlog_.deferred() <= options_.batch_actions_max) backlog_.ready_all();
+    }
     /// Call when a scan of the path, or the read of a large file there, has ended.
     void was_read(const std::string& path) {
         for (entry_id id : reads_.take_waiting(path))
@@ -142,7 +146,7 @@ public:
     void wake(time_point now) {
         if (retry_at_ <= now) {
             retry_at_ = never;
-            plan_deferred();
+            backlog_.ready_all();
         }
         if (write_again_at_ <= now) {
             write_again_at_ = never;

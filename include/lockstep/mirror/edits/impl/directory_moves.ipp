@@ -105,7 +105,7 @@ LOCKSTEP_DECL bool edit_tracker::clear_the_place(const finding& found, const fol
 }
 
 LOCKSTEP_DECL void edit_tracker::propose_moves(time_point now,
-                                               const std::function<duration(const std::string&)>& wait_max) {
+                                               const std::function<unread(const std::string&)>& unread_in) {
     const auto is_complete = [&](entry_id id, delayed_moves::move& move) {
         move.due = never;
         if (by_entry_.contains(id)) return false;
@@ -113,9 +113,9 @@ LOCKSTEP_DECL void edit_tracker::propose_moves(time_point now,
         if (before && arriving_.contains(*before)) return false;
         const auto path = move.incomplete ? local_.path_of(id) : std::nullopt;
         const bool is_free = !local_.child(move.from.parent, move.from.name);
-        if (!move.since) move.since = now;
-        move.due = *move.since +
-                   std::max(path ? wait_max(*path) : duration{}, is_free ? detail::next_rename_wait : duration{});
+        if (!move.wait) move.wait.emplace(now);
+        move.due = move.wait->update(path ? unread_in(*path) : unread::nothing, now);
+        if (is_free) move.due = std::max(move.due, move.wait->since() + detail::next_rename_wait);
         return move.due <= now;
     };
     for (const auto& step : delayed_.ready(local_, is_complete)) {
