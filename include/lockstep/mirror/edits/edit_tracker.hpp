@@ -258,6 +258,10 @@ public:
             return by_entry_.contains(w.first) && std::ranges::any_of(w.second, is_in);
         });
     }
+    /// Whether `path` is at or below a directory that was moved there, and cannot be read before a command is decided.
+    bool is_arriving(const std::string& path) const {
+        return std::ranges::any_of(arriving_, [&](const auto& directory) { return lies_in(path, directory.first); });
+    }
     /// Whether `path` is at, below or above a directory whose move is delayed.
     bool delays_move_at(const std::string& path) const {
         return delayed_.any_of([&](entry_id directory) {

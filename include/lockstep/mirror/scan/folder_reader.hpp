@@ -501,6 +501,7 @@ private:
             return true;
         }
         const auto unread_at_target = [this](const std::string& path) {
+            if (tracker_.is_arriving(path)) return sync::unread::much;
             return std::max(unread_in(path),
                             tracker_.delays_move_at(path) ? sync::unread::little : sync::unread::nothing);
         };
