@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/mirror/displaced/aside_list.hpp>
+#include <lockstep/mirror/local/staging.hpp>
 
 #include <algorithm>
 #include <compare>
