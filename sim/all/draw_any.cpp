@@ -46,6 +46,17 @@ public:
         machine();
         s_.tuned.machine_on_disk = true;
     }
+    /// Each node in turn stops cleanly with commands under way, and starts again.
+    void rolling_restart() {
+        begin({.workload = workload_kind::machine, .faulty = 8s, .members = true});
+        keep_few_kinds(s_);
+        duration at = 2s;
+        for (node_id id(1); id.value <= s_.nodes; ++id.value) {
+            const duration down = draw(random_, 1ms, 500ms);
+            add_fault(s_, at, fault_kind::hand_over, id, down);
+            at += down + draw(random_, 100ms, 1s);
+        }
+    }
     void flawed_machine() {
         begin({.workload = workload_kind::machine, .nodes = 3, .faulty = 8s});
         // Most flaws need a fixed set of members.
@@ -272,10 +283,19 @@ struct theme {
     std::uint64_t weight;
 };
 constexpr theme themes[] = {
-    {&themed_run::plain, 6},      {&themed_run::swarm, 18},          {&themed_run::registers, 5},
-    {&themed_run::machine, 7},    {&themed_run::machine_on_disk, 6}, {&themed_run::flawed_machine, 3},
-    {&themed_run::rendezvous, 5}, {&themed_run::thin_files, 30},     {&themed_run::shapes, 14},
-    {&themed_run::locks, 5},      {&themed_run::lock_jobs, 4},       {&themed_run::troubled_minority, 8},
+    {&themed_run::plain, 6},
+    {&themed_run::swarm, 18},
+    {&themed_run::registers, 5},
+    {&themed_run::machine, 4},
+    {&themed_run::rolling_restart, 3},
+    {&themed_run::machine_on_disk, 6},
+    {&themed_run::flawed_machine, 3},
+    {&themed_run::rendezvous, 5},
+    {&themed_run::thin_files, 30},
+    {&themed_run::shapes, 14},
+    {&themed_run::locks, 5},
+    {&themed_run::lock_jobs, 4},
+    {&themed_run::troubled_minority, 8},
     {&themed_run::slow_links, 3},
 };
 
