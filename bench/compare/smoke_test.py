@@ -207,7 +207,7 @@ class Peers(InDirectory):
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         medians = [row[2] for row in cells(done.stdout)]
         # Commits, reads, files, budgets, floors, the tree, and edits during its copy.
-        self.assertEqual(len(medians), 3 * 7 + 2 * 2 + 8 * 5 + 4 * 2 + 2 + 2 * 6 + 3)
+        self.assertEqual(len(medians), 3 * 7 + 2 * 2 + 8 * 5 + 4 * 2 + 2 + 2 * 5 + 3)
         self.assertNotIn("none arrived", medians)
 
 
