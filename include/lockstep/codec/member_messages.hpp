@@ -49,6 +49,7 @@ struct change_request {
     newcomer_role role = newcomer_role::member;  ///< for `add`; each other role raises the format
     friend bool operator==(const change_request&, const change_request&) = default;
 
+    bool changes_role() const noexcept { return kind == what::promote || kind == what::demote; }
     bool raises_format() const noexcept {
         return kind == what::raise_format || role != newcomer_role::member || (kind == what::add && force);
     }

@@ -152,9 +152,7 @@ private:
 
     /// Whether the request could undo one that was made after it. Its sender repeats it if it still wants it.
     bool may_be_late(const change_request& request) const {
-        const bool is_role =
-            request.kind == change_request::what::promote || request.kind == change_request::what::demote;
-        return is_role && request.known != core().configuration().index;
+        return request.changes_role() && request.known != core().configuration().index;
     }
 
     std::string address_in_use(node_id node) const {

@@ -97,7 +97,7 @@ public:
     /// Takes a message of a member, which may be this one.
     void handle(node_id from, const member_message_body& body) {
         if (const auto* request = std::get_if<change_request>(&body)) {
-            if (member_.is_leader()) tell(from, desk_.decide(*request));
+            if (member_.is_leader()) reply(from, *request);
         } else if (const auto* answer = std::get_if<change_answer>(&body)) {
             requests_.handle(*answer);
         } else if (const auto* query = std::get_if<readiness_query>(&body)) {
@@ -140,6 +140,15 @@ public:
     }
 
 private:
+    /// A deposed leader may have missed the opposite change. So a majority confirms the leader before a role is done.
+    void reply(node_id to, const change_request& request) {
+        const change_answer answer = desk_.decide(request);
+        if (answer.outcome != change_answer::what::done || !request.changes_role()) return tell(to, answer);
+        member_.read_barrier(alive_.guard([this, to, answer](bool is_confirmed, log_index) {
+            if (is_confirmed) tell(to, answer);
+        }));
+    }
+
     /// Returns a number that give_up() ignores.
     std::uint64_t end_soon(change_result outcome, unique_function<void(change_result)> done) {
         rt_.post(alive_.guard([done = std::move(done), outcome = std::move(outcome)] { done(outcome); }));
