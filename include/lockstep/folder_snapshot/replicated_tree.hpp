@@ -117,8 +117,11 @@ public:
     folder::outcome apply(log_index index, const folder::command& command) {
         const std::uint64_t offered = committed().bytes() + (command.content.empty() ? 0 : command.size);
         const folder::outcome outcome = state_.apply(index, command, former_);
-        if (!outcome.touched.empty()) history().recording().applied(command, outcome, former_);
-        if (!outcome.touched.empty()) spares_.changed(outcome.touched, former_);
+        if (!outcome.touched.empty()) {
+            history().recording().applied(command, outcome, former_);
+            history_.keep_late_content(command);
+            spares_.changed(outcome.touched, former_);
+        }
         keeper_.released(offered - std::min(offered, committed().bytes()));
         if (command.chunked) exchange().applied(command.content);
         else if (!command.content.empty()) contents_.put(index, command.content);

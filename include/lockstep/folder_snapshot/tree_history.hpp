@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/member_kind.hpp>
+#include <lockstep/base/sha256.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/transport.hpp>
@@ -68,9 +69,7 @@ public:
     void save(unique_function<void()> done) {
         if (!service_.recording().is_open()) return done();
         service_.recording().save([this, to = service_.recording().newest(), then = std::move(done)]() mutable {
-            const auto free = keeper_.chunks().status().free_bytes;
-            const bool has_room = !free || *free / 4 > keeper_.log_bytes();
-            if (!has_room || !service_.retaining().keeps_contents()) return then();
+            if (!keeps_logged_contents()) return then();
             keeper_.snapshots().logged().keep_all(to, std::move(then));
         });
     }
@@ -81,6 +80,15 @@ public:
         save([this, coming, then = std::move(done)]() mutable {
             service_.recording().prepare_for(coming.at.index, coming.tree, std::move(then));
         });
+    }
+
+    /// Call with each applied command. One that follows prepare_for() leaves the log without another save().
+    void keep_late_content(const folder::command& command) {
+        if (!keeper_.is_catching_up() || command.chunked || command.content.empty()) return;
+        if (!keeps_logged_contents() || sha256(command.content.view()) != command.hash) return;
+        const auto stored = [] {};
+        const auto waits_for_room = [] { return false; };
+        keeper_.exchange().store({{command.hash, command.content}}, stored, waits_for_room);
     }
 
     /// Returns false if the message is not about purges.
@@ -100,6 +108,12 @@ private:
     static constexpr std::uint64_t room_for_log = 32 << 20;
     static constexpr bool erases =
         erases_records<std::remove_reference_t<decltype(std::declval<Member&>().log_storage())>>;
+
+    bool keeps_logged_contents() {
+        const auto free = keeper_.chunks().status().free_bytes;
+        const bool has_room = !free || *free / 4 > keeper_.log_bytes();
+        return has_room && service_.recording().is_open() && service_.retaining().keeps_contents();
+    }
 
     // --- purges and trims ---
 
