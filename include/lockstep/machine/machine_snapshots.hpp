@@ -213,6 +213,7 @@ private:
     }
 
     void give_up(const error_code& why, const std::string& text, const saved_handler& done) const {
+        if (*state_.stopping()) return;  // the machine has failed: the node's stop names the cause, and ends the calls
         done(text);
         options_.failed(why);
     }
