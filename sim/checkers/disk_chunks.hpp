@@ -85,12 +85,16 @@ public:
         is_stale_ = true;
         if (disk_.actor() == sim_disk::user) ++user_changes_;
     }
-    void synced(const disk_inode&) override { is_stale_ = true; }
-    /// No later process can tell that a user's bytes have missed the disk.
-    void sync_failed(const disk_inode& file) override {
+    /// No later process can tell that a user's bytes have missed the disk. A later sync does not write them either.
+    void synced(const disk_inode& file) override {
         is_stale_ = true;
-        if (!users_files_.contains(file.serial) || !is_of_thin_size(file) || file.durable == file.content) return;
+        if (!failed_syncs_.contains(file.serial) || !is_of_thin_size(file)) return;
+        if (!file.durable || *file.durable == file.content) return;
         for (const content_hash& chunk : contents_.cut(file.content).chunks) changed_at_[chunk] = never;
+    }
+    void sync_failed(const disk_inode& file) override {
+        if (users_files_.contains(file.serial)) failed_syncs_.insert(file.serial);
+        synced(file);
     }
     void altering(const disk_inode& file, alteration how) override {
         if (disk_.actor() != sim_disk::user) return;
@@ -205,6 +209,7 @@ private:
     map_by_hash<std::array<std::size_t, 5>> counts_;  ///< for each reach
     map_by_hash<time_point> changed_at_;              ///< by chunk, while it is excused
     std::set<std::uint64_t> users_files_;             ///< the serial numbers of the files that users have changed
+    std::set<std::uint64_t> failed_syncs_;            ///< those of them whose sync has failed
     std::set<std::uint64_t> builds_;                  ///< the serial numbers of the writer's large files in staging
     std::vector<const disk_inode*> parts_;
     std::uint64_t surveys_ = 0, power_losses_ = 0, user_changes_ = 0;
