@@ -82,7 +82,7 @@ public:
         });
     }
 
-    /// Call with each applied command. One that follows prepare_for() leaves the log without another save().
+    /// Call with each applied command. Stores its small content now if a fetched snapshot is about to replace the log.
     void keep_late_content(const folder::command& command) {
         if (!keeper_.is_catching_up() || command.chunked || command.content.empty()) return;
         if (!keeps_logged_contents() || sha256(command.content.view()) != command.hash) return;

@@ -140,7 +140,7 @@ public:
     }
 
 private:
-    /// A deposed leader may have missed the opposite change. So a majority confirms the leader before a role is done.
+    /// A deposed leader may have outdated roles. So a majority confirms the leader before it calls a role change done.
     void reply(node_id to, const change_request& request) {
         const change_answer answer = desk_.decide(request);
         if (answer.outcome != change_answer::what::done || !request.changes_role()) return tell(to, answer);
