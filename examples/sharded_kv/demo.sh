@@ -55,6 +55,11 @@ write() {
 written() { grep -h "^201 ${1:-[0-9]*} " "$data"/answers.*; }
 has_written() { [ "$(written 1 | wc -l)" -ge "$1" ]; }
 
+# await_writes COUNT: waits until shard 1 has answered that many more writes. Each has its own time limit.
+await_writes() {
+    for _ in $(seq "$1"); do await has_written $(($(written 1 | wc -l) + 1)); done
+}
+
 # check HOST [SHARD]: reads the written keys back through one host.
 check() {
     written "${2:-}" | sed -E "s,.*(/keys/[^ ]*).*,url = $ip:808$1\1," |
@@ -82,11 +87,11 @@ for id in 1 2 3 4; do
     write "$id" &
     writers+=($!)
 done
-await has_written 10
+await_writes 10
 ask 4 /shards/1 -X PUT -H 'Member: 4' || fail "the newcomer did not start"
 ask 2 /shards/1 -X POST -H 'Member: 4' -H 'On-Host: 4' -H 'Replaces: 1' || fail "the old member was not replaced"
 ask 1 /shards/1 -X DELETE || fail "the old member was not erased"
-await has_written $(($(written 1 | wc -l) + 10))
+await_writes 10
 touch "$data/enough"
 wait "${writers[@]}"
 check_move
