@@ -6,6 +6,37 @@
 
 namespace lockstep::sim {
 
+struct whole_batch {
+    durable_write write;
+    std::uint64_t number = 0;
+    std::uint64_t end = 0;  ///< the offset after its last record
+};
+
+inline std::optional<whole_batch> read_whole_batch(byte_view bytes, std::uint64_t offset, std::uint64_t seed) {
+    namespace format = storage::wal_format;
+    const auto batch = format::read_batch_header(bytes, offset, seed);
+    if (!batch) return std::nullopt;
+    durable_write w{batch->term, batch->voted_for, batch->first, {}, std::nullopt, false};
+    w.entries.reserve(batch->count);
+    std::uint64_t at = offset + format::batch_header_size;
+    for (std::uint32_t i = 0; i < batch->count; ++i) {
+        const auto record =
+            format::read_record(bytes.subspan(std::min(static_cast<std::size_t>(at), bytes.size())), at, seed);
+        if (!record || record->index != batch->first + i) return std::nullopt;
+        if (const auto base = format::read_base(*record)) {
+            w.base = base->at;
+            w.anew = base->anew;
+        } else {
+            w.entries.push_back(mark_of(record->term, record->kind, record->data));
+            if (record->kind == static_cast<std::uint32_t>(raft::entry_kind::configuration))
+                if (auto value = raft::decode_configuration(record->data)) w.configurations[record->index] = *value;
+        }
+        at += format::record_size(record->data.size());
+    }
+    if (at != offset + format::batch_header_size + batch->body) return std::nullopt;
+    return whole_batch{std::move(w), batch->number, at};
+}
+
 /// A sync of the current segment makes more of its batches durable. A sync of another segment or of the log directory
 /// may make the next segment durable.
 LOCKSTEP_DECL void wal_image::synced(const disk_inode& inode) {
@@ -28,6 +59,7 @@ LOCKSTEP_DECL void wal_image::take_batches() {
 
 /// Advances to the next segment if its first batch has the next batch number. Initially, it starts at the oldest
 /// segment. Empty segments are skipped: the log leaves one empty if its format version cannot represent the next batch.
+/// A torn batch does not count. Recovery erases it, and a later start may append to the earlier segment again.
 LOCKSTEP_DECL bool wal_image::next_segment() {
     namespace format = storage::wal_format;
     const inode_ptr directory = directory_.get();
@@ -48,7 +80,7 @@ LOCKSTEP_DECL bool wal_image::next_segment() {
         const auto header = format::decode_header(bytes.first(format::header_size));
         if (!header || header->sequence != next) return false;
         const std::uint64_t seed = format::segment_seed(*header);
-        const auto batch = format::read_batch_header(bytes, format::header_size, seed);
+        const auto batch = read_whole_batch(bytes, format::header_size, seed);
         if (!batch) continue;
         if (number_ != 0 && batch->number != number_ + 1) return false;
         segment_ = found->second;
@@ -61,31 +93,11 @@ LOCKSTEP_DECL bool wal_image::next_segment() {
 }
 
 LOCKSTEP_DECL std::optional<durable_write> wal_image::next_batch() {
-    namespace format = storage::wal_format;
-    const byte_view bytes = segment_->synced_bytes();
-    const auto batch = format::read_batch_header(bytes, offset_, seed_);
+    auto batch = read_whole_batch(segment_->synced_bytes(), offset_, seed_);
     if (!batch || batch->number != number_ + 1) return std::nullopt;
-    durable_write w{batch->term, batch->voted_for, batch->first, {}, std::nullopt, false};
-    w.entries.reserve(batch->count);
-    std::uint64_t at = offset_ + format::batch_header_size;
-    for (std::uint32_t i = 0; i < batch->count; ++i) {
-        const auto record =
-            format::read_record(bytes.subspan(std::min(static_cast<std::size_t>(at), bytes.size())), at, seed_);
-        if (!record || record->index != batch->first + i) return std::nullopt;
-        if (const auto base = format::read_base(*record)) {
-            w.base = base->at;
-            w.anew = base->anew;
-        } else {
-            w.entries.push_back(mark_of(record->term, record->kind, record->data));
-            if (record->kind == static_cast<std::uint32_t>(raft::entry_kind::configuration))
-                if (auto value = raft::decode_configuration(record->data)) w.configurations[record->index] = *value;
-        }
-        at += format::record_size(record->data.size());
-    }
-    if (at != offset_ + format::batch_header_size + batch->body) return std::nullopt;
-    offset_ = at;
+    offset_ = batch->end;
     number_ = batch->number;
-    return w;
+    return std::move(batch->write);
 }
 
 }  // namespace lockstep::sim

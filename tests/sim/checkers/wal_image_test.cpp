@@ -182,3 +182,43 @@ TEST_CASE("a segment whose name is not durable holds nothing durable") {
     REQUIRE(disk.sync_directory(dir));
     CHECK(writes == 1);
 }
+
+TEST_CASE("a segment goes on after the first batch of the next one was torn") {
+    world w(3);
+    sim_disk disk(w, 1);
+    std::vector<term> terms;
+    wal_image image(disk, "/wal", [&](const durable_write& what) { terms.push_back(what.term); });
+    const auto top = disk.open_directory(sim_disk::user, "/").value();
+    REQUIRE(disk.make_directory(top, "wal", 0700));
+    const auto dir = disk.open_directory_at(sim_disk::user, top, "wal").value();
+
+    namespace format = storage::wal_format;
+    const auto append = [](byte_buffer& segment, std::uint64_t number, term t) {
+        const std::uint64_t seed = format::segment_seed(format::decode_header(segment).value());
+        std::vector<format::record_place> places;
+        format::append_batch(segment, segment.size(), seed, number, number - 1,
+                             {t, node_id(1), {{log_index(number), t, 1, {}}}}, places);
+    };
+    const auto create = [&](std::uint64_t sequence, byte_view bytes) {
+        auto file =
+            disk.open_file(sim_disk::user, dir, format::segment_name(sequence), open_mode::create_new, 0600).value();
+        REQUIRE(disk.write_at(file, 0, bytes));
+        REQUIRE(disk.sync(file, true));
+        REQUIRE(disk.sync_directory(dir));
+        return file;
+    };
+
+    byte_buffer first = format::encode_header({1, 42});
+    append(first, 1, term(1));
+    const auto file = create(1, first);
+
+    byte_buffer torn = format::encode_header({2, 42});
+    append(torn, 2, term(2));
+    torn.resize(format::header_size + format::batch_header_size);
+    create(2, torn);
+
+    append(first, 2, term(3));
+    REQUIRE(disk.write_at(file, 0, first));
+    REQUIRE(disk.sync(file, true));
+    CHECK(terms == std::vector{term(1), term(3)});
+}
