@@ -31,6 +31,7 @@ public:
         content_hash hash;  ///< of a plain file
         std::vector<content_hash> chunks;
         std::uint64_t rewrites = 0, bytes = 0;  ///< what has been read
+        std::size_t faults = 0;                 ///< the damaged bytes and sectors at that time
         std::uint64_t survey = 0;               ///< the last that found it
     };
 
@@ -157,20 +158,28 @@ private:
         const byte_view bytes = in == reach::packs ? byte_view(inode.content) : inode.synced_bytes();
         known_file& file = files_[inode.serial];
         if (file.survey == surveys_) return;  // another link
-        if (file.in != in || file.rewrites != inode.rewrites || (in != reach::packs && file.bytes != bytes.size()))
+        const std::size_t faults = inode.altered.size() + inode.unreadable.size();
+        if (file.in != in || file.rewrites != inode.rewrites || file.faults != faults ||
+            (in != reach::packs && file.bytes != bytes.size()))
             forget(file);
         file.in = in;
         file.rewrites = inode.rewrites;
+        file.faults = faults;
         file.survey = surveys_;
         if (file.bytes == bytes.size()) return;
-        if (in == reach::packs) return read_records(file, bytes);
+        if (in == reach::packs) return read_records(file, inode);
         const cut_content& cut = contents_.cut(bytes);
         file.hash = cut.hash;
         file.bytes = bytes.size();
         for (const content_hash& chunk : cut.chunks) add(file, chunk);
     }
-    void read_records(known_file& file, byte_view bytes) {
+    static bool is_damaged(const disk_inode& pack, std::uint64_t from, std::uint64_t to) {
+        return pack.altered.lower_bound(from) != pack.altered.lower_bound(to) ||
+               pack.unreadable.lower_bound(from / sector_bytes) != pack.unreadable.upper_bound((to - 1) / sector_bytes);
+    }
+    void read_records(known_file& file, const disk_inode& pack) {
         namespace format = storage::pack_format;
+        const byte_view bytes = pack.content;
         const auto header = format::decode_header(bytes);
         if (!header) return;
         const std::uint64_t seed = format::pack_seed(*header);
@@ -179,7 +188,7 @@ private:
             const std::uint64_t data = at + format::record_header_size;
             if (record && data + record->length <= bytes.size() &&
                 format::is_data_of(*record, bytes.subspan(data, record->length), at, seed)) {
-                add(file, record->hash);
+                if (!is_damaged(pack, at, data + record->length)) add(file, record->hash);
                 at += format::record_size(record->length);
                 file.bytes = at;
             } else {

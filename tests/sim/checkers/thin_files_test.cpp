@@ -103,6 +103,23 @@ TEST_CASE("a node may remove a needed chunk only if it has another durable copy,
     CHECK(b.failed_checker() == (passes ? "" : "never_destroys"));
 }
 
+TEST_CASE("a pack lacks a chunk whose record is damaged") {
+    thin_bench b;
+    b.pack("old");
+    REQUIRE(b.chunks.has(thin_bench::hash("old")));
+    const auto pack = b.disk.find("/.lockstep/chunks/pack");
+    const std::uint64_t data = storage::pack_format::header_size + storage::pack_format::record_header_size;
+    bool is_intact = false;
+    SECTION("a flipped bit") { pack->altered[data] = std::byte{1}; }
+    SECTION("a bad sector") { pack->unreadable.insert(data / sector_bytes); }
+    SECTION("a flipped bit after the chunk") {
+        pack->altered[data + 3] = std::byte{1};
+        is_intact = true;
+    }
+    b.write("/", "f", "new");  // the disk is read again only after a change
+    CHECK(b.chunks.has(thin_bench::hash("old")) == is_intact);
+}
+
 TEST_CASE("a write and a rename destroy a thin file too") {
     thin_bench b;
     never_destroys checker(b.w, node_id(1), b.disk, b.chunks, b.contents, [](const auto&) { return true; });
