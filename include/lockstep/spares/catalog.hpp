@@ -252,6 +252,14 @@ public:
         return all;
     }
 
+    /// The manifests of contents with spares, and of replaced ones whose files are no sources yet.
+    std::set<content_hash> relying_on_packs() const {
+        std::set<content_hash> all;
+        for (const auto& [manifest, c] : contents_)
+            if (c.is_packed || (c.entries.empty() && c.list == 0 && has_record(c.hash))) all.insert(manifest);
+        return all;
+    }
+
     /// Whether `is_wanted(known_content&)` holds for a listed content with this chunk.
     template <class F>
     bool any_with(const content_hash& chunk, F is_wanted) {

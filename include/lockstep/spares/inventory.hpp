@@ -51,8 +51,7 @@ public:
                 sweep_all_soon();
             }
             if (!is_listing() && std::exchange(weighs_spares_, false))
-                for (const auto& [version, manifest] : known_.by_age())
-                    if (known_.find(manifest)->is_packed) known_.fresh.to_list.insert(manifest);
+                known_.fresh.to_list.merge(known_.relying_on_packs());
             while (listing_ < listing_max && !known_.fresh.to_list.empty())
                 list(known_.fresh.to_list.extract(known_.fresh.to_list.begin()).value());
             is_loaded_ = is_loaded_ || (swept_all_at_ != 0 && !is_listing());
