@@ -1,6 +1,6 @@
 // Checks that a node of a cluster with keys sends data only to keys that it admits. The key must be one that a
 // configuration has listed, and the sender's own file `members` must not show that its owner was removed. Anybody else
-// gets only a refusal, a join request or the answer to one.
+// gets only a refusal, a join request or the answer to one. No configuration lists a removed key under a new id.
 // Source: docs/formats/frames.md.
 #pragma once
 
@@ -28,7 +28,12 @@ public:
 
     void persisted(const seen_write& w) override {
         for (const auto& [index, c] : w.what.configurations)
-            for (const auto& [id, member] : c.members) owners_[member.key] = id;
+            for (const auto& [id, member] : c.members) {
+                const node_id former = std::exchange(owners_[member.key], id);
+                if (!member.key.empty() && former != no_node && former < id &&
+                    record_.committed_configuration().value.has_removed(former))
+                    wrong(id, "is listed with the key of the removed node " + std::to_string(former.value), index);
+            }
     }
 
     void wrote(const link_write& what) {

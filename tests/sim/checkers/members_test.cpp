@@ -160,6 +160,11 @@ TEST_CASE("a stranger gets only a refusal, and a removed member nothing from a n
         b.checker.wrote({n3, member, welcome});
         CHECK_THAT(b.verdict(), has_part("knows of its removal"));
     }
+    SECTION("a removed key under a new id") {
+        c.members[++c.highest].key = member;
+        b.write(n1, 1, n1, {entry_of(3, 1, c)});
+        CHECK_THAT(b.verdict(), has_part("the key of the removed node 4"));
+    }
 }
 
 TEST_CASE("a snapshot must carry the configuration at its own index") {

@@ -13,6 +13,7 @@
 #include <lockstep/member/roster.hpp>
 
 #include <chrono>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <utility>
@@ -84,10 +85,10 @@ public:
         const public_key key = add.key;
         if (is_listed(key)) return answer({join_verdict::admitted, {}, known().committed()});
         const auto [waiting, is_new] = waiting_.try_emplace(key);
-        waiting->second = std::move(answer);
+        waiting->second.answer = std::move(answer);
         if (!is_new) return;  // the first request is still open
-        member_.changes().request(std::move(add), patience,
-                                  [this, key](const change_result& result) { ended(key, result); });
+        waiting->second.request = member_.changes().request(
+            std::move(add), patience, [this, key](const change_result& result) { ended(key, result); });
     }
 
     /// Call when the committed configuration has changed.
@@ -99,6 +100,11 @@ public:
     }
 
 private:
+    struct open_join {
+        answer_handler answer;
+        std::uint64_t request = 0;  ///< the number of its change
+    };
+
     const roster& known() const { return member_.members().known(); }
     bool is_listed(const public_key& key) const {
         return known().has_changed() && owner_of(known().committed().value, key) != no_node;
@@ -144,13 +150,17 @@ private:
         reply(key, {join_verdict::refused, result.text});
     }
 
+    /// Also ends the request. Repeated after a removal of the newcomer, it would admit that key again.
     void reply(const public_key& key, const join_answer& answer) {
-        if (auto waiting = waiting_.extract(key)) waiting.mapped()(answer);
+        const auto waiting = waiting_.extract(key);
+        if (!waiting) return;
+        member_.changes().give_up(waiting.mapped().request);
+        waiting.mapped().answer(answer);
     }
 
     Member& member_;
     invitations given_;
-    std::map<public_key, answer_handler> waiting_;  ///< at most one for each open change
+    std::map<public_key, open_join> waiting_;  ///< at most one for each open change
     time_point raise_again_at_{};
     std::string not_raised_;  ///< why the last attempt to raise the format has failed
 };
