@@ -24,6 +24,7 @@ public:
         folder::tree tree{};            ///< at `end`
         std::int64_t last_edit_ms = 0;  ///< the time of the newest command; 0: unknown
         log_index purged{};             ///< see note_purged()
+        std::int64_t written_ms = 0;    ///< when the chain was last written, by this node's clock; 0: unknown
     };
     /// Continues the stored chain if it leads through `snapshot`, whose tree is `tree`. Otherwise begins a new one there.
     /// Drops the records beyond `log_end`.
@@ -69,6 +70,7 @@ private:
     };
     struct loaded {
         segment whole;
+        std::int64_t mtime_ms = 0;
         std::vector<stored_record> records{};
     };
 

@@ -27,6 +27,7 @@ public:
     struct beginning {
         byte_buffer bytes;
         std::uint64_t file_bytes = 0;
+        std::int64_t mtime_ms = 0;  ///< 0: unknown
     };
 
     virtual result<std::vector<std::string>> list() = 0;
@@ -62,7 +63,8 @@ public:
         auto file = open(name, open_mode::read);
         const auto status = file ? fs_.status(*file) : result<file_status>(file.error());
         if (!status) return status.error();
-        beginning out{byte_buffer(static_cast<std::size_t>(std::min(status->size, bytes_max))), status->size};
+        beginning out{byte_buffer(static_cast<std::size_t>(std::min(status->size, bytes_max))), status->size,
+                      status->mtime_ns / 1'000'000};
         const auto count = fs_.read_at(*file, 0, out.bytes);
         if (!count) return count.error();
         out.bytes.resize(*count);

@@ -133,6 +133,7 @@ LOCKSTEP_DECL std::optional<archive::opened> archive::continue_from(const point&
             if (r.node != no_node) found.last_edit_ms = r.at.time_ms;
         }
         open_ = read->whole;
+        found.written_ms = read->mtime_ms;
     }
     if (!open_ || found.end.index < snapshot.index || found.end.digest != found.tree.entries_digest())
         return std::nullopt;
@@ -238,7 +239,7 @@ LOCKSTEP_DECL result<archive::loaded> archive::load(std::size_t number, log_inde
     if (!read) return read.error();
     const auto found = segment::open(read->bytes);
     if (!found || found->head().start != stored_[number].head.start) return make_error_code(errc::corrupt);
-    loaded out{*found};
+    loaded out{*found, read->mtime_ms};
     while (auto r = out.whole.next(read->bytes, last)) out.records.push_back(std::move(*r));
     if (number == 0 && !out.records.empty()) first_time_ms_ = out.records.front().at.time_ms;
     return out;

@@ -13,8 +13,9 @@ LOCKSTEP_DECL void recorder::open(log_index log_end, unique_function<void(log_in
         ahead_ = std::move(found.tree);
         last_edit_ms_ = found.last_edit_ms;
         started_ = host_.now();
-        age_clock_at_start_ms_ =
-            end_.age_clock_ms + std::clamp<std::int64_t>(host_.wall_ms() - end_.time_ms, 0, downtime_ms_max);
+        // A record has the time of its author, whose clock may be behind.
+        const std::int64_t downtime_ms = host_.wall_ms() - std::max(end_.time_ms, found.written_ms);
+        age_clock_at_start_ms_ = end_.age_clock_ms + std::clamp<std::int64_t>(downtime_ms, 0, downtime_ms_max);
         then(found.purged);
     });
 }
