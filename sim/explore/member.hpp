@@ -96,7 +96,9 @@ public:
     const raft::core& core() const noexcept { return core_; }
     const disk_image& disk() const noexcept { return disk_; }
     const std::optional<raft::persist_request>& write() const noexcept { return writing_; }
-    bool may_change() const { return core_.may_change_configuration() && core_.configuration().index.value == 0; }
+    bool may_change() const {
+        return change_ && core_.may_change_configuration() && core_.configuration().index.value == 0;
+    }
 
     /// Precondition: `h` is possible. Depending on `h`, the node must have a pending write, be leader, or
     /// have a leader. A change needs may_change().
