@@ -44,6 +44,11 @@ set(properties_of_traps RESOURCE_LOCK much_written COST 2500)
 # Tests that need much CPU run at low priority beside the tests of real nodes.
 set(lockstep_in_the_background nice -n 19)
 
+set(file_test_seconds 900)
+if(CMAKE_BUILD_TYPE STREQUAL "Debug")
+    set(file_test_seconds 2700)
+endif()
+
 # add_file_test(AREA FILE): adds the ctest entry of a test file. Files of one name in one area share an entry.
 function(add_file_test area file)
     cmake_path(GET file STEM stem)
@@ -52,9 +57,10 @@ function(add_file_test area file)
         return()
     endif()
     # Time out before ctest does, so that Catch names the hanging case and earlier failures.
-    add_test(NAME ${name} COMMAND timeout --foreground --signal=ABRT 890
+    math(EXPR abort_after "${file_test_seconds} - 10")
+    add_test(NAME ${name} COMMAND timeout --foreground --signal=ABRT ${abort_after}
         $<TARGET_FILE:test_${area}> --order decl --filenames-as-tags "[#${stem}]")   # Catch2 3.16 would shuffle
-    set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS ${area} ${properties_of_${area}})
+    set_tests_properties(${name} PROPERTIES TIMEOUT ${file_test_seconds} LABELS ${area} ${properties_of_${area}})
     set(suites everyday)
     foreach(tier long thorough)
         if(area IN_LIST ${tier}_tests OR name IN_LIST ${tier}_tests)

@@ -7,10 +7,21 @@ using namespace lockstep;
 using namespace lockstep::raft;
 using namespace lockstep::raft::test;
 
+namespace {
+
+#ifdef __OPTIMIZE__
+constexpr std::uint64_t fault_seeds = 250;
+#else
+constexpr std::uint64_t fault_seeds = 50;  // with sanitizers, each takes seconds
+#endif
+constexpr std::uint64_t compaction_seeds = 2 * fault_seeds;
+
+}  // namespace
+
 TEST_CASE("no committed entry is lost under faults of network and disks and crashes") {
     std::size_t committed = 0;
     std::size_t reads = 0;
-    for (std::uint64_t seed = 0; seed < 250; ++seed) {
+    for (std::uint64_t seed = 0; seed < fault_seeds; ++seed) {
         random_generator random(seed);
         const options o = random.one_in(2) ? narrow() : options{};
         const std::size_t size = random.one_in(4) ? random.between(1, 9) : random.one_in(3) ? 5 : 3;
@@ -21,13 +32,13 @@ TEST_CASE("no committed entry is lost under faults of network and disks and cras
         committed += c.committed();
         for (const auto& [id, n] : c.nodes()) reads += n.reads_ok;
     }
-    CHECK(committed > 10'000);
-    CHECK(reads > 1'000);
+    CHECK(committed > 40 * fault_seeds);
+    CHECK(reads > 4 * fault_seeds);
 }
 
 TEST_CASE("no committed entry is lost when logs are compacted and snapshots installed at any time") {
     std::size_t committed = 0, installs = 0, drops = 0, restarts = 0;
-    for (std::uint64_t seed = 0; seed < 500; ++seed) {
+    for (std::uint64_t seed = 0; seed < compaction_seeds; ++seed) {
         random_generator random(seed + 1000);
         const options o = random.one_in(2) ? narrow() : options{};
         const std::size_t size = random.one_in(4) ? random.between(1, 9) : random.one_in(3) ? 5 : 3;
@@ -41,10 +52,10 @@ TEST_CASE("no committed entry is lost when logs are compacted and snapshots inst
         restarts += c.restarts_at_install();
     }
     CAPTURE(committed, installs, drops, restarts);
-    CHECK(committed > 10'000);
-    CHECK(installs > 500);
-    CHECK(drops > 5'000);
-    CHECK(restarts > 20);
+    CHECK(committed > 20 * compaction_seeds);
+    CHECK(installs > compaction_seeds);
+    CHECK(drops > 10 * compaction_seeds);
+    CHECK(restarts > compaction_seeds / 25);
 }
 
 TEST_CASE("a follower that missed compacted entries installs a snapshot and then receives entries") {
