@@ -182,7 +182,7 @@ private:
     }
 
     void pass(duration d) { now_ += d; }
-    void input(raft::input_value in) { core_.step(std::move(in), now_); }
+    void input(const raft::input_value& in) { core_.step(in, now_); }
 
     void restart() {
         writing_.reset();
@@ -200,7 +200,7 @@ private:
             reply->id = asked->name;
             asked_.erase(asked);
         }
-        input(std::move(m));
+        input(raft::input_value(std::move(m)));
     }
 
     void finish_write(doings& done) {
