@@ -1,6 +1,6 @@
 // Simulates the program that changes the members of a cluster of the user's machine. It asks for one change at a time,
 // at any member, until that is done or refused. Fails the run if a change is reported as done before it is committed.
-// Also fails it if the only founder starts again after it has lost its state.
+// Also fails it if a transfer ends at a deposed leader, or if the only founder starts again without its state.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>
@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -89,7 +90,7 @@ private:
                 if (!may_lose_vote(id)) return false;
                 members_.asked_for_role(id);
                 return queue({f.kind == fault_kind::promote ? what::promote : what::demote, id});
-            case fault_kind::transfer: return ask({what::transfer, id}, [](const change_result&) {});
+            case fault_kind::transfer: return transfer(id);
             case fault_kind::hand_over:
             case fault_kind::lose_store:
             case fault_kind::readdress: return restart_(f, id);
@@ -108,6 +109,22 @@ private:
         spare.start();
         return queue(
             {replaces == no_node ? what::add : what::replace, last_, false, machine_address(last_.value), replaces});
+    }
+
+    bool transfer(node_id to) {
+        term newest{};
+        for (const auto& m : site_.machines) newest = std::max(newest, term_led_by(m->id()).value_or(term{}));
+        return ask({what::transfer, to}, [this, to, newest](const change_result& r) {
+            if (r.outcome != change_result::what::done || to == no_node) return;
+            if (term_led_by(to).value_or(newest) < newest)
+                wrong(to, "is reported as the leader, but had a successor before the request");
+        });
+    }
+    /// Empty unless the node believes that it leads.
+    std::optional<term> term_led_by(node_id id) const {
+        const machine_program* const p = site_.serving(id);
+        if (!p || !p->core() || p->core()->state_role() != raft::role::leader) return std::nullopt;
+        return p->core()->current_term();
     }
 
     bool queue(member_change change) {

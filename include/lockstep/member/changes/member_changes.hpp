@@ -140,10 +140,13 @@ public:
     }
 
 private:
-    /// A deposed leader may have outdated roles. So a majority confirms the leader before it calls a role change done.
+    /// A deposed leader may have outdated roles, its own included. So a majority confirms the leader before it answers
+    /// that a member has the requested role.
     void reply(node_id to, const change_request& request) {
         const change_answer answer = desk_.decide(request);
-        if (answer.outcome != change_answer::what::done || !request.changes_role()) return tell(to, answer);
+        const bool names_leader = request.kind == change_request::what::transfer && request.node != no_node;
+        const bool asks_for_role = request.changes_role() || names_leader;
+        if (answer.outcome != change_answer::what::done || !asks_for_role) return tell(to, answer);
         member_.read_barrier(alive_.guard([this, to, answer](bool is_confirmed, log_index) {
             if (is_confirmed) tell(to, answer);
         }));
