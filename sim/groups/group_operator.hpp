@@ -23,7 +23,7 @@ public:
     group_operator(world& w, const scenario& what, const host_site& site, std::function<void(hosted_member&)> made,
                    std::function<void(group_place, const report&)> reported)
         : world_(w), what_(what), site_(site), made_(std::move(made)), reported_(std::move(reported)),
-          random_(w.fork("group operator")) {
+          random_(w.fork("group operator")), omissions_(w.fork("omitted founders")) {
         for (group_id group(1); group.value <= what.tuned.hosts.groups; ++group) found(group);
     }
     group_operator(const group_operator&) = delete;
@@ -155,12 +155,16 @@ private:
             p.workers.watches.emplace(group, member_watch{world_, place, p.watch, commands_[group]}).first->second;
         watch.ballast_until = time_point(what_.tuned.hosts.ballast);
         watch.stored().erasure.member_starts();
-        p.members.try_emplace(group, p.host, p.system.file_system, watch, options_of(place),
-                              machine_tuning_of(what_.tuned.node));
+        cluster_options options = options_of(place);
+        const bool omits_founders = !options.may_found && omissions_.one_in(4);
+        if (omits_founders) options.founders.clear();
+        p.members.try_emplace(group, p.host, p.system.file_system, watch, options, machine_tuning_of(what_.tuned.node));
         hosted_member& m = p.members.at(group);
         m.observer.tell = [this, &p, &m](const report& r) { hear(p, m, r); };
         made_(m);
-        m.group.start([this, &p, &m, &plan = plans_.at(group)](const start_result& r) {
+        m.group.start([this, &p, &m, &plan = plans_.at(group), omits_founders](const start_result& r) {
+            // Only a member that has joined its group can do without the list. The others try again.
+            if (r.code == errc::wrong_cluster && omits_founders) return end(p, m);
             if (r.code)
                 return hear(p, m, {report::level::fatal, "does not start: " + r.text + ": " + r.code.message()});
             if (m.is == phase::starting) m.is = phase::running;
@@ -229,6 +233,7 @@ private:
     std::function<void(hosted_member&)> made_;
     std::function<void(group_place, const report&)> reported_;
     random_generator random_;
+    random_generator omissions_;  ///< of the option `founders`
     std::map<group_id, group_plan> plans_;
     std::map<group_id, std::shared_ptr<counted_commands>> commands_;
     std::map<group_id, time_point> next_step_at_;  ///< of a request for a move, or of a new founding

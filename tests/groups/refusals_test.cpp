@@ -60,6 +60,24 @@ TEST_CASE("a group names its wrong option, and stores nothing", "[groups]") {
     CHECK(net.stored(1).empty());
 }
 
+TEST_CASE("a member that has not joined its group does not reopen without the founders", "[groups]") {
+    hosts net(4);
+    const std::uint64_t on = GENERATE(1U, 4U);  // a founder whose peers are away, or a newcomer
+    net.start_host(on);
+    net.start(on, 1);
+    net.destroy(on, 1);
+    net.destroy_host(on);
+
+    net.start_host(on);
+    REQUIRE(net.stored(on).size() == 1);
+    cluster_options o = net.options(on);
+    o.may_found = false;
+    const auto founders = std::exchange(o.founders, {});
+    check_refusal(net.make(on, 1, o), errc::wrong_cluster, "has not joined its group yet");
+    o.founders = founders;
+    CHECK(get(net.start(on, 1, o).async_status(use_future)).leader == no_node);
+}
+
 TEST_CASE("a host runs each group once, and at most groups_max", "[groups]") {
     hosts net(1);
     group_host_options o = net.host_options(1);

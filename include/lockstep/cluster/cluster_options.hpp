@@ -19,8 +19,8 @@ struct cluster_options {
     node_id id{};
     std::string directory{};  ///< holds the log and the snapshot; one for each node; created if it is missing
     std::string listen{};     ///< "host:port"; may be empty for a node that runs alone
-    /// The first members, at most 9; the same list on every node. Its ids count only for an empty directory. A node
-    /// that it omits waits to be added.
+    /// The first members, at most 9; the same list on every node. Its ids count until the node has joined its cluster.
+    /// A node that it omits waits to be added.
     std::vector<peer_address> founders{};
     duration timeout = std::chrono::seconds(10);  ///< of a call without `within`
     /// The size of the log at which a snapshot is saved. It waits until the log is as large as the last snapshot.

@@ -50,4 +50,14 @@ start_result write_stamp(FileSystem& fs, const std::string& path, std::uint64_t 
     return {written.error(), path + ": " + written.error().message()};
 }
 
+/// For a start without `founders`. A member stores the others only when it joins them. Before that, it would found a
+/// second group alone.
+template <file_system FileSystem>
+start_result check_joined(FileSystem& fs, const std::string& path) {
+    auto state = fs.open_directory(path);
+    const auto identity = state ? read_identity(fs, *state) : state.error();
+    if (!identity || identity->founding) return {};  // later checks report a missing or damaged file
+    return {errc::wrong_cluster, path + " has not joined its group yet. Start it with the list `founders`"};
+}
+
 }  // namespace lockstep::detail

@@ -79,7 +79,7 @@ public:
                typename P::file_system& fs, typename P::observer& observer, const machine_tuning& tuning)
         : host_(host), fs_(fs), observer_(observer), rt_(host, group, [this](const std::string& what) { threw(what); }),
           node_(placed_on(host.options, group, options), kind, rt_, fs, streams_, observer, tuning),
-          may_be_new_(!founding_rules_of(options, {}).is_forbidden) {}
+          may_be_new_(!founding_rules_of(options, {}).is_forbidden), lists_founders_(!options.founders.empty()) {}
     group_node(const group_node&) = delete;
     group_node& operator=(const group_node&) = delete;
     ~group_node() { stop(); }
@@ -124,7 +124,10 @@ private:
         const bool is_logged = host_.log.holds(rt_.group());
         if (!is_logged) host_.log.set_stamp(rt_.group(), rt_.random());
         auto job = [&fs = fs_, path = group_path(host_.options.directory, rt_.group()),
-                    stamp = host_.log.stamp_of(rt_.group()), is_logged, may_be_new = may_be_new_] {
+                    stamp = host_.log.stamp_of(rt_.group()), is_logged, may_be_new = may_be_new_,
+                    lists_founders = lists_founders_] {
+            if (!may_be_new && !lists_founders)
+                if (start_result why = check_joined(fs, path); why.code) return why;
             return is_logged ? check_stamp(fs, path, stamp) : write_stamp(fs, path, stamp, may_be_new);
         };
         offload(rt_, lane::files, std::move(job),
@@ -152,6 +155,7 @@ private:
     typename P::byte_streams streams_;
     machine_node<P, TakesStores> node_;
     const bool may_be_new_;
+    const bool lists_founders_;
     unique_function<void(start_result)> started_;
     bool has_thrown_ = false;
     lifetime alive_;
