@@ -88,6 +88,7 @@ for id in 1 2 3 4; do
     writers+=($!)
 done
 await_writes 10
+! ask 4 /shards/1 -X PUT -H 'Member: 3' || fail "a newcomer started with the id of another member"
 ask 4 /shards/1 -X PUT -H 'Member: 4' || fail "the newcomer did not start"
 ask 2 /shards/1 -X POST -H 'Member: 4' -H 'On-Host: 4' -H 'Replaces: 1' || fail "the old member was not replaced"
 ask 1 /shards/1 -X DELETE || fail "the old member was not erased"

@@ -85,8 +85,8 @@ struct server {
         const auto node = mine.find(shard);
         if (r.method() == http::verb::put) {
             if (node) co_return reply(409, "this host has the shard already\n");
-            co_await mine.add(shard, node_id(number("Member", r["Member"], member_max)));
-            co_return reply(201);
+            const std::string failure = co_await mine.add(shard, node_id(number("Member", r["Member"], member_max)));
+            co_return failure.empty() ? reply(201) : reply(503, failure + '\n');
         }
         if (r.method() == http::verb::delete_) {
             co_await mine.erase(shard);

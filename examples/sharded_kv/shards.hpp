@@ -5,13 +5,15 @@
 
 #include <lockstep/group_host.hpp>
 
+#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/crc.hpp>
 
+#include <iostream>
 #include <map>
 #include <memory>
+#include <string>
 #include <string_view>
 
 namespace sharded_kv {
@@ -59,10 +61,14 @@ public:
             }
     }
 
-    /// Starts an empty member, which waits until the group adds it. Precondition: the shard has no node here.
-    asio::awaitable<void> add(group_id shard, node_id member) {
+    /// Starts an empty member, which waits until the group adds it. Returns why it failed, or an empty string.
+    /// Precondition: the shard has no node here.
+    asio::awaitable<std::string> add(group_id shard, node_id member) {
         const auto node = make(shard, options_of(shard, member));
-        co_await node->async_start(use_awaitable);
+        const auto [error] = co_await node->async_start(asio::as_tuple(use_awaitable));
+        if (!error) co_return std::string();
+        if (find(shard) == node) nodes_.erase(shard);
+        co_return node->failure().empty() ? error.message() : node->failure();
     }
 
     /// Stops this host's member, and deletes its data.
@@ -88,9 +94,13 @@ private:
         return nodes_[shard] = std::make_shared<shard_node>(host_, shard, options);
     }
 
-    /// A shard that cannot start tells the report handler of the host. The other shards go on.
+    /// If a shard cannot start, the other shards go on.
     void start(group_id shard, const lockstep::cluster_options& options) {
-        make(shard, options)->async_start(asio::detached);
+        make(shard, options)->async_start([this, shard](lockstep::error_code error) {
+            const auto node = find(shard);
+            if (error && node && !node->failure().empty())
+                std::clog << "shard " + std::to_string(shard.value) + " does not start: " + node->failure() + '\n';
+        });
     }
 
     lockstep::group_host<>& host_;
