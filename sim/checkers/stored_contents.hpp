@@ -90,7 +90,7 @@ public:
         if (is_thin_run_ && machines_.contains(to)) machines_.at(to).answers->heard(from, what);
     }
     void purged(node_id id, const content_hash& hash, bool warned) {
-        if (warned && faults_.troubles(id, world_.now(), {fault_kind::root_gone})) return;
+        if (warned && faults_.troubles(id, world_.now(), {fault_kind::root_gone, fault_kind::cover})) return;
         if (disk_chunks* const disk = sound_member(id)) check_purged(world_, id, *disk, contents_, hash);
     }
 
