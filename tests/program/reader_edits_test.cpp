@@ -47,6 +47,21 @@ TEST_CASE("a reader sets an edit back unasked, names it, and never lacks the pag
     CHECK(status.at("counters").at("aside_files") == 1);
 }
 
+TEST_CASE("a reader follows ignore rules that have travelled as chunks") {
+    scratch s;
+    machine origin{s, "origin"}, web{s, "web"};
+    origin.write(".lockstepignore", "*.cache\n");
+    origin.start({"--listen", origin.listen, "--inline-max", "0"});
+    origin.barrier();
+    web.start({"--reader", "--join", origin.invitation({"--reader"})});
+    web.barrier();
+    web.write("page.cache", "ignored");
+    web.write("page", "by hand");
+    web.barrier();
+    CHECK(text_of(web.dir / "page.cache") == "ignored");
+    CHECK(text_of(web.dir / ".lockstep/aside/page.~1~") == "by hand");
+}
+
 TEST_CASE("edits on a stopped reader go aside, and stay there when it leaves and joins as a data member") {
     origin_and_reader nodes;
     const auto site = tree_of(nodes.origin.dir);

@@ -311,6 +311,9 @@ private:
         callbacks.read_content = [this](log_index index, const content::chunk_ref& content, auto done) {
             tree_.read(index, content, std::move(done));
         };
+        callbacks.read_chunked = [this](const content_hash& manifest, auto done) {
+            tree_.exchange().read_whole(manifest, std::move(done));
+        };
         callbacks.observe = [this](const report& r) { observer_.observe(r); };
         callbacks.fatal = [this](std::string why) { member_.life().fail(std::move(why)); };
         callbacks.progress = [this] { member_.turn_soon(); };

@@ -78,6 +78,10 @@ public:
                      unique_function<void(std::optional<std::vector<content::chunk_ref>>)> done) {
         reader_.list(manifest, std::move(done));
     }
+    /// Reads a small content into memory. `done` gets nullopt if it cannot be read now.
+    void read_whole(const content_hash& manifest, unique_function<void(std::optional<shared_bytes>)> done) {
+        reader_.read_whole(manifest, std::move(done));
+    }
     /// Makes chunks durable; see chunk_writer. Fetches that wait for them go on.
     void store(
         std::vector<content::named_chunk> chunks, unique_function<void()> done,

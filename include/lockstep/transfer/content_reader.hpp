@@ -84,13 +84,26 @@ public:
         });
     }
 
+    /// Reads a small content into memory. `done` gets nullopt if a part of it cannot be read now.
+    void read_whole(const content_hash& manifest, unique_function<void(std::optional<shared_bytes>)> done) {
+        list(manifest, [this, done = std::move(done)](std::optional<std::vector<content::chunk_ref>> chunks) mutable {
+            if (!chunks) return done(std::nullopt);
+            read(hashes_of(*chunks), [done = std::move(done)](const std::vector<std::optional<shared_bytes>>& parts) {
+                byte_buffer whole;
+                for (const auto& part : parts) {
+                    if (!part) return done(std::nullopt);
+                    whole.insert(whole.end(), part->view().begin(), part->view().end());
+                }
+                done(shared_bytes(std::move(whole)));
+            });
+        });
+    }
+
     /// Reads and joins a chunk list that was too long for its manifest, and is itself stored as chunks ("pieces").
     /// Errors: not_found if a piece cannot be read now, corrupt if a piece cannot be decoded.
     void read_pieces(const std::vector<content::chunk_ref>& pieces,
                      unique_function<void(result<std::vector<content::chunk_ref>>)> done) {
-        std::vector<content_hash> hashes;
-        for (const auto& piece : pieces) hashes.push_back(piece.hash);
-        read(hashes, [done = std::move(done)](std::vector<std::optional<shared_bytes>> read) {
+        read(hashes_of(pieces), [done = std::move(done)](std::vector<std::optional<shared_bytes>> read) {
             std::vector<content::chunk_ref> all;
             for (const auto& bytes : read) {
                 const auto refs = bytes ? content::decode_piece(bytes->view())
@@ -103,6 +116,12 @@ public:
     }
 
 private:
+    static std::vector<content_hash> hashes_of(const std::vector<content::chunk_ref>& chunks) {
+        std::vector<content_hash> hashes;
+        for (const auto& chunk : chunks) hashes.push_back(chunk.hash);
+        return hashes;
+    }
+
     std::shared_ptr<content::file_reads> locate_in_files(std::vector<content_hash> hashes) {
         const auto is_packed = [this](const content_hash& chunk) { return store_.holds(chunk); };
         if (!files_ || std::ranges::all_of(hashes, is_packed)) return nullptr;

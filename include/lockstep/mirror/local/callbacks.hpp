@@ -27,6 +27,9 @@ struct folder_mirror_callbacks {
     /// folder_mirror::in_touch().
     unique_function<bool()> is_in_touch;
     sync::thin_files* thin = nullptr;  ///< null if the packs have every content
+    /// Optional. Like `read_content`, for ignore rules that were committed as chunks.
+    unique_function<void(const content_hash& manifest, unique_function<void(std::optional<shared_bytes>)>)>
+        read_chunked;
 };
 
 }  // namespace lockstep

@@ -191,9 +191,15 @@ private:
         return file && here ? file->hash == here->hash : !file && !here;
     }
 
-    static bool may_hold_rules(const folder::entry& file) {
-        return file.type == folder::entry_type::file && file.manifest.empty() &&
-               file.size <= folder::ignore_file_bytes_max;
+    bool may_hold_rules(const folder::entry& file) const {
+        return file.type == folder::entry_type::file && file.size <= folder::ignore_file_bytes_max &&
+               (file.manifest.empty() || callbacks_.read_chunked);
+    }
+    /// Precondition: may_hold_rules(file). Even small rules travel as chunks if their author's `inline_max` is smaller.
+    void read_committed(const folder::entry& file, unique_function<void(std::optional<shared_bytes>)> done) {
+        if (!file.manifest.empty()) return callbacks_.read_chunked(file.manifest, std::move(done));
+        callbacks_.read_content(file.content_version, {file.hash, static_cast<std::uint32_t>(file.size)},
+                                std::move(done));
     }
 
     /// Puts the committed rules in force on a reader. No scan starts until they are read.
@@ -220,8 +226,7 @@ private:
             is_reading_ = false;
             ready_();
         };
-        callbacks_.read_content(file->content_version, {file->hash, static_cast<std::uint32_t>(file->size)},
-                                alive_.guard(was_read));
+        read_committed(*file, alive_.guard(was_read));
     }
 
     /// A scan may come before the committed rules are written, so this reads them.
@@ -234,8 +239,7 @@ private:
         if (!file || is_written()) return;
         if (!may_hold_rules(*file)) return await_unusable();
         is_reading_ = true;
-        callbacks_.read_content(file->content_version, {file->hash, static_cast<std::uint32_t>(file->size)},
-                                alive_.guard([this](const std::optional<shared_bytes>& bytes) { await(bytes); }));
+        read_committed(*file, alive_.guard([this](const std::optional<shared_bytes>& bytes) { await(bytes); }));
     }
 
     void await(const std::optional<shared_bytes>& bytes) {
@@ -332,7 +336,7 @@ private:
 
     sync::rules_in_force rules_;
     content_hash committed_hash_;  ///< of the file, at the last follow_committed()
-    bool is_reading_ = false;      ///< the committed rules are being read from the log
+    bool is_reading_ = false;      ///< the committed rules are being read
     bool is_unread_ = false;       ///< no scan has found the committed rules on this disk yet
 
     std::optional<content_hash> adopted_hash_;  ///< of the file, at the last adopt_committed()
