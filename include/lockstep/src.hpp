@@ -38,10 +38,12 @@
 #include <lockstep/mirror/edits/impl/decided_edits.ipp>
 #include <lockstep/mirror/edits/impl/directory_moves.ipp>
 #include <lockstep/mirror/edits/impl/edit_tracker.ipp>
+#include <lockstep/mirror/edits/impl/journal_notes.ipp>
 #include <lockstep/mirror/edits/impl/missing_entries.ipp>
-#include <lockstep/mirror/edits/impl/proposed_edits.ipp>
 #include <lockstep/mirror/edits/impl/tracker_invariants.ipp>
 #include <lockstep/mirror/local/impl/journal_records.ipp>
+#include <lockstep/mirror/local/impl/journal_replay.ipp>
+#include <lockstep/mirror/recovery/impl/own_edits.ipp>
 #include <lockstep/os/impl/asio_runtime.ipp>
 #include <lockstep/os/impl/asio_streams.ipp>
 #include <lockstep/os/impl/connect_to_any.ipp>

@@ -206,6 +206,7 @@ public:
         return call(fs_call::status, {}, [&] { return result<std::uint64_t>(disk_.available_bytes(d.fd_)); });
     }
     std::string boot_id() const { return std::to_string(disk_.power_losses()); }
+    std::int64_t boot_ns() const { return disk_.boot_ns(); }
     std::int64_t clock_ns() const { return disk_.clock_ns(); }
 
     result<std::size_t> read_at(const file& f, std::uint64_t at, std::span<std::byte> out) {

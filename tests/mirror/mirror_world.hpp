@@ -77,9 +77,9 @@ struct site {
     std::size_t applied = 0;
     session_id session;
     sync::ended_sessions ended;
+    sync::boot_times boot;  ///< if set, the next start follows that boot
     no_watcher watch;
     std::shared_ptr<memory_journal> journal = std::make_shared<memory_journal>();
-    std::shared_ptr<memory_journal> proposals = std::make_shared<memory_journal>();
     std::unique_ptr<sync_type> sync;
     std::vector<std::string> reports;
     std::string ignore_rules;  ///< as in the state directory
@@ -251,22 +251,21 @@ private:
                                                    s.committed, std::move(callbacks));
         auto state = test::replay_journal(s.journal->records);
         if (!state) throw std::runtime_error("journal");
+        std::set<entry_id> without_effect;
         while (s.applied < log_.size()) {
             const folder::command& c = log_[s.applied++];
             const auto last = s.committed.session(s.id);
             if (last && c.what == folder::operation::open_session && c.session.node == s.id)
                 s.ended[last->number] = last->last;
-            folder::apply(s.committed, log_index(s.applied), c);
+            if (folder::apply(s.committed, log_index(s.applied), c).touched.empty())
+                without_effect.insert({c.session, c.sequence});
         }
-        auto known =
-            sync::with_decided_edits(state->synced, sync::read_proposals(s.proposals->records), s.ended, s.committed);
-        auto changes = sync::changed_since(known.local, s.committed);
-        const auto synced = std::exchange(state->synced, known.local);
-        auto recovered = sync::run_recovery(fs_, root, std::move(*state), std::move(changes));
-        (void)sync::durable_part(recovered.state.synced, synced, known);
-        s.proposals->records = sync::encode_unsynced(recovered.state.synced, synced, known.unsynced);
-        recovered.unsynced = std::move(known.unsynced);
-        s.sync->start(s.session, std::move(recovered), s.proposals, s.ignore_rules);
+        state->rebooted = s.boot.boot_ns != 0;
+        state->boot = std::exchange(s.boot, {});
+        if (state->rebooted) sync::doubt_contents(*state);
+        auto recovered = sync::run_recovery(fs_, root, std::move(*state), {s.committed, s.ended, without_effect});
+        s.journal->records = test::vector_of(sync::compact_journal(recovered.state));
+        s.sync->start(s.session, std::move(recovered), s.ignore_rules);
         rt_.run_until_idle();
     }
 

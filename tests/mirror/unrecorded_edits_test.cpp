@@ -128,7 +128,6 @@ TEST_CASE("a node that lost its records does not propose files that equal the co
     w.settle();
     REQUIRE(w.same());
     w[2].journal->records.clear();
-    w[2].proposals->records.clear();
     save(w.path(1, "f"), "newest");
     const std::size_t before = w.log().size();
     w.restart(2);
@@ -147,10 +146,10 @@ TEST_CASE("a node that lost only some of its records creates no conflict copies"
     w.settle();
     REQUIRE(w.same());
     SECTION("its recorded proposals survived") {
+        w[2].journal->records.clear();
         save(w.path(2, "g"), "edited");
         w.look(2);
-        w[2].journal->records.clear();
-        REQUIRE_FALSE(w[2].proposals->records.empty());
+        REQUIRE_FALSE(w[2].journal->records.empty());
     }
     SECTION("it stopped while it was rebuilding its records") {
         const auto& local = w[2].sync->tracker().local();

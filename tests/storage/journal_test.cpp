@@ -216,23 +216,6 @@ TEST_CASE("after a failed sync a journal accepts no more records") {
     CHECK(w.it->rewrite({}).error() == errc::io_error);
 }
 
-TEST_CASE("a failed sync costs no records of a journal that only has to survive its process") {
-    world w;
-    const auto reopen = [&] {
-        w.start();
-        w.files->fail_syncs(errc::io_error);
-        w.it.emplace(*w.files, w.base.open_directory(w.directory.path()).value(), "journal", "state/journal",
-                     storage::journal_safety::end_of_process);
-        return w.it->open();
-    };
-    REQUIRE_FALSE(reopen().error.code);
-    REQUIRE(w.it->rewrite(numbers(1, 2)).has_value());
-    REQUIRE(w.it->append(numbers(3, 4), false).has_value());
-    const auto found = reopen();
-    CHECK_FALSE(found.error.code);
-    CHECK(found.records == numbers(1, 4));
-}
-
 TEST_CASE("only a failed read marks a journal as damaged") {
     world w;
     REQUIRE_FALSE(w.reopen().error.code);

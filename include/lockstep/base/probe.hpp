@@ -118,6 +118,10 @@ namespace lockstep {
     X(intent_done_unrecorded)                                                                                          \
     X(intent_left_an_edit)                                                                                             \
     X(copied_move_unrecorded)                                                                                          \
+    X(attributes_set_unrecorded)                                                                                       \
+    X(committed_edit_undone)                                                                                           \
+    X(committed_bytes_torn)                                                                                            \
+    X(torn_file_kept_beside)                                                                                           \
     X(move_done_unrecorded)                                                                                            \
     X(removed_elsewhere_while_down)                                                                                    \
     X(replaced_while_unrecorded)                                                                                       \

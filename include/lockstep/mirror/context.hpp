@@ -54,13 +54,13 @@ struct mirror_context {
                                 .changing_scans_max = options.changing_scans_max}};
     sync::set_back set_back{tracker, committed};  ///< used only on a reader
     sync::scan_queue scans{};                     ///< any part adds scans, and folder_reader runs them
-    proposal_log<Runtime, Journal> proposals{rt};
     unconfirmed_edits unconfirmed{};
     sync::link_targets link_targets{root.native_path};
     sync::recent_contents recent_contents{};  ///< of the large files that were read or built
     /// The paths to which the latest batch of writes renames files, until the watcher reports them.
     std::set<std::string> own_renames{};
     mirror_reports reports{root.native_path, node};
+    proposal_log<Runtime, Journal> proposals{rt, journal, node, reports};
 
     time_point now() const { return rt.now(); }
     bool may_be_thin(std::uint64_t size) const { return node.thin && node.thin->concerns(size); }

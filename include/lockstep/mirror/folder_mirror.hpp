@@ -49,13 +49,13 @@ public:
     folder_mirror& operator=(const folder_mirror&) = delete;
     ~folder_mirror() { context_.rt.cancel(timer_); }
 
-    /// Starts to replicate. Scans the whole directory before writing anything. `proposals` is the file in which
-    /// proposal_log stores this node's proposals; it may be null. `ignore_rules` is what an earlier run has stored.
-    void start(session_id session, sync::recovered_disk recovered, std::shared_ptr<Journal> proposals = {},
-               std::string ignore_rules = {}) {
+    /// Starts to replicate. Scans the whole directory before writing anything. `ignore_rules` is what an earlier run has
+    /// stored.
+    void start(session_id session, sync::recovered_disk recovered, std::string ignore_rules = {}) {
         // The journal gets the root's inode after the first complete scan. Without it, the journal may lack files too.
         if (recovered.state.synced.root().disk.inode == 0) reader_.start_without_records();
-        tracker_.start(session, std::move(recovered.state.synced));
+        sync::detail::torn_files torn(recovered.state);
+        tracker_.start(session, std::move(recovered.state.synced), std::move(torn));
         ignore_.start(std::move(ignore_rules), [this] { turn_soon(); });
         for (auto& item : recovered.displaced) displaced_.add(std::move(item), /*generation=*/0, /*asked=*/true);
         committed_.for_each([&](const folder::entry& e) {
@@ -69,8 +69,6 @@ public:
         tracker_.local().for_each([&](const sync::local_record& r) {
             if (!committed_.find(r.id)) writer_.add(r.id, log_index{1});
         });
-        for (entry_id id : recovered.unsynced) writer_.confirm(id, log_index{1});
-        context_.proposals.start(std::move(proposals), std::move(recovered.unsynced));
         reader_.hold_removals(recovered.emptied);
         if (recovered.has_retired) context_.staged(context_.root.thin_bytes_min);
         started_ = true;
@@ -184,6 +182,14 @@ public:
     /// until the next save is decided, so that save must not wait.
     void disk_awaited() {
         if (reader_.release_saves([this](entry_id id) { return context_.unconfirmed.was_missed(id); })) turn_soon();
+    }
+
+    /// For a barrier whose changes are on this disk. Returns whether their records are durable too, or else has them
+    /// synced.
+    bool secure_records(log_index index) {
+        if (writer_.records().are_durable_up_to(index)) return true;
+        writer_.records().sync();
+        return false;
     }
 
     /// The first committed log index whose changes are not all on this disk yet, if any.
@@ -433,9 +439,8 @@ private:
         LOCKSTEP_ASSERT(!proposed || !context_.options.is_reader);
         for (const folder::command& command : commands) writer_.proposed(tracker_.proposals().at(command.sequence));
         for (const folder::command& command : commands) ignore_.proposed(command);
-        if (proposed)
-            context_.proposals.propose(std::move(commands), tracker_.local(),
-                                       [this](const folder::command& command) { context_.node.submit(command); });
+        for (const std::string& path : tracker_.take_torn()) context_.reports.torn(path);
+        context_.proposals.add(tracker_.take_notes(), std::move(commands));
         context_.collect_scans();
         writer_.collect_writes();
         for (const auto& edit : tracker_.take_released()) displaced_.release(edit);

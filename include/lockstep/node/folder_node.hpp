@@ -88,6 +88,7 @@ public:
         if (!member_.life().failed() && harm_.empty() && !keeper_.is_repairing()) {
             renewal_.finish();
             tree_.history().recording().finish();
+            if (directory_ && phase_ != folder_phase::recovering && !member_.disk().hangs()) directory_->note_stop();
         }
         alive_.end();
         barriers_.stop();
@@ -352,7 +353,7 @@ private:
         LOCKSTEP_ASSERT(phase_ == folder_phase::starting && !directory_);
         directory_ = opened.state;
         tree_.spares().set_budget(budget_.open(directory_->identity().has_budget));
-        recovery_.open(directory_, std::move(opened.disk), std::move(opened.proposed));
+        recovery_.open(directory_, std::move(opened.disk));
         for (std::string& text : opened.warnings) observe(report::level::warning, std::move(text));
         member_start with = opened.start();
         with.see_logged = [this](const shared_bytes& command) { session_.see_logged(command); };
@@ -362,7 +363,6 @@ private:
     void join_cluster(member_start with) {
         LOCKSTEP_ASSERT(phase_ == folder_phase::starting && directory_);
         reporter_.log_opened();
-        recovery_.log_ends_at(member_.log().last_index());
         watcher_callbacks watch;
         watch.hints = alive_.guard([this](const std::vector<hint>& hints) {
             if (has_mirror()) mirror_->hinted(hints);
@@ -408,7 +408,7 @@ private:
     void start_mirror(sync::recovered_disk recovered) {
         LOCKSTEP_ASSERT(phase_ == folder_phase::recovering);
         begin_work(folder_phase::replicating);
-        mirror_->start(session_.id(), std::move(recovered), directory_->proposals(), directory_->ignore_rules());
+        mirror_->start(session_.id(), std::move(recovered), directory_->ignore_rules());
         find_changes();  // before the first scan, whose findings are changes
         barriers_.begin_all();
     }
@@ -431,7 +431,7 @@ private:
     }
 
     void apply(log_index index, const folder::command& command) {
-        recovery_.before(command, committed());
+        if (command.what == folder::operation::open_session) recovery_.session_opens(command.session, committed());
         const folder::outcome outcome = tree_.apply(index, command);
         recovery_.after(index, command, outcome);
         if (feed_ && !outcome.touched.empty()) feed_->applied(index, command.session.node, outcome.touched);
@@ -507,6 +507,7 @@ private:
         const time_point now = rt_.now();
         tree_.turn_exchange();
         session_.begin_again(now);
+        recovery_.session_opens(session_.id(), committed());  // a snapshot may hide its first command
         if (session_.is_ready_without_session()) session_opened();
         keeper_.turn(now, replicates() ? &mirror_->tracker().local() : nullptr);
         guard_.turn(now);

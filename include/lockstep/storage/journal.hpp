@@ -41,14 +41,6 @@ struct journal_compaction {
     unique_function<result<std::vector<bool>>(const record_list&)> needed;
 };
 
-/// The kind of failure that the records must survive.
-enum class journal_safety : std::uint8_t {
-    power_failure,
-    /// Only a crash of the process. Failed fsyncs are ignored when opening or rewriting the file, and a failed write
-    /// may be retried. A power failure may damage the file.
-    end_of_process,
-};
-
 /// The file system must outlive the journal.
 template <file_system FileSystem>
 class journal {
@@ -57,9 +49,8 @@ public:
     using file = typename FileSystem::file;
 
     /// Uses the file `name` in `dir`, and `name`.new while rewriting it. `path` is its name in error messages.
-    journal(FileSystem& fs, directory dir, std::string name, std::string path,
-            journal_safety safety = journal_safety::power_failure)
-        : fs_(fs), dir_(std::move(dir)), name_(std::move(name)), path_(std::move(path)), safety_(safety) {}
+    journal(FileSystem& fs, directory dir, std::string name, std::string path)
+        : fs_(fs), dir_(std::move(dir)), name_(std::move(name)), path_(std::move(path)) {}
 
     /// Reads the journal, or creates it. On success, all returned records are durable. Errors: corrupt (the
     /// detail names the file and offset), newer_format, and errors of the file system. Precondition: called once,
@@ -168,23 +159,12 @@ public:
         if (auto renamed = fs_.rename(dir_, unfinished(), dir_, name_, rename_mode::replace); !renamed) {
             return fail(renamed.error());
         }
-        if (auto synced = ignore_error_if_optional(fs_.sync_directory(dir_)); !synced) return fail(synced.error());
+        if (auto synced = fs_.sync_directory(dir_); !synced) return fail(synced.error());
         file_.emplace(std::move(made->handle));
         salt_ = made->salt;
         size_ = made->size;
         records_ = durable_ = made->records;
         measure_at_ = std::max(compaction_.bytes_min, 2 * size_);
-        return {};
-    }
-
-    /// Removes all records without an fsync. A power failure may bring them back or leave a damaged file. Errors: as
-    /// for append().
-    result<> clear() {
-        if (failed_) return failed_;
-        LOCKSTEP_ASSERT(file_.has_value());
-        if (auto cut = fs_.resize(*file_, journal_format::header_size); !cut) return fail(cut.error());
-        size_ = journal_format::header_size;
-        records_ = durable_ = 0;
         return {};
     }
 
@@ -212,11 +192,6 @@ private:
 
     std::string unfinished() const { return name_ + ".new"; }
 
-    /// Returns the result of an fsync step, or success if the journal need not survive a power failure.
-    result<> ignore_error_if_optional(result<> synced) const {
-        return safety_ == journal_safety::power_failure ? synced : result<>();
-    }
-
     storage_error failure(const error_code& code, const std::string& what) const { return {code, path_ + ": " + what}; }
 
     error_code fail(const error_code& error) {
@@ -226,8 +201,7 @@ private:
 
     /// A write to a full disk may have succeeded in part. Cut that part off before anything else is appended.
     error_code undo_partial_write(const error_code& error) {
-        const bool may_go_on = error == errc::no_space || safety_ == journal_safety::end_of_process;
-        if (may_go_on && fs_.resize(*file_, size_)) return error;
+        if (error == errc::no_space && fs_.resize(*file_, size_)) return error;
         return fail(error);
     }
 
@@ -293,7 +267,7 @@ private:
         };
         LOCKSTEP_TRY(records.for_each(add));
         LOCKSTEP_TRY(fs_.write_at(*made, written, bytes));
-        LOCKSTEP_TRY(ignore_error_if_optional(fs_.sync_file(*made)));
+        LOCKSTEP_TRY(fs_.sync_file(*made));
         return new_file{std::move(*made), salt, written + bytes.size(), number};
     }
 
@@ -360,11 +334,10 @@ private:
         }
         // An earlier process may have ended before its fsync, or its fsync failed. The last records may then exist only
         // in the page cache, so write and fsync them again.
-        if (auto written = ignore_error_if_optional(write_again(fs_, f, unsynced, size_)); !written)
+        if (auto written = write_again(fs_, f, unsynced, size_); !written)
             return failure(written.error(), "cannot rewrite its last records");
-        if (auto synced = ignore_error_if_optional(fs_.sync_file(f)); !synced)
-            return failure(synced.error(), "cannot sync");
-        if (auto synced = ignore_error_if_optional(fs_.sync_directory(dir_)); !synced)
+        if (auto synced = fs_.sync_file(f); !synced) return failure(synced.error(), "cannot sync");
+        if (auto synced = fs_.sync_directory(dir_); !synced)
             return failure(synced.error(), "cannot sync its directory");
         return {};
     }
@@ -373,7 +346,6 @@ private:
     directory dir_;
     std::string name_;
     std::string path_;
-    journal_safety safety_;
     std::optional<file> file_;
     std::uint64_t salt_ = 0;
     std::uint64_t size_ = 0;

@@ -32,6 +32,9 @@ struct fake_mirror {
 
     int retries = 0;
     std::set<std::string> unreadable;
+    bool secure_records(log_index) const { return has_durable_records; }
+
+    bool has_durable_records = true;
     std::vector<unique_function<void()>> flushes;
     std::vector<std::shared_ptr<const time_point>> ends;  // deadlines of all requested flushes
 };
@@ -122,6 +125,20 @@ TEST_CASE("a barrier passes once every reachable node is in sync") {
     REQUIRE(a.results.size() == 1);
     CHECK(a.results[0].ok);
     CHECK(a.results[0].not_waited_for.empty());
+}
+
+TEST_CASE("a node answers a barrier only once its records are durable") {
+    fake_host host;
+    host.leads = node_id(2);
+    host.synced = all;
+    host.has_durable_records = false;
+    fake_barriers own = host.make_barriers();
+    own.handle(node_id(2), synced_query{1, all});
+    own.turn();
+    CHECK(host.sent.empty());
+    host.has_durable_records = true;
+    own.turn();
+    CHECK(host.sent.size() == 1);
 }
 
 TEST_CASE("a barrier names the node that it did not wait for") {

@@ -34,6 +34,10 @@ sync::intent_record intent(const std::string& staged, std::uint64_t n) {
     return i;
 }
 
+sync::proposed_edit proposal(const sync::local_record& r, const std::string& staged = {}) {
+    return {{node_id(2), 3}, 4, folder::operation::move, r.id, log_index(5), log_index(6), r, staged};
+}
+
 /// The whole state, in a form that can be compared.
 std::vector<byte_buffer> said(const sync::journal_state& state) {
     return test::vector_of(sync::compact_journal(state));
@@ -66,7 +70,16 @@ std::vector<sync::journal_record> samples() {
     auto subvolume = numbered;
     subvolume.id = id(8);
     subvolume.subvolume = true;
+    auto in_place = full;
+    in_place.in_place = true;
     return {record(1, "a"),
+            in_place,
+            sync::taken_record{"new-1-"},
+            sync::proposed_edit{},
+            proposal(held),
+            proposal(parked, "new-1-2"),
+            sync::edit_recorded{id(6)},
+            sync::whole_record{id(1), 9, parked.hash},
             parked,
             sync::erased_record{id(5)},
             intent("new-1-1", 3),
@@ -145,7 +158,7 @@ TEST_CASE("a record is refused if it is truncated, has trailing bytes or has a n
         bytes.push_back(std::byte{0});
         CHECK(sync::decode_record(bytes).error() == errc::corrupt);
         bytes.pop_back();
-        bytes[0] = std::byte{5};
+        bytes[0] = std::byte{6};
         CHECK(sync::decode_record(bytes).error() == errc::newer_format);
     }
     byte_buffer unknown = sync::encode_record(sync::erased_record{id(5)});
@@ -215,11 +228,16 @@ TEST_CASE("a shortened journal of random records replays to the same state") {
             auto some = record(any(6), "f" + std::to_string(any(4)));
             some.parked = any(5) == 1;
             const std::string staged = "new-" + std::to_string(any(4)) + "-0";
-            switch (any(6)) {
+            switch (any(11)) {
                 case 1: records.push_back(sync::erased_record{id(any(6))}); break;
                 case 2: records.push_back(intent(staged, any(6))); break;
                 case 3: records.push_back(sync::intent_done_record{staged}); break;
                 case 4: records.push_back(sync::loosened_record{staged, "d", {}}); break;
+                case 5: records.insert(records.end(), any(12), proposal(some)); break;
+                case 6: records.push_back(proposal(some, staged)); break;
+                case 7: records.push_back(sync::edit_recorded{some.id}); break;
+                case 8: records.push_back(sync::whole_record{some.id, any(9), some.hash}); break;
+                case 9: records.push_back(sync::taken_record{staged}); break;
                 default: records.push_back(some);
             }
         }

@@ -27,8 +27,7 @@ folder::entry committed_file(const std::string& content) {
 struct parked_world : disk_world {
     recovered_disk recover(const folder::tree& committed) {
         journal_state state;
-        auto changes = changed_since(state.synced, committed);
-        return run_recovery(fs(), root(), std::move(state), std::move(changes));
+        return run_recovery(fs(), root(), std::move(state), {committed});
     }
 };
 
@@ -154,8 +153,7 @@ TEST_CASE("a file that moved keeps its entry, unless its old path holds a newer 
         if (newer) w.write("c", "decided, and not recorded");
         folder::tree committed;
         committed.put(committed_file(newer ? "decided, and not recorded" : "recorded"));
-        auto changes = changed_since(state.synced, committed);
-        const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
+        const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), {committed});
         const known_record at_v = recovered.state.synced.find_inode(w.status("v"));
         CHECK(!at_v == newer);  // otherwise a scan would report a move
         REQUIRE(recovered.state.synced.find(lost));
@@ -164,7 +162,7 @@ TEST_CASE("a file that moved keeps its entry, unless its old path holds a newer 
 }
 
 TEST_CASE("an edit from another node follows a moved file, unless the edit may be this node's own") {
-    const bool knows_own = GENERATE(false, true), is_own = GENERATE(false, true);
+    const bool knows_own = GENERATE(false, true);
     parked_world w;
     w.write("c", "recorded");
     local_record record = w.record_at("c", 1);
@@ -176,37 +174,9 @@ TEST_CASE("an edit from another node follows a moved file, unless the edit may b
     w.rename("c", "v");
     folder::tree committed;
     committed.put(committed_file("edited since"));
-    auto changes = changed_since(state.synced, committed);
-    if (is_own) changes.own_edits.insert(lost);
-    const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
+    const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), {committed});
     const bool follows = recovered.state.synced.find_inode(w.status("v")).has_value();
-    CHECK(follows == (knows_own && !is_own));
-}
-
-TEST_CASE("after a power failure, a new file at the old path of a moved file is not an edit of that file") {
-    // The earlier run copied the file to another disk, and the record of that was lost in the power failure.
-    const bool doubted = GENERATE(false, true), maybe_done = GENERATE(false, true);
-    parked_world w;
-    w.write("v", "moved");
-    w.write("c", "new");
-    local_record record = w.record_at("c", 1);
-    record.id = lost;
-    record.disk.inode += 1000;
-    record.hash = sha256(as_bytes("moved"));
-    record.content_version = record.placement_version = log_index(40);
-    record.doubted = doubted;
-    journal_state state;
-    state.synced.put(record);
-    folder::tree committed;
-    folder::entry moved = committed_file("moved");
-    moved.where.name = "v";
-    moved.content_version = log_index(40);
-    committed.put(moved);
-    auto changes = changed_since(state.synced, committed);
-    REQUIRE(changes.moved.size() == 1);
-    changes.moved.front().maybe_done = maybe_done;
-    const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
-    CHECK(!recovered.state.synced.contains(lost) == (doubted && maybe_done));
+    CHECK(follows == knows_own);
 }
 
 TEST_CASE("recovery syncs the directory of a completed step before it records the step") {
@@ -247,6 +217,7 @@ TEST_CASE("recovery records no cycle when a directory and its parent have change
         constexpr entry_id a{{node_id(1), 1}, 1}, b{{node_id(1), 1}, 2}, f{{node_id(1), 1}, 3};
         journal_state state;
         folder::tree committed;
+        state.lacks_move_intents = true;
         const auto stood = [&](entry_id id, folder::placement before, folder::placement now, const std::string& path) {
             local_record record;
             record.id = id;
@@ -269,8 +240,7 @@ TEST_CASE("recovery records no cycle when a directory and its parent have change
         stood(a, {root_entry, "a"}, {b, "a"}, "b/a");
         stood(b, {a, "b"}, {root_entry, "b"}, "b");
         stood(f, {a, "f"}, {a, "f"}, "b/a/f");
-        auto changes = changed_since(state.synced, committed);
-        const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
+        const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), {committed});
         const local_tree& known = recovered.state.synced;
         known.for_each([&](const local_record& r) { CHECK(known.is_rooted(r.id)); });
         CHECK(known.path_of(a) == (another ? std::nullopt : std::optional<std::string>("b/a")));

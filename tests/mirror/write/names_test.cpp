@@ -130,8 +130,8 @@ TEST_CASE("after a restart, a file that replaced another spelling of its new nam
     e.content_version = log_index(3);
     e.placement_version = log_index(4);
     committed.put(e);
-    auto changes = changed_since(state.synced, committed);
-    const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
+    state.lacks_move_intents = true;
+    const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), {committed});
     CHECK(recovered.state.synced.path_of(id(3)) == "draft");
 }
 

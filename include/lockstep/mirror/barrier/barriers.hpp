@@ -409,6 +409,10 @@ private:
     /// addition, remembers the query until the disk has reached `index`, so that turn() can answer then.
     void report(node_id to, std::uint64_t number, log_index index) {
         const log_index synced = disk_.synced_index();
+        if (synced >= index && disk_.mirror() && !disk_.mirror()->secure_records(index)) {
+            (void)wait_to_report({to, number}, index);
+            return;
+        }
         const std::string unwritable = synced < index ? still_unwritable({to, number}, index) : std::string{};
         if (synced >= index) waiting_reports_.erase({to, number});
         if (synced < index && unwritable.empty()) return;
@@ -416,12 +420,17 @@ private:
         else send(to, synced_report{number, synced, unwritable});
     }
 
-    /// The unwritable paths to report to the leader. A user may have fixed the cause just before the barrier, so the
-    /// writes are retried first. The result is empty for half a retry interval, to give that attempt time.
-    std::string still_unwritable(const report_key& key, log_index index) {
+    waiting_report& wait_to_report(const report_key& key, log_index index) {
         waiting_report& waiting = waiting_reports_[key];
         waiting.index = index;
         waiting.expires = rt_.now() + barrier_desk::silence_max;
+        return waiting;
+    }
+
+    /// The unwritable paths to report to the leader. A user may have fixed the cause just before the barrier, so the
+    /// writes are retried first. The result is empty for half a retry interval, to give that attempt time.
+    std::string still_unwritable(const report_key& key, log_index index) {
+        waiting_report& waiting = wait_to_report(key, index);
         if (!waiting.retried_at && !disk_.unwritable_at(index).empty()) {
             waiting.retried_at = rt_.now();
             if (disk_.mirror()) disk_.mirror()->retry_writes();

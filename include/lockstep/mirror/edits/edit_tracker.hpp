@@ -9,6 +9,7 @@
 #include <lockstep/mirror/edits/delayed_moves.hpp>
 #include <lockstep/mirror/edits/gone_versions.hpp>
 #include <lockstep/mirror/edits/opened_directories.hpp>
+#include <lockstep/mirror/edits/torn_files.hpp>
 #include <lockstep/mirror/local/disk_types.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/local/skip_reason.hpp>
@@ -86,7 +87,8 @@ public:
     explicit edit_tracker(tracker_options o = {}) : options_(o) {}
 
     /// Call first. `session` is the session of this run, and `local` describes the files on the disk.
-    void start(session_id session, local_tree local) {
+    void start(session_id session, local_tree local, detail::torn_files torn = {}) {
+        torn_ = std::move(torn);
         session_ = session;
         local_ = std::move(local);
         local_.for_each_held([this](const local_record& record) {
@@ -124,6 +126,8 @@ public:
                     .changing_since = found.changing_since},
                    options_.open_file_interval, generation);
     }
+    /// Call for a file that was read, and whose edit must wait. A power failure then does not make it a conflict copy.
+    LOCKSTEP_DECL void note_read(const finding& found);
     /// Call for a finding that is not passed to find(). Earlier scans that missed the entry then no longer count.
     void found_at_its_path(entry_id entry) { missing_.erase(entry); }
     /// Proposes a user's edit of a file that this node has replaced or removed, and that is still in staging. Returns
@@ -272,6 +276,10 @@ public:
 
     // Results of the calls above. Each is returned once.
     std::vector<folder::command> take_commands() { return std::exchange(commands_, {}); }
+    /// Records for the journal. They must be durable before the commands are sent.
+    std::vector<journal_record> take_notes() { return std::exchange(notes_, {}); }
+    /// Paths of files that were proposed as conflict copies, because a power failure may have torn them.
+    std::vector<std::string> take_torn() { return std::exchange(torn_paths_, {}); }
     std::vector<requested_scan> take_scans() {
         asked_by_name_.clear();
         return std::exchange(scans_, {});
@@ -333,6 +341,11 @@ private:
 
     /// Adds the fields that all commands have, assigns the sequence number, and remembers the command.
     LOCKSTEP_DECL void propose(folder::command command, std::uint64_t generation, std::string staged = {});
+    LOCKSTEP_DECL void note_proposal(const folder::command& command, entry_id entry);
+    LOCKSTEP_DECL void note_state(entry_id entry);
+    /// Why new bytes at the path of `old` must not replace the committed version.
+    enum class flaw : std::uint8_t { none, damaged, torn };
+    LOCKSTEP_DECL flaw flaw_of(const finding& found, const local_record& old) const;
     entry_id next_id() const { return {session_, next_sequence_}; }
     static LOCKSTEP_DECL folder::command describe(const finding& found, folder::operation what);
     /// The command that moves an entry of the local or committed tree to `where`.
@@ -431,7 +444,10 @@ private:
     std::set<entry_id> with_ignored_;
     opened_directories opened_;
     gone_versions gone_;
+    detail::torn_files torn_;
 
+    std::vector<journal_record> notes_;
+    std::vector<std::string> torn_paths_;
     std::vector<folder::command> commands_;
     std::vector<requested_scan> scans_;
     // Inode and barrier generation of files whose other hard links already have scan requests.
@@ -453,6 +469,7 @@ private:
 #include <lockstep/mirror/edits/impl/decided_edits.ipp>
 #include <lockstep/mirror/edits/impl/directory_moves.ipp>
 #include <lockstep/mirror/edits/impl/edit_tracker.ipp>
+#include <lockstep/mirror/edits/impl/journal_notes.ipp>
 #include <lockstep/mirror/edits/impl/missing_entries.ipp>
 #include <lockstep/mirror/edits/impl/tracker_invariants.ipp>
 #endif

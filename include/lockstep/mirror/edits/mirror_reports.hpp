@@ -42,6 +42,18 @@ public:
     void write_failed(const std::string& what, error_code why) const {
         node_.fatal("writing to " + root_ + " failed, this node stops (" + what + ": " + why.message() + ")");
     }
+    /// Call with the result of a write to the journal. Any error but a full disk stops the node, and gives false.
+    bool journal_goes_on(const result<>& written) const {
+        if (written || written.error() == errc::no_space) return true;
+        if (written.error() != errc::halted)
+            node_.fatal("writing the journal failed, this node stops (" + written.error().message() + ")");
+        return false;
+    }
+    void torn(const std::string& path) const {
+        node_.observe({report::level::warning,
+                       path + ": changed before the last boot, and a power failure may have left it incomplete. The "
+                              "cluster's version keeps the name, and this one becomes a conflict copy"});
+    }
     /// Call after each successful scan. Reports that the replicated directory is back, if it was missing.
     void root_read() {
         if (std::exchange(told_missing_, false))

@@ -327,6 +327,10 @@ private:
         context_.recent_contents.add_cut(found.hash, r.cutter->take_ending(), r.chunks);
         const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !is_change(found));
         if (seen_before) return finish(k, std::move(found));
+        if (k.first.empty()) {  // without a leader, the file may wait here for long
+            context_.tracker.note_read(found);
+            context_.proposals.add(context_.tracker.take_notes());
+        }
         auto built = content::build_manifest(r.chunks, options_.cuts.listed_max);
         if (!built) return give_up(k, sync::finding::kind::unreadable);
         found.chunked = true;

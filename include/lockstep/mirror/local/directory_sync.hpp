@@ -2,10 +2,20 @@
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
+#include <lockstep/mirror/local/staging.hpp>
 
+#include <set>
+#include <string>
 #include <string_view>
 
 namespace lockstep::sync {
+
+/// A user may have just created an ancestor, and a power failure could lose it with everything below.
+inline void add_ancestors(std::set<std::string>& directories) {
+    // A parent sorts before its children, so the loop does not visit the paths that it inserts.
+    for (std::string above : directories)
+        while (!above.empty()) directories.insert(above = split_path(above).parent);
+}
 
 /// Fsyncs the directory at `path` below `root`. Succeeds without an fsync if a user has moved or removed the directory,
 /// or made it unreadable: the next scan finds that change. After an error, the names in the directory may not be

@@ -23,7 +23,7 @@ struct disk_action {
         remove_file,  ///< also removes a symlink
         remove_directory,
         confirm,  ///< a user's edit at `path` was committed: fsync it, then write it to the journal
-        forget,   ///< a user's removal was committed: write it to the journal
+        forget,   ///< a user's removal of `path` was committed: fsync its directory, then write it to the journal
     };
     kind what = kind::write;
     entry_id entry;
@@ -33,7 +33,7 @@ struct disk_action {
     local_record record;
     shared_bytes content;
     std::string built;           ///< for a large file: its name in staging, where it is complete and fsynced
-    bool sync_content = false;   ///< for move and park: a user wrote the file, and its content may not be durable yet
+    bool sync_content = false;   ///< a user has edited the entry, and that edit may not be durable yet
     bool moves_by_copy = false;  ///< for removals: the entry will be written again at another place
 };
 

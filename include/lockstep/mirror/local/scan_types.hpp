@@ -127,6 +127,9 @@ struct finding {
     bool still = false;
     std::uint64_t scanned_in = 0;  ///< the barrier generation when the scan began
     skip_reason why_withheld{};
+    // Only for a file whose record is `doubted`.
+    bool looks_torn = false;     ///< it is empty, or ends in zeros
+    bool stamped_ahead = false;  ///< its ctime is in the future, so the boot has set the clock back
 };
 
 /// Makes `found` a `changed` or a `refreshed` finding, by comparing it with `known`, the local record of its path.

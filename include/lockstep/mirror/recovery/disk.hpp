@@ -24,7 +24,6 @@ struct recovered_disk {
     journal_state state;  ///< the corrected local records, and the intents that are still needed
     /// Files in staging that count as users' edits until a check shows otherwise.
     std::vector<displaced_item> displaced;
-    std::set<entry_id> unsynced;    ///< entries that need an fsync before their local records go to the journal
     std::vector<entry_id> emptied;  ///< entries that vanished together with the root's marker
     bool has_retired = false;       ///< staging holds a retired file
 };
@@ -42,6 +41,13 @@ struct recovering_disk {
     std::shared_ptr<directory> staging{};  ///< staging directory of the volume that use_volume() selected
     std::string staging_volume{};
     std::set<std::string> unsynced{};  ///< directories whose latest changes a power failure could still undo
+    std::set<std::string> unsynced_files{};
+
+    /// Has a file or directory fsynced with its name, before the journal is written.
+    void sync_later(const std::string& path, file_type type) {
+        unsynced.insert(type == file_type::directory ? path : split_path(path).parent);
+        if (type == file_type::regular) unsynced_files.insert(path);
+    }
 
     /// Opens the staging directories of the volumes that are mounted below the root.
     void open_volumes(open_root_result<FileSystem>& opened) {
@@ -65,6 +71,10 @@ struct recovering_disk {
     }
     bool is_away(const std::string& path) const {
         return std::ranges::any_of(away, [&](const std::string& top) { return lies_in(path, top); });
+    }
+    bool is_away(const folder::placement& place) const {
+        const auto parent = away.empty() ? std::nullopt : out.state.synced.last_path_of(place.parent);
+        return parent && is_away(folder::join(*parent, place.name));
     }
 
     void put(const local_record& record) {

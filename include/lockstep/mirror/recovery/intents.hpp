@@ -5,7 +5,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/local/keep.hpp>
 #include <lockstep/mirror/local/local_attributes.hpp>
-#include <lockstep/mirror/recovery/disk.hpp>
+#include <lockstep/mirror/recovery/entry_finder.hpp>
 
 #include <string>
 #include <utility>
@@ -15,7 +15,8 @@ namespace lockstep::sync {
 template <file_system FileSystem>
 class intent_recovery {
 public:
-    explicit intent_recovery(recovering_disk<FileSystem>& disk) : disk_(disk) {}
+    intent_recovery(recovering_disk<FileSystem>& disk, detail::entry_finder<FileSystem>& finder)
+        : disk_(disk), finder_(finder) {}
 
     /// Completes one intent. The file at `intent.staged` shows how far the step came:
     /// - The new file: it was never renamed into place, and is deleted.
@@ -25,6 +26,8 @@ public:
         const std::string volume = volume_of(records_, intent.path);
         if (is_displaced_intent(intent)) return find_displaced(std::move(intent), volume);
         if (!disk_.use_volume(volume)) return wait_for_disk(std::move(intent), volume);
+        const std::string announced = intent.path;
+        if (auto path = finder_.path_of(intent.record.where); path && !intent.path.empty()) intent.path = *path;
         if (undo_half_replacement(intent) || undo_half_rename(intent)) return;
         auto in_staging = fs_.status_at(*disk_.staging, intent.staged);
         // The stat failed, so staging may hold a file with a user's edit. Keep the intent, or that file would be
@@ -43,20 +46,28 @@ public:
         if (known && is_later(*known, intent.record) && !replaced) {
             // The local record is newer than the intent, and stays. Only the old file in staging needs a check, below.
         } else if (!intent.removal) {
-            if (at_path && same_inode(*at_path, intent.built)) {
-                sometimes(probe::intent_done_unrecorded);
-                if (intent.record.type == folder::entry_type::directory) place_directory(intent, *at_path);
-                else place(intent, *at_path);
-                // Next branch: the exchange happened, but a user has replaced or removed the new file. A scan finds
-                // that.
-            } else if (in_staging) place(intent, intent.built);
-        } else if (in_staging || !at_path) {
-            records_.erase(intent.record.id);
+            find_built(intent, at_path, /*has_exchanged=*/in_staging.has_value());
+        } else if (known && (in_staging || !finder_.in_place(*known))) {
+            sometimes(probe::copied_move_unrecorded, !disk_.staging_volume.empty());
+            records_.erase(known->id);
         }
+        intent.path = announced;
         if (in_staging && intent.expected) examine(std::move(intent));
     }
 
 private:
+    /// Records the new file or directory, if it has reached its path. A scan finds what a user has done to it since.
+    void find_built(const intent_record& intent, const std::optional<file_status>& at_path, bool has_exchanged) {
+        const bool is_there = at_path && same_inode(*at_path, intent.built);
+        auto found = is_there ? detail::sighting{intent.path, *at_path} : finder_.search(intent.built);
+        if (!is_there && found && detail::entry_finder<FileSystem>::is_in_staging(found->path)) found.reset();
+        const bool was_taken = is_taken(disk_.out.state, intent) && !disk_.out.state.rebooted;
+        sometimes(probe::intent_done_unrecorded, is_there);
+        if (found && intent.record.type == folder::entry_type::directory) place_directory(intent, *found);
+        else if (is_there) place(intent, *at_path);
+        else if (found || has_exchanged || was_taken) place(intent, intent.built);
+    }
+
     /// Searches the staging directories of all volumes for the old file of `intent`. Its path suggests the volume
     /// `likely`, but the entry, or an ancestor of the mount point, may have moved since.
     void find_displaced(intent_record intent, const std::string& likely) {
@@ -138,10 +149,12 @@ private:
 
     /// Updates the local tree for a directory that the last run created. The directory was built with full access for
     /// its owner. If it still has that temporary mode, sets the committed mode.
-    void place_directory(intent_record intent, file_status disk) {
+    void place_directory(intent_record intent, const detail::sighting& found) {
+        file_status disk = found.disk;
         const std::uint32_t mode = with_special_bits(intent.record.mode, disk.mode);
         if ((disk.mode & 0777) == (intent.built.mode & 0777) && disk.mode != mode) {
-            auto opened = fs_.open_directory_at(*disk_.root, intent.path);
+            disk_.unsynced.insert(found.path);
+            auto opened = fs_.open_directory_at(*disk_.root, found.path);
             // On failure, put the actual mode in the local record, so that a later batch tries again.
             if (!opened || !fs_.set_mode(*opened, mode)) intent.record.mode = disk.mode & 0777;
         }
@@ -192,6 +205,7 @@ private:
     }
 
     recovering_disk<FileSystem>& disk_;
+    detail::entry_finder<FileSystem>& finder_;
     FileSystem& fs_ = disk_.fs;
     local_tree& records_ = disk_.out.state.synced;
 };

@@ -1,13 +1,16 @@
-// Recovery after a crash or stop: finds out which writes of the last run reached the disk. Before the first scan, it
-// compares the disk with the intents (journal records that announce a write). Blocking: runs on a lane.
+// Recovery after a crash or stop. Before the first scan, it compares the disk with the journal's proposals and intents.
+// Afterwards, the disk differs from the local records only by edits that were never committed. Blocking: runs on a lane.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/local/directory_sync.hpp>
+#include <lockstep/mirror/recovery/in_place_steps.hpp>
 #include <lockstep/mirror/recovery/intents.hpp>
 #include <lockstep/mirror/recovery/stray_files.hpp>
+#include <lockstep/mirror/recovery/unconfirmed_recovery.hpp>
 #include <lockstep/mirror/recovery/unrecorded_changes.hpp>
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <string>
@@ -47,27 +50,88 @@ public:
         disk_.open_volumes(*opened);
         disk_.root = std::make_shared<directory>(std::move(opened->root));
         disk_.use_volume({});
-        auto intents = std::exchange(disk_.out.state.intents, {});
-        for (auto& [name, intent] : intents) intent_recovery(disk_).complete(std::move(intent));
-        // Deepest directories first, because a mode may deny access to everything below.
-        std::map<std::string, loosened_record, std::greater<>> by_path;
-        for (auto& [key, loosened] : std::exchange(disk_.out.state.loosened, {}))
-            by_path[loosened.path] = std::move(loosened);
-        for (const auto& [path, loosened] : by_path) restore_mode(loosened);
-        unrecorded_changes(disk_, changes_).run();
-        drop_orphans();
+        correct_records();
         for (const auto& [volume, unused] : disk_.volumes) {
             disk_.use_volume(volume);
             clear_staging();
         }
-        sync_names();
+        make_durable();
         return std::move(disk_.out);
     }
 
 private:
-    /// Fsyncs the directories in which the last run renamed files, since it may have ended before its own fsync. The
-    /// journal is about to describe these renames, so a power failure must no longer be able to undo them.
-    void sync_names() {
+    using finder_type = detail::entry_finder<FileSystem>;
+
+    /// Follows the last run: each proposal or intent makes all earlier records durable, so only the last batch is open.
+    void correct_records() {
+        journal_state& state = disk_.out.state;
+        auto edited = take_own_edits(state, changes_);
+        const std::vector<intent_record> intents = take_intents();
+        finder_type finder(disk_);
+        for (const auto& [id, states] : edited)
+            for (const known_record& each : states)
+                if (each) finder.expect(*each);
+        for (intent_record intent : intents) {
+            if (!intent.in_place) intent.record.disk = intent.built;
+            finder.expect(intent.record);
+        }
+        detail::unconfirmed_recovery(disk_, finder, changes_.now).run(std::move(edited));
+
+        const std::vector<intent_record> steps = steps_in_place(intents);
+        detail::in_place_steps(disk_, finder).find_moves(steps);
+        for (const intent_record& intent : intents)
+            if (!intent.in_place) intent_recovery(disk_, finder).complete(intent);
+        detail::in_place_steps(disk_, finder).find_others(steps);
+        state.taken.clear();
+
+        // Deepest directories first, because a mode may deny access to everything below.
+        std::map<std::string, loosened_record, std::greater<>> by_path;
+        for (auto& [key, loosened] : std::exchange(state.loosened, {})) by_path[loosened.path] = std::move(loosened);
+        for (const auto& [path, loosened] : by_path) restore_mode(loosened, finder);
+        unrecorded_changes(disk_, finder, changes_).run();
+        drop_orphans();
+        std::erase_if(state.read, [this](const auto& each) { return !records_.contains(each.first); });
+    }
+
+    /// In the order of their steps, whose numbers end the names.
+    std::vector<intent_record> take_intents() {
+        std::vector<intent_record> intents;
+        for (auto& [name, intent] : std::exchange(disk_.out.state.intents, {})) intents.push_back(std::move(intent));
+        std::ranges::sort(intents, {}, [](const intent_record& i) { return std::pair(i.staged.size(), i.staged); });
+        return intents;
+    }
+
+    /// Steps on a volume that is not mounted wait for a later start, unless their entry gets another record by then.
+    std::vector<intent_record> steps_in_place(const std::vector<intent_record>& intents) {
+        std::vector<intent_record> steps;
+        if (disk_.out.state.lacks_move_intents) steps = committed_moves();
+        for (const intent_record& intent : intents) {
+            const known_record known = records_.find(intent.record.id);
+            if (!intent.in_place || (known && known->placement_version > intent.record.placement_version)) continue;
+            if (disk_.is_away(intent.record.where)) disk_.out.state.intents.emplace(intent.staged, intent);
+            else steps.push_back(intent);
+        }
+        return steps;
+    }
+
+    /// The moves that a run without intents is most likely to have made.
+    std::vector<intent_record> committed_moves() const {
+        std::vector<intent_record> steps;
+        records_.for_each([&](const local_record& record) {
+            const folder::entry* const now = changes_.now.find(record.id);
+            if (!now || now->where == record.where) return;
+            intent_record& step = steps.emplace_back();
+            step.expected = step.record = record;
+            step.record.where = now->where;
+            step.record.placement_version = now->placement_version;
+            step.record.parked = false;
+        });
+        return steps;
+    }
+
+    /// Fsyncs what the last run and its users have changed, since it may have ended before its own fsync. The journal is
+    /// about to describe these changes, so a power failure must no longer be able to undo them.
+    void make_durable() {
         // A reader may have moved a file aside. Back in staging without its intent, the file would be deleted.
         if (disk_.unsynced.empty() && !changes_.is_reader) return;
         const auto failed = [this](const result<>& synced) {
@@ -76,33 +140,40 @@ private:
             disk_.out.final = synced.error() != errc::too_many_open_files;  // then no fsync was tried
             return true;
         };
+        for (const std::string& path : disk_.unsynced_files)
+            if (failed(sync_file(path))) return;
+        add_ancestors(disk_.unsynced);
         for (const std::string& path : disk_.unsynced)
             if (failed(sync_directory_at(fs_, *disk_.root, path))) return;
         for (const auto& [volume, staging] : disk_.volumes)
             if (failed(fs_.sync_directory(*staging))) return;
     }
 
-    /// Restores the mode of a directory that the last run made writable temporarily (temporary_permissions.hpp). Does
-    /// nothing if a user has changed the mode since.
-    void restore_mode(const loosened_record& loosened) {
-        if (const auto there = disk_.status_of(loosened.path); !there || !same_inode(*there, loosened.disk))
-            return record_lent_mode(loosened.disk);
-        auto opened = fs_.open_directory_at(*disk_.root, loosened.path);
-        if (!opened) return;
-        const auto now = fs_.status(*opened);
-        const bool still_lent =
-            now && same_inode(*now, loosened.disk) && now->mode == (loosened.disk.mode | loosened_bits);
-        sometimes(probe::lent_rights_taken_back, still_lent);
-        if (still_lent) (void)fs_.set_mode(*opened, loosened.disk.mode);
+    /// A file that cannot be opened has been changed by a user again.
+    result<> sync_file(const std::string& path) {
+        const split_path at(path);
+        auto parent = fs_.open_directory_at(*disk_.root, at.parent);
+        auto file = parent ? fs_.open_file(*parent, at.name, open_mode::read, 0) : parent.error();
+        if (file) return fs_.sync_file(*file);
+        return file.error() == errc::too_many_open_files ? result<>(file.error()) : result<>();
     }
 
-    /// A user has moved the directory. The scan that finds it must not take the temporary mode for an edit, and a later
-    /// batch sets the committed one.
-    void record_lent_mode(const file_status& before) {
-        known_record record = records_.find_inode(before);
-        if (!record || record->disk.mode != before.mode) return;
-        record->mode |= loosened_bits;
-        record->disk.mode |= loosened_bits;
+    /// Restores the mode of a directory that the last run made writable temporarily (temporary_permissions.hpp). Does
+    /// nothing if a user has changed the mode since.
+    void restore_mode(const loosened_record& loosened, finder_type& finder) {
+        const auto there = disk_.status_of(loosened.path);
+        const auto found = there && same_inode(*there, loosened.disk) ? detail::sighting{loosened.path, *there}
+                                                                      : finder.search(loosened.disk);
+        if (!found || found->disk.mode != (loosened.disk.mode | loosened_bits)) return;
+        sometimes(probe::lent_rights_taken_back);
+        auto opened = fs_.open_directory_at(*disk_.root, found->path);
+        const bool is_restored = opened && fs_.set_mode(*opened, loosened.disk.mode) && fs_.sync_directory(*opened);
+        // Neither mode is a user's edit. A later batch sets the committed one.
+        known_record record =
+            records_.find_inode(found->disk, records_.resolve(split_path(loosened.path).parent).value_or(root_entry));
+        if (!record || (record->disk.mode != found->disk.mode && record->disk.mode != loosened.disk.mode)) return;
+        record->disk.mode = is_restored ? loosened.disk.mode : found->disk.mode;
+        record->mode = record->disk.mode & 0777;
         disk_.put(*record);
     }
 

@@ -6,6 +6,7 @@
 #include <lockstep/mirror/local/own_watch.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/local/time_grain.hpp>
+#include <lockstep/mirror/local/torn_bytes.hpp>
 #include <lockstep/mirror/scan/scan_handles.hpp>
 
 #include <cstdint>
@@ -74,6 +75,10 @@ private:
         // a write is found when the file is closed, or by the next full scan.
         if (found.has_writer && target_.written == open_file::wait)
             return known && same_state(known->disk, *before) ? read_outcome::unchanged : read_outcome::changing;
+        if (known && known->doubted && !same_state(known->disk, *before)) {
+            found.looks_torn = detail::looks_torn(fs_, *file, before->size, known->size);
+            found.stamped_ahead = before->ctime_ns > fs_.clock_ns() + coarse_step_ns;
+        }
         if (before->size > request_.inline_max) return leave_large(found, *before);
         return read_whole(parent, name, *file, *before, found, known);
     }

@@ -56,10 +56,7 @@ public:
             [journal = context_.journal, records = std::move(records)] {
                 return journal->append(records, /*sync=*/false);
             },
-            alive_.guard([this](result<> written) {
-                if (written || written.error() == errc::no_space || written.error() == errc::halted) return;
-                context_.node.fatal("writing the journal failed, this node stops (" + written.error().message() + ")");
-            }));
+            alive_.guard([this](const result<>& written) { (void)context_.reports.journal_goes_on(written); }));
     }
 
 private:

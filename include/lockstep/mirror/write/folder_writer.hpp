@@ -20,6 +20,7 @@
 #include <lockstep/mirror/write/disk_steps.hpp>
 #include <lockstep/mirror/write/prior_reads.hpp>
 #include <lockstep/mirror/write/publications.hpp>
+#include <lockstep/mirror/write/record_syncs.hpp>
 #include <lockstep/mirror/write/step_scans.hpp>
 #include <lockstep/mirror/write/taken_names.hpp>
 #include <lockstep/mirror/write/unwritable.hpp>
@@ -70,6 +71,8 @@ public:
     /// The entry cannot leave the backlog while such saves go on, but no barrier needs to wait for it.
     void proposed(const sync::undecided& proposal) {
         const folder::command& edit = proposal.command;
+        if (edit.what == folder::operation::remove || edit.what == folder::operation::replace)
+            context_.unconfirmed.removed_from(edit.entry, edit.where);
         if (edit.what != folder::operation::write || !proposal.staged.empty()) return;
         const folder::entry* const now = committed_.find(edit.entry);
         if (now && now->content_version == edit.content_base && now->where == edit.where && now->mode == edit.mode)
@@ -184,6 +187,7 @@ public:
     /// Why no committed changes can be written to this disk. Empty if they can.
     error_code disk_trouble() const noexcept { return unwritable_.disk(); }
     const write_obstacles& obstacles() const noexcept { return obstacles_; }
+    detail::record_syncs<Context>& records() noexcept { return records_; }
     bool idle() const { return backlog_.empty(); }
 
     void fill(mirror_status& status) const {
@@ -295,6 +299,7 @@ private:
 
     /// Call when planning has corrected the local tree. That proposes nothing, but may need scans and writes.
     void local_tree_corrected() {
+        context_.proposals.add(tracker_.take_notes());
         context_.collect_scans();
         collect_writes();
     }
@@ -359,7 +364,7 @@ private:
         // A file under a temporary name (taken_names.hpp) stays in the backlog until it has its committed name.
         if (!names_.contains(id)) backlog_.done(id);
         tracker_.share(id, committed_);
-        context_.proposals.recorded(id);
+        context_.proposals.settled(id);
         unwritable_.erase(id);
         context_.unconfirmed.done(id);
         tracker_.gone_everywhere().forget(id);
@@ -444,6 +449,7 @@ private:
             copy->back().content = {};
             if (action.what == sync::disk_action::kind::write) context_.own_renames.insert(action.path);
         }
+        context_.proposals.flush();
         offload(
             context_.rt, lane::files,
             [&fs = context_.fs, journal = context_.journal, request = std::move(request)]() mutable {
@@ -493,6 +499,8 @@ private:
         using kind = sync::disk_action::kind;
         progress_at_ = context_.now();
         const std::string& path = action.to_path.empty() ? action.path : action.to_path;
+        context_.proposals.recorded(action.entry);
+        records_.written(backlog_.since(action.entry).value_or(context_.committed_index));
         if (outcome.returned) {
             tracker_.placed(outcome.record);
             scans_.scan_for_edit({.path = tracker_.local().path_of(outcome.record.id).value_or(""), .deep = true});
@@ -501,9 +509,6 @@ private:
         if (action.what == kind::remove_file || action.what == kind::remove_directory) {
             volumes_.removed(action.entry);
             tracker_.removed(action.entry);
-            // Discard the file's proposals in proposal_log. Otherwise a restart would conclude from them that the file
-            // is on this disk, find it missing, and propose its removal.
-            context_.proposals.recorded(action.entry);
         } else if (action.what == kind::confirm) confirmed(action.entry, outcome.record);
         else if (action.what != kind::forget) tracker_.placed(outcome.record);
         scans_.done(action, outcome, tracker_.local());
@@ -616,6 +621,7 @@ private:
 
     sync::backlog backlog_;
     sync::publications publications_{committed_, tracker_.local(), backlog_, context_.link_targets};
+    detail::record_syncs<Context> records_{context_};
     step_scans<Context> scans_{context_};
     prior_reads<Context> reads_{context_, large_reader_};
     std::vector<entry_id> lost_;

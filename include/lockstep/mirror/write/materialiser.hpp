@@ -60,6 +60,7 @@ public:
         detail::batch_watch<FileSystem> watch;
         if (batch_.staging) watch.begin(fs_, *batch_.staging, steps_);
         for (disk_step& step : steps_) take(step);
+        note_taken();
         if (!sync_directories() || !restore_rights()) return std::move(out_);
         watch.trust_untouched(fs_);
         write_records();
@@ -155,18 +156,19 @@ private:
         return true;
     }
 
+    /// The common beginning of the names of this batch's intents.
+    std::string staged_names() const { return std::string(staged_prefix) + std::to_string(request_.nonce) + "-"; }
+
     /// `number` is the index of the step in its batch.
     void build(disk_step& step, std::size_t number) {
         const disk_action& action = step.action;
-        if (builds(action) || action.what == kind::remove_file)
-            step.staged.name =
-                std::string(staged_prefix) + std::to_string(request_.nonce) + "-" + std::to_string(number);
+        if (!changes_nothing(action)) step.staged.name = staged_names() + std::to_string(number);
         if (action.built.starts_with(draft_prefix)) step.staged.name += "-" + action.built;  // see discard_built()
         if (builds(action)) build_in_staging(batch_, step);
     }
 
     /// On a full disk, the records of removals draw on the node's reserve, since removals free space. So do records
-    /// without which the node would have to stop (`is_vital`).
+    /// without which the node would have to stop, or could not even rename a file (`is_vital`).
     result<> append(const std::vector<byte_buffer>& records, bool sync, bool is_vital) {
         const auto write = [&] { return journal_.append(records, sync); };
         if constexpr (requires { journal_.drawing(write); }) {
@@ -183,7 +185,8 @@ private:
             intent_record intent;
             intent.staged = step.staged.name;
             intent.path = step.action.path;
-            intent.removal = step.action.what == kind::remove_file;
+            intent.removal = removes(step.action);
+            intent.in_place = !builds(step.action) && step.action.what != kind::remove_file;
             intent.built = step.staged.disk;
             intent.record = step.action.record;
             intent.expected = step.action.expected;
@@ -191,7 +194,9 @@ private:
         }
         if (out_.fatal) return false;
         if (records.empty()) return true;
-        if (auto written = append(records, /*sync=*/true, /*is_vital=*/false); !written) {
+        const bool takes_space =
+            std::ranges::any_of(steps_, [](const disk_step& s) { return s.is_done() && builds(s.action); });
+        if (auto written = append(records, /*sync=*/true, /*is_vital=*/!takes_space); !written) {
             if (written.error() != errc::no_space) return batch_.stop(written.error(), journal_named);
             give_up(written.error());
             return false;
@@ -227,6 +232,8 @@ private:
             if (step.action.what != kind::write) batch_.plain_parent.reset();
             perform(step);
             if (step.is_done() && builds(step.action)) batch_.carried.arrived(step.action.entry);
+            if (step.is_done() && (step.action.sync_content || changes_nothing(step.action)))
+                sync_users_edit(step.action);
             if (step.placed) latest_[step.action.entry] = *step.placed;
         }
         if (!step.is_done()) failed_.add(step.action);
@@ -246,6 +253,20 @@ private:
         }
     }
 
+    /// Users see the steps during the fsyncs that follow. If the process ends there, this record lets recovery tell a
+    /// file that a user has removed from one that never arrived. After an error, write_records() fails too.
+    void note_taken() {
+        const auto has_failed = [](const disk_step& step) { return step.staged.intended && !step.is_done(); };
+        if (std::ranges::all_of(request_.actions, changes_nothing) || std::ranges::any_of(steps_, has_failed)) return;
+        (void)journal_.append({encode_record(taken_record{staged_names()})}, /*sync=*/false);
+    }
+
+    /// The step's record will also describe a user's edit, so the name and the mode from that edit must be durable.
+    void sync_users_edit(const disk_action& action) {
+        const std::string& path = action.to_path.empty() ? action.path : action.to_path;
+        batch_.touched.insert(action.record.type == folder::entry_type::directory ? path : split_path(path).parent);
+    }
+
     bool sync_directories() {
         if (batch_.staging_touched)
             if (auto synced = fs_.sync_directory(*batch_.staging); !synced)
@@ -253,10 +274,7 @@ private:
         if (const error_code why = batch_.rights.unrecorded()) return batch_.stop(why, journal_named);
         auto& touched = batch_.touched;
         touched.insert(batch_.rights.touched().begin(), batch_.rights.touched().end());
-        // Fsync all ancestors too. A user may have just created one, and a power failure could lose it with everything
-        // below. A parent sorts before its children, so the loop does not visit the paths that it inserts.
-        for (std::string above : touched)
-            while (!above.empty()) touched.insert(above = split_path(above).parent);
+        add_ancestors(touched);
         batch_.staging.reset();  // frees descriptors for the loop, in case the process is at its limit
         for (const auto& path : touched)
             if (auto synced = sync_directory_at(fs_, *batch_.root, path); !synced)

@@ -6,17 +6,14 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/member/member_concepts.hpp>
-#include <lockstep/mirror/edits/proposed_edits.hpp>
 #include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/recovery/seen_versions.hpp>
 #include <lockstep/mirror/write/unwritable.hpp>
 #include <lockstep/node/state/state_directory.hpp>
 
-#include <map>
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace lockstep {
 
@@ -32,33 +29,29 @@ public:
         static_assert(detail::offers_life_cycle<Member>);
     }
 
-    /// Sets the input of recovery. `recorded` is the replayed journal. `proposed` lists edits that earlier runs
-    /// proposed, but whose results are not in the journal.
-    void open(std::shared_ptr<state_type> state, sync::journal_state recorded,
-              std::vector<sync::proposed_edit> proposed) {
+    /// Sets the input of recovery. `recorded` is the replayed journal.
+    void open(std::shared_ptr<state_type> state, sync::journal_state recorded) {
         state_ = std::move(state);
         recorded_ = std::move(recorded);
-        proposed_ = std::move(proposed);
         const node_identity& identity = state_->identity();
         records_are_older_ = identity.unmatched && !identity.copied_from.empty();
     }
-    /// Sets the last index of the Raft log as found at startup. Call before the first command is received.
-    void log_ends_at(log_index index) { last_run_end_ = index; }
 
-    /// Call before applying a command to `committed`. The committed tree tracks only a node's newest session. So if the
-    /// command replaces a session of this node, this function saves the old session's last applied sequence number.
-    /// Recovery then knows that proposals with higher numbers never took effect.
-    void before(const folder::command& command, const folder::tree& committed) {
-        if (command.what != folder::operation::open_session || command.session.node != state_->identity().node) return;
-        const auto last = committed.session(command.session.node);
-        if (last && command.session.number > last->number) ended_sessions_[last->number] = last->last;
+    /// Call before `committed` learns of a session. That tree tracks only a node's newest one, so this saves the last
+    /// applied sequence number of the session that ends. Proposals with higher numbers never took effect.
+    void session_opens(session_id session, const folder::tree& committed) {
+        if (is_done_ || !state_ || session.node != state_->identity().node) return;
+        const auto last = committed.session(session.node);
+        if (last && session.number > last->number) changes_.ended[last->number] = last->last;
     }
-    /// Call after applying a command. Remembers this node's own edits, since a crash may have kept the last ones out of
-    /// the journal. After the state directory was restored from a backup, also remembers each file version: the
-    /// replicated directory may be newer than the backup, and already contain that version.
+    /// Call after applying a command. After the state directory was restored from a backup, remembers each file version:
+    /// the replicated directory may be newer than the backup, and already contain that version.
     void after(log_index index, const folder::command& command, const folder::outcome& outcome) {
-        if (!is_done_ && command.what == folder::operation::write && command.session.node == state_->identity().node)
-            own_edits_[command.entry] = index;
+        using kind = folder::outcome_kind;
+        const bool is_void =
+            outcome.kind == kind::no_op || outcome.kind == kind::refused || outcome.kind == kind::invalid;
+        if (!is_done_ && is_void && command.session.node == state_->identity().node)
+            changes_.without_effect.insert({command.session, command.sequence});
         if (records_are_older_) seen_.add(index, command, outcome);
     }
 
@@ -66,27 +59,18 @@ public:
     /// time to call this again.
     void begin(const folder::tree& committed, const sync::root_location& root) {
         LOCKSTEP_ASSERT(state_ && !is_done_);
-        auto known = sync::with_decided_edits(recorded_.synced, proposed_, ended_sessions_, committed);
-        auto job = [&fs = fs_, state = state_, root, disk = recorded_, known = std::move(known), tree = committed,
-                    last_run_end = last_run_end_, own_edits = own_edits_, older = records_are_older_, seen = seen_,
-                    state_path = member_.options().directory,
+        auto job = [&fs = fs_, state = state_, root, disk = recorded_, changes = changes_, tree = committed,
+                    older = records_are_older_, seen = seen_, state_path = member_.options().directory,
                     is_reader = member_.kind() == member_kind::reader]() mutable {
-            auto changes = sync::changed_since(known.local, tree);
-            for (auto& move : changes.moved) move.maybe_done = move.placement_version <= last_run_end;
-            for (const auto& [entry, index] : own_edits)
-                if (const auto record = known.local.find(entry); record && record->content_version < index)
-                    changes.own_edits.insert(entry);
             if (older)
-                if (auto opened = sync::open_root(fs, root)) {
-                    known.local =
-                        sync::seen_files<FileSystem>(fs, opened->root, std::move(known.local)).run(changes.now, seen);
-                    changes = sync::changed_since(known.local, changes.now);
-                }
+                if (auto opened = sync::open_root(fs, root))
+                    disk.synced =
+                        sync::seen_files<FileSystem>(fs, opened->root, std::move(disk.synced)).run(tree, seen);
+            changes.now = tree;
             changes.is_reader = is_reader;
-            const auto synced = std::exchange(disk.synced, known.local);
             auto recovered = sync::run_recovery(fs, root, std::move(disk), std::move(changes));
             if (recovered.root_error) return attempt{std::move(recovered), root.native_path};
-            auto written = state->record(recovered, synced, std::move(known));
+            auto written = state->record(recovered);
             recovered.state.synced = recovered.state.synced.sharing(tree);
             if (!written) {
                 recovered.root_error = written.error();
@@ -139,10 +123,9 @@ private:
         error_ = {};
         records_are_older_ = false;
         seen_ = {};
-        proposed_ = std::vector<sync::proposed_edit>();
+        changes_ = {};
         rt_.offload(
             lane::reads, [large = std::move(recorded_)]() mutable { large = {}; }, [] {});
-        own_edits_.clear();
         is_done_ = true;
         recovered_(std::move(recovered));
     }
@@ -154,12 +137,9 @@ private:
     unique_function<void(sync::recovered_disk)> recovered_;
     std::shared_ptr<state_type> state_;
     sync::journal_state recorded_;
-    std::vector<sync::proposed_edit> proposed_;
-    sync::ended_sessions ended_sessions_;
-    log_index last_run_end_;
-    std::map<entry_id, log_index> own_edits_;  ///< for each file, the log index of this node's last applied write
-    sync::seen_versions seen_;                 ///< file versions seen in the log; collected only if records_are_older_
-    bool records_are_older_ = false;           ///< the journal comes from a backup, and may be older than the files
+    sync::committed_changes changes_;  ///< without the tree
+    sync::seen_versions seen_;         ///< file versions seen in the log; collected only if records_are_older_
+    bool records_are_older_ = false;   ///< the journal comes from a backup, and may be older than the files
     bool is_done_ = false;
     error_code error_;
     std::string failed_path_;

@@ -5,15 +5,16 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/cluster/state/identity_store.hpp>
 #include <lockstep/cluster/state/rescued_state.hpp>
-#include <lockstep/mirror/edits/proposed_edits.hpp>
 #include <lockstep/mirror/local/file_system_probe.hpp>
 #include <lockstep/mirror/local/journal_records.hpp>
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/mirror/recovery/own_edits.hpp>
 #include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/recovery/relocated_records.hpp>
 #include <lockstep/mirror/recovery/stray_files.hpp>
 #include <lockstep/mirror/scan/root_survey.hpp>
 #include <lockstep/node/options.hpp>
+#include <lockstep/node/state/boot_note.hpp>
 #include <lockstep/node/state/control_files.hpp>
 #include <lockstep/node/state/directory_place.hpp>
 #include <lockstep/node/state/known_root.hpp>
@@ -39,7 +40,6 @@ public:
 
     struct opened : opened_state<state_directory> {
         sync::journal_state disk;
-        std::vector<sync::proposed_edit> proposed;  ///< proposed edits whose results are not in the journal
         std::vector<std::string> warnings;
     };
 
@@ -73,7 +73,7 @@ public:
         const std::optional<std::int64_t> old_journal_ns = s.mtime_of_first_format_journal();
         if (auto why = s.open_journal(options, out); why.code) return failed(std::move(why));
         if (old_journal_ns) sync::mark_absent_bind_mounts(fs, *root, out.disk.synced, *old_journal_ns);
-        const bool same_boot = s.check_same_boot(out.disk);
+        s.check_boot(out.disk);
         const bool put_back = s.locks_.is_apart() && was_put_back(fs, s.control());
         if (s.identity_.unmatched || put_back)
             s.relocate(*root, out.disk, /*may_be_backup=*/put_back || !s.rescued_ || s.rescued_->under_backup);
@@ -87,11 +87,13 @@ public:
                                   (s.is_reader() ? "go aside" : "are kept as conflict copies");
         }
         if (s.is_new_ || s.is_copy_ || s.rescued_ || out.disk.damaged) s.keep_strays(*root, out);
-        s.open_proposals(out, same_boot && !out.disk.damaged && !s.identity_.unmatched && !put_back);
+        if (out.disk.damaged || s.identity_.unmatched || put_back) sync::forget_last_run(out.disk);
+        else s.complete_proposals(out.disk);
         if (auto why = s.read_snapshot(out.snapshot); why.code) return failed(std::move(why));
         if (const auto rules = storage::read_file(fs, s.home(), ignore_rules_file_name))
             s.ignore_rules_ = as_text(byte_view(*rules));
         s.protect(options);
+        (void)s.write_note(s.note_);  // record() tries again
         if (s.is_guarded(options) && fs.status_at(s.control(), unmarked_name)) s.was_unmarked_ = true;
         out.state = std::make_shared<state_directory>(std::move(s));
         return out;
@@ -111,22 +113,26 @@ public:
         return storage::replace_file_durably(fs_, home(), ignore_rules_file_name, as_bytes(rules));
     }
 
-    /// Rewrites the journal with the result of recovery. `synced` is the local tree from the old journal. `known` is
-    /// `synced` plus this node's committed proposals, and was the input of recovery. Blocking.
-    result<> record(sync::recovered_disk& recovered, const sync::local_tree& synced, sync::known_disk known) const {
+    /// Rewrites the journal with the result of recovery. Blocking.
+    result<> record(sync::recovered_disk& recovered) {
         if (was_unmarked_) LOCKSTEP_TRY(survey(recovered));
-        sync::journal_state durable = recovered.state;
-        durable.synced = sync::durable_part(recovered.state.synced, synced, known);
-        const auto records = sync::compact_journal(std::move(durable));
+        const auto records = sync::compact_journal(recovered.state);
         LOCKSTEP_TRY(journal_->drawing([&] { return journal_->rewrite(records); }));
-        // An error can be ignored: the next start derives the same state from the old proposal journal.
-        if (proposals_)
-            (void)proposals_->rewrite(sync::encode_unsynced(recovered.state.synced, synced, known.unsynced));
-        recovered.unsynced = std::move(known.unsynced);
+        if (fs_.remove_file(home(), former_proposals_name)) LOCKSTEP_TRY(fs_.sync_directory(home()));
         // A full disk must not prevent the start, since only a running node applies removals. renew() tries again.
         if (locks_.is_apart())
             if (auto placed = write_place(fs_, control()); !placed && placed.error() != errc::no_space) return placed;
-        return remember_boot();
+        // Only now does the journal list the files to read after a reboot.
+        note_.recovered_in = note_.running_in;
+        const auto noted = store::drawing([this] { return write_note(note_); });
+        return recovered.state.rebooted ? noted : result<>();
+    }
+
+    /// Notes a clean stop. Precondition: record() is not running. Blocking.
+    void note_stop() {
+        // A job may still use `journal_`, so the file is opened again.
+        auto file = fs_.open_file(home(), journal_file_name, open_mode::read, 0);
+        if (file && fs_.sync_data(*file)) (void)write_note({note_.recovered_in, {}, note_.cut_ns});
     }
 
     /// Durably notes that the marker was lost, so that recovery surveys the root. Call before making the marker again.
@@ -141,12 +147,9 @@ public:
     const std::string& state_path_text() const noexcept { return state_path_text_; }
     directory& marks() const noexcept { return *marks_; }
     std::shared_ptr<journal_type> journal() const noexcept { return journal_; }
-    /// The journal of the edits that this node has proposed, or null if its file cannot be used.
-    std::shared_ptr<journal_type> proposals() const noexcept { return proposals_; }
 
 private:
-    static constexpr std::string_view proposals_name = "proposed";
-    static constexpr std::uint64_t proposals_bytes_min = 1 << 20;  ///< a smaller proposal journal is not compacted
+    static constexpr std::string_view former_proposals_name = "proposed";
     static constexpr std::string_view unmarked_name = "unmarked";
 
     state_directory(FileSystem& fs, const node_options& options)
@@ -400,48 +403,48 @@ private:
         return {};
     }
 
-    /// Returns true if the stored boot id shows that the machine has not rebooted since the last run. Otherwise flags
-    /// all files in `disk` for rehashing, since a power failure can change data without changing timestamps.
-    bool check_same_boot(sync::journal_state& disk) {
-        boot_ = fs_.boot_id();
-        const auto known = storage::read_file(fs_, home(), boot_file_name);
-        const bool same = known && !boot_.empty() && as_text(byte_view(*known)) == boot_;
-        if (same) boot_.clear();
-        else sync::doubt_contents(disk);
-        return same;
+    /// After a reboot, flags all files in `disk` for rehashing: a power failure can change data without changing
+    /// timestamps.
+    void check_boot(sync::journal_state& disk) {
+        if (const auto text = storage::read_file(fs_, home(), boot_file_name))
+            note_ = stored_note_ = detail::boot_note::parse(as_text(byte_view(*text)));
+        if constexpr (tells_boot_time<FileSystem>) disk.boot.boot_ns = fs_.boot_ns();
+        else disk.boot.boot_ns = fs_.clock_ns();
+        const std::string boot = fs_.boot_id();
+        if (!note_.running_in.empty() && note_.running_in != boot) note_.cut_ns = disk.boot.boot_ns;
+        note_.running_in = boot;
+        disk.boot.cut_ns = note_.cut_ns;
+        disk.rebooted = boot.empty() || note_.recovered_in != boot;
+        if (disk.rebooted) sync::doubt_contents(disk);
     }
 
-    /// Stores the current boot id. Call only after the journal lists the files to rehash after a reboot. Otherwise a
-    /// crash in between would make the next start skip the rehashing.
-    result<> remember_boot() const {
-        if (boot_.empty()) return {};
-        return store::drawing(
-            [this] { return storage::replace_file_durably(fs_, home(), boot_file_name, as_bytes(boot_)); });
+    result<> write_note(const detail::boot_note& note) {
+        if (note == stored_note_) return {};
+        LOCKSTEP_TRY(storage::replace_file_durably(fs_, home(), boot_file_name, as_bytes(note.text())));
+        stored_note_ = note;
+        return {};
     }
 
-    /// Opens the optional journal of proposed edits, discarding it unless `trusted`. Edits are listed there without an
-    /// fsync, so after a reboot it may describe file contents that never reached the disk.
-    void open_proposals(opened& out, bool trusted) {
+    /// Versions 0.2 to 0.4 kept their proposals in a file of their own, without an fsync. Version 0.1 kept none, and
+    /// did not record the root either.
+    void complete_proposals(sync::journal_state& disk) {
+        const bool has_file = fs_.status_at(home(), former_proposals_name).has_value();
+        disk.lacks_move_intents = has_file || disk.synced.root().disk.inode == 0;
+        disk.knows_all_own_edits = !disk.lacks_move_intents;
+        if (!has_file || disk.rebooted) return;
         auto dir = fs_.open_directory_at(home(), "");
         if (!dir) return;
-        if (!trusted) (void)fs_.remove_file(*dir, proposals_name);
-        const bool is_there = fs_.status_at(*dir, proposals_name).has_value();
-        auto journal =
-            std::make_shared<journal_type>(fs_, std::move(*dir), std::string(proposals_name),
-                                           std::string(proposals_name), storage::journal_safety::end_of_process);
-        auto found = journal->open();
-        if (found.error.code && !journal->rewrite({})) return;
-        out.proposed = sync::read_proposals(found.records);
-        out.disk.knows_all_own_edits = is_there && !found.error.code;
-        journal->compact_with({proposals_bytes_min, sync::needed_proposals});
-        proposals_ = std::move(journal);
+        const std::string name(former_proposals_name);
+        const auto found = journal_type(fs_, std::move(*dir), name, name).open();
+        sync::add_former_proposals(disk, found.records);
+        disk.knows_all_own_edits = !found.error.code;
     }
 
     state_locks<FileSystem> locks_;
     std::shared_ptr<directory> marks_;
     std::shared_ptr<journal_type> journal_;
-    std::shared_ptr<journal_type> proposals_;
-    std::string boot_;  ///< the boot id for remember_boot(); empty if an earlier run has stored it
+    detail::boot_note note_;
+    detail::boot_note stored_note_;
     std::string state_path_text_;
     std::string ignore_rules_;
     std::optional<rescued_state> rescued_;

@@ -144,6 +144,9 @@ LOCKSTEP_DECL bool edit_tracker::change_id(entry_id id, entry_id other, const fo
         put(moved);
     }
     take_versions(other, committed);
+    note_state(other);
+    for (entry_id child : local_.children(other)) note_state(child);
+    notes_.emplace_back(edit_recorded{id});
     unconfirmed_.insert(other);
     stale_.insert(other);
     return true;

@@ -33,6 +33,7 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
             sometimes(probe::edit_waited_for_decision);
             if (found.what == kind::moved && found.disk.type == file_type::directory)
                 return wait_for_directory(found.entry, found.path, generation);
+            if (found.what == kind::changed && found.content_changed && !found.chunked) note_read(found);
             // A barrier from before the undecided edit was read waits for that edit, but not for the next one.
             if (found.what == kind::changed && found.disk.type == file_type::regular)
                 generation = std::max(generation, undecided_.at(by_entry_.at(found.entry)).scanned_in);
@@ -234,6 +235,16 @@ LOCKSTEP_DECL bool edit_tracker::recognise(const finding& found, std::uint64_t g
     return true;
 }
 
+LOCKSTEP_DECL edit_tracker::flaw edit_tracker::flaw_of(const finding& found, const local_record& old) const {
+    if (!found.content_changed || (old.doubted && torn_.is_whole(found, old, local_))) return flaw::none;
+    if (old.doubted && torn_.may_be_torn(found, old)) return flaw::torn;
+    // A doubted file needs a new inode or a later ctime, which only the kernel can set. Size and mtime prove nothing:
+    // they may have reverted to older values. Content on a rolled-back disk (`older`) is no edit either.
+    const bool since = !same_inode(old.disk, found.disk) || found.disk.ctime_ns > old.disk.ctime_ns;
+    const bool maybe_damage = found.older || (old.doubted && !since);
+    return maybe_damage || is_damage(found, old) ? flaw::damaged : flaw::none;
+}
+
 LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_t generation) {
     const local_record old = *local_.find(found.entry);
     if (old.type != entry_type_of(found.disk.type)) return find_replaced(found, old, generation);
@@ -246,15 +257,14 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     if (is_file && found.disk.mode == old.disk.mode) command.mode = old.mode;
     if (is_file && found.content_changed) command.mtime_ns = mtime_of_edit(found.disk, old.disk, old.mtime_ns);
     else if (is_file && has_known_mtime(found.disk, old.disk, old.mtime_ns)) command.mtime_ns = old.mtime_ns;
-    // After a power failure (`doubted`), different content may be damage. It counts as an edit only with a new inode or
-    // a later ctime, which only the kernel can set. Size and mtime prove nothing: they may have reverted to older
-    // values. Content on a rolled-back disk (`older`) is no edit either. Base version 0 makes both a conflict copy.
-    const bool since = !same_inode(old.disk, found.disk) || found.disk.ctime_ns > old.disk.ctime_ns;
-    const bool maybe_damage = found.content_changed && (found.older || (old.doubted && !since));
+    const flaw why = flaw_of(found, old);
+    sometimes(probe::torn_file_kept_beside, why == flaw::torn);
+    if (why == flaw::torn) torn_paths_.push_back(found.path);
+    if (!same_inode(old.disk, found.disk)) torn_.replaced(old);
     // A rolled-back disk may also lack files. Find them now: once this node writes to their directories, the new
     // directory mtimes would make the files look removed by a user.
     if (found.older) scan_again(whole_directory(), {}, generation);
-    command.content_base = maybe_damage || is_damage(found, old) ? log_index{} : version_seen(old);
+    command.content_base = why == flaw::none ? version_seen(old) : log_index{};  // base 0 makes a conflict copy
     command.placement_base = found.content_changed ? old.placement_version : log_index{};
     set_what_changed(command, old);
     local_record record = old;
@@ -391,6 +401,10 @@ LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, find
     command.content_base = item.expected.content_version;
     command.placement_base = item.expected.placement_version;
     set_what_changed(command, item.expected);
+    local_record read = record_of(found, command.entry, command.where);
+    read.stamps_trusted = false;
+    notes_.emplace_back(proposed_edit{session_, next_sequence_, command.what, command.entry, command.content_base,
+                                      command.placement_base, std::move(read), item.staged});
     propose(std::move(command), generation, item.staged);
     return true;
 }
@@ -453,6 +467,8 @@ LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t 
     const folder::entry* const gone = gone_.find(command.entry);
     if (gone && gone->where == command.where && gone->content_version == command.content_base)
         command.placement_base = gone->placement_version;
+    if (staged.empty()) note_proposal(command, command.entry);
+    if (command.what == operation::replace) note_proposal(command, {session_, command.sequence});
     undecided proposal;
     proposal.command = command;
     if (command.chunked) proposal.manifest = sha256(command.content.view());

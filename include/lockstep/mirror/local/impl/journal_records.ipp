@@ -1,3 +1,4 @@
+// Encodes and decodes the records of the journal.
 #pragma once
 
 #include <lockstep/mirror/local/journal_records.hpp>
@@ -5,16 +6,25 @@
 #include <lockstep/base/byte_reader.hpp>
 
 #include <algorithm>
-#include <array>
-#include <deque>
-#include <limits>
+#include <cstring>
 #include <utility>
 
 namespace lockstep::sync {
 namespace detail {
 
-inline constexpr std::uint8_t journal_version = 4;
-enum class tag : std::uint8_t { record = 1, erased = 2, intent = 3, intent_done = 4, loosened = 5, root = 6 };
+inline constexpr std::uint8_t journal_version = 5;
+enum class tag : std::uint8_t {
+    record = 1,
+    erased = 2,
+    intent = 3,
+    intent_done = 4,
+    loosened = 5,
+    root = 6,
+    taken = 7,
+    proposal = 8,
+    recorded = 9,
+    whole = 10
+};
 
 /// The lowest format version that can hold the record.
 inline std::uint8_t version_of(const local_record& r) noexcept {
@@ -53,6 +63,13 @@ inline file_status read_status(byte_reader& from) {
     return s;
 }
 
+inline content_hash read_hash(byte_reader& from) {
+    content_hash hash;
+    const byte_view bytes = from.bytes(hash.bytes.size());
+    if (!from.failed()) std::memcpy(hash.bytes.data(), bytes.data(), bytes.size());
+    return hash;
+}
+
 inline mount_point read_mount(byte_reader& from) {
     const auto mount = from.number<std::uint8_t>();
     if (mount > 2) from.fail();
@@ -89,8 +106,7 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     r.type = static_cast<folder::entry_type>(type);
     r.mode = from.number<std::uint32_t>();
     r.mtime_ns = from.signed_number();
-    const byte_view hash = from.bytes(r.hash.bytes.size());
-    if (!from.failed()) std::memcpy(r.hash.bytes.data(), hash.data(), hash.size());
+    r.hash = read_hash(from);
     r.size = from.number<std::uint64_t>();
     r.content_version = log_index(from.number<std::uint64_t>());
     r.placement_version = log_index(from.number<std::uint64_t>());
@@ -112,12 +128,13 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
 }
 
 inline std::uint8_t version_of(const intent_record& i) noexcept {
+    if (i.in_place) return 5;
     return std::max(version_of(i.record), i.expected ? version_of(*i.expected) : std::uint8_t{1});
 }
 inline void write(byte_buffer& to, const intent_record& i, std::uint8_t version) {
     append_text(to, i.staged);
     append_text(to, i.path);
-    append_le(to, static_cast<std::uint8_t>((i.removal ? 1 : 0) | (i.expected ? 2 : 0)));
+    append_le(to, static_cast<std::uint8_t>((i.removal ? 1 : 0) | (i.expected ? 2 : 0) | (i.in_place ? 4 : 0)));
     write(to, i.built);
     write(to, i.record, version);
     if (i.expected) write(to, *i.expected, version);
@@ -127,7 +144,8 @@ inline intent_record read_intent(byte_reader& from, std::uint8_t version) {
     i.staged = from.text();
     i.path = from.text();
     const auto flags = from.number<std::uint8_t>();
-    if (flags > 3) from.fail();
+    if (flags > 7) from.fail();
+    i.in_place = (flags & 4) != 0;
     i.removal = (flags & 1) != 0;
     i.built = read_status(from);
     i.record = read_record(from, version);
@@ -151,7 +169,33 @@ inline loosened_record read_loosened(byte_reader& from) {
     return l;
 }
 
+/// Reads the fields before `staged`.
+inline proposed_edit read_proposal(byte_reader& from) {
+    proposed_edit edit;
+    const entry_id command = read_entry_id(from);
+    edit.session = command.session;
+    edit.sequence = command.sequence;
+    const auto what = from.number<std::uint8_t>();
+    if (what > static_cast<std::uint8_t>(folder::operation::replace)) from.fail();
+    edit.what = static_cast<folder::operation>(what);
+    edit.entry = read_entry_id(from);
+    edit.content_base = log_index(from.number<std::uint64_t>());
+    edit.placement_base = log_index(from.number<std::uint64_t>());
+    const std::string bytes = from.text();
+    if (bytes.empty()) return edit;
+    byte_reader inner(as_bytes(bytes));
+    const auto version = inner.number<std::uint8_t>();
+    const auto kind = static_cast<tag>(inner.number<std::uint8_t>());
+    edit.record = read_record(inner, version);
+    if (kind != tag::record || inner.failed() || !inner.finished() || version != version_of(*edit.record)) from.fail();
+    return edit;
+}
+
 inline std::uint8_t version_of(const root_status&) noexcept { return 2; }
+inline std::uint8_t version_of(const taken_record&) noexcept { return 5; }
+inline std::uint8_t version_of(const proposed_edit&) noexcept { return 5; }
+inline std::uint8_t version_of(const edit_recorded&) noexcept { return 5; }
+inline std::uint8_t version_of(const whole_record&) noexcept { return 5; }
 template <class Other>
 std::uint8_t version_of(const Other&) noexcept {
     return 1;
@@ -187,91 +231,34 @@ struct record_writer {
         append_le(to, static_cast<std::uint8_t>(r.disk.mount));
         append_le(to, static_cast<std::uint64_t>(r.listed_ns));
     }
+    void operator()(const taken_record& r) const {
+        head(tag::taken, version_of(r));
+        append_text(to, r.prefix);
+    }
+    void operator()(const proposed_edit& r) const {
+        head(tag::proposal, version_of(r));
+        write(to, entry_id{r.session, r.sequence});
+        append_le(to, static_cast<std::uint8_t>(r.what));
+        write(to, r.entry);
+        append_le(to, r.content_base.value);
+        append_le(to, r.placement_base.value);
+        append_text(to, r.record ? as_text(byte_view(encode_record(*r.record))) : std::string_view{});
+        append_text(to, r.staged);
+    }
+    void operator()(const edit_recorded& r) const {
+        head(tag::recorded, version_of(r));
+        write(to, r.entry);
+    }
+    void operator()(const whole_record& r) const {
+        head(tag::whole, version_of(r));
+        write(to, r.entry);
+        append_le(to, r.inode);
+        append_bytes(to, std::as_bytes(std::span(r.hash.bytes)));
+    }
     void head(tag t, std::uint8_t version = 1) const {
         append_le(to, version);
         append_le(to, static_cast<std::uint8_t>(t));
     }
-};
-
-/// Applies one journal record to `state`. If it puts an entry at an occupied path, the previous occupant is erased. If
-/// that occupant has only moved, a later journal record adds it at its new path.
-inline void replay(journal_state& state, journal_record record) {
-    if (auto* r = std::get_if<local_record>(&record)) {
-        if (auto other = state.synced.child(r->where.parent, r->where.name); !r->parked && other && *other != r->id)
-            state.synced.erase(*other);
-        state.synced.put(*r);
-    } else if (auto* e = std::get_if<erased_record>(&record)) {
-        state.synced.erase(e->entry);
-    } else if (auto* i = std::get_if<intent_record>(&record)) {
-        state.intents[i->staged] = std::move(*i);
-    } else if (auto* l = std::get_if<loosened_record>(&record)) {
-        state.loosened[l->key] = std::move(*l);
-    } else if (auto* root = std::get_if<root_status>(&record)) {
-        state.synced.set_root(*root);
-    } else {
-        const std::string& name = std::get<intent_done_record>(record).staged;
-        state.intents.erase(name);
-        state.loosened.erase(name);
-    }
-}
-
-/// Finds the journal records that no later record supersedes, by the rules of replay(). Each record is about one or two
-/// subjects: an entry, a name in a directory, a name in staging, or the root. It is needed if it is the last record
-/// about each of them, unless it only ends an earlier one.
-class surviving_records {
-public:
-    result<> add(const journal_record& record) {
-        if (needed_.size() == std::numeric_limits<std::uint32_t>::max()) return make_error_code(errc::too_large);
-        bool only_ends = false;
-        if (const auto* r = std::get_if<local_record>(&record)) {
-            is_about(subject::entry, r->id, {});
-            if (!r->parked) is_about(subject::place, r->where.parent, r->where.name);
-        } else if (const auto* e = std::get_if<erased_record>(&record)) {
-            is_about(subject::entry, e->entry, {});
-            only_ends = true;
-        } else if (const auto* i = std::get_if<intent_record>(&record)) {
-            is_about(subject::intent, {}, i->staged);
-        } else if (const auto* l = std::get_if<loosened_record>(&record)) {
-            is_about(subject::loosened, {}, l->key);
-        } else if (const auto* done = std::get_if<intent_done_record>(&record)) {
-            is_about(subject::intent, {}, done->staged);
-            is_about(subject::loosened, {}, done->staged);
-            only_ends = true;
-        } else {
-            is_about(subject::root, {}, {});
-        }
-        needed_.push_back(!only_ends);
-        return {};
-    }
-
-    std::vector<bool> take() {
-        std::sort(mentions_.begin(), mentions_.end());
-        for (std::size_t next = 1; next < mentions_.size(); ++next)
-            if (mentions_[next - 1].about == mentions_[next].about) needed_[mentions_[next - 1].position] = false;
-        return std::move(needed_);
-    }
-
-private:
-    enum class subject : std::uint8_t { entry, place, intent, loosened, root };
-    struct mention {
-        std::array<std::uint32_t, 3> about;  ///< the first 96 bits of the subject's SHA-256 hash
-        std::uint32_t position;
-        friend auto operator<=>(const mention&, const mention&) = default;
-    };
-
-    void is_about(subject kind, entry_id id, std::string_view name) {
-        scratch_.clear();
-        append_le(scratch_, static_cast<std::uint8_t>(kind));
-        write(scratch_, id);
-        append_bytes(scratch_, as_bytes(name));
-        mention m{{}, static_cast<std::uint32_t>(needed_.size())};
-        std::memcpy(m.about.data(), sha256(scratch_).bytes.data(), sizeof m.about);
-        mentions_.push_back(m);
-    }
-
-    std::vector<bool> needed_;
-    std::deque<mention> mentions_;
-    byte_buffer scratch_;
 };
 
 }  // namespace detail
@@ -295,65 +282,21 @@ LOCKSTEP_DECL result<journal_record> decode_record(byte_view bytes) {
         case detail::tag::intent_done: record = intent_done_record{from.text()}; break;
         case detail::tag::loosened: record = detail::read_loosened(from); break;
         case detail::tag::root: record = detail::read_root(from); break;
+        case detail::tag::taken: record = taken_record{from.text()}; break;
+        case detail::tag::proposal:
+            record.emplace<proposed_edit>(detail::read_proposal(from));
+            std::get<proposed_edit>(record).staged = from.text();
+            break;
+        case detail::tag::recorded: record = edit_recorded{detail::read_entry_id(from)}; break;
+        case detail::tag::whole:
+            record = whole_record{detail::read_entry_id(from), from.number<std::uint64_t>(), detail::read_hash(from)};
+            break;
         default: from.fail();
     }
     if (from.failed() || !from.finished()) return make_error_code(errc::corrupt);
     if (std::visit([](const auto& r) { return detail::version_of(r); }, record) != version)
         return make_error_code(errc::corrupt);
     return record;
-}
-
-LOCKSTEP_DECL result<> replay_record(journal_state& state, byte_view bytes) {
-    auto record = decode_record(bytes);
-    if (!record) return record.error();
-    detail::replay(state, std::move(*record));
-    return {};
-}
-
-LOCKSTEP_DECL journal_state replay_damaged_journal(const std::vector<byte_buffer>& records) {
-    journal_state state;
-    for (const auto& bytes : records) (void)replay_record(state, bytes);
-    state.synced = {};
-    state.damaged = true;
-    return state;
-}
-
-LOCKSTEP_DECL void doubt_contents(journal_state& state) {
-    const auto doubt = [](local_record& r) {
-        r.stamps_trusted = false;
-        r.doubted = true;
-    };
-    const local_tree before = state.synced;
-    before.for_each([&](local_record record) {
-        if (record.type != folder::entry_type::file || record.doubted) return;
-        doubt(record);
-        state.synced.put(record);
-    });
-    for (auto& [name, intent] : state.intents)
-        if (intent.expected && intent.expected->type == folder::entry_type::file) doubt(*intent.expected);
-}
-
-LOCKSTEP_DECL record_list compact_journal(journal_state state) {
-    return record_list([state = std::move(state)](const record_sink& sink) {
-        result<> all;
-        const auto pass = [&](const journal_record& record) {
-            if (all) all = sink(encode_record(record));
-        };
-        if (state.synced.root() != root_status{}) pass(state.synced.root());
-        state.synced.for_each(pass);
-        for (const auto& [name, intent] : state.intents) pass(intent);
-        for (const auto& [key, loosened] : state.loosened) pass(loosened);
-        return all;
-    });
-}
-
-LOCKSTEP_DECL result<std::vector<bool>> needed_records(const record_list& records) {
-    detail::surviving_records survivors;
-    LOCKSTEP_TRY(records.for_each([&](byte_view bytes) {
-        const auto record = decode_record(bytes);
-        return record ? survivors.add(*record) : result<>(record.error());
-    }));
-    return survivors.take();
 }
 
 }  // namespace lockstep::sync

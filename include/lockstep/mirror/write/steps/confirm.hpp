@@ -66,7 +66,6 @@ void confirm(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
         if (!sync_content(batch, step, **parent, at.name, action.record.disk)) return;
         now = batch.fs.status_at(**parent, at.name);
     }
-    batch.touched.insert(at.parent);
     step.done(action.record.disk);
     if (!now || !same_thing(*now, action.record.disk)) {
         // A user has changed the file again. The local record may still go to the journal, since the durable content is

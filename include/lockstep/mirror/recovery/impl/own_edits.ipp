@@ -1,0 +1,192 @@
+#pragma once
+
+#include <lockstep/mirror/recovery/own_edits.hpp>
+
+#include <lockstep/base/byte_reader.hpp>
+#include <lockstep/base/probe.hpp>
+#include <lockstep/folder/apply.hpp>
+#include <lockstep/mirror/local/impl/journal_replay.ipp>
+
+#include <algorithm>
+#include <utility>
+
+namespace lockstep::sync {
+
+using folder::operation;
+
+namespace detail {
+
+class decided_edits {
+public:
+    decided_edits(journal_state& state, const committed_changes& changes)
+        : state_(state), changes_(changes), proposed_(std::exchange(state.proposed, {})) {
+        // A session's commands are applied in order, so the trace of one proves all earlier ones.
+        for (const auto& [entry, edits] : proposed_)
+            for (const proposed_edit& edit : edits)
+                if (committed_.find(command_of(edit))) {
+                    std::uint64_t& last = proven_[edit.session.number];
+                    last = std::max(last, edit.sequence);
+                }
+    }
+
+    std::map<entry_id, entry_states> run() {
+        // New directories come first, since one that was merged gives its children another parent.
+        for (const auto& [entry, edits] : proposed_)
+            if (makes_new(edits.front())) add(edits);
+        for (const auto& [entry, edits] : proposed_)
+            if (!makes_new(edits.front())) add(edits);
+        for (const auto& [staged, edit] : std::exchange(state_.displaced_edits, {})) add_displaced(edit);
+        sometimes(probe::edits_decided_unrecorded, !states_.empty());
+        return std::move(states_);
+    }
+
+private:
+    static entry_id command_of(const proposed_edit& edit) noexcept { return {edit.session, edit.sequence}; }
+    static bool makes_new(const proposed_edit& edit) noexcept {
+        return edit.what == operation::create || edit.what == operation::replace;
+    }
+    static bool has_content(const folder::entry& e, const local_record& r) noexcept {
+        return e.type == r.type && e.hash == r.hash && e.size == r.size;
+    }
+
+    void add(const std::vector<proposed_edit>& edits) {
+        for (const proposed_edit& edit : edits) {
+            if (is_decided(edit)) {
+                known_record record = record_after(edit);
+                const entry_id id = record ? record->id : edit.entry;
+                if (id != edit.entry) add_state(edit.entry, std::nullopt);
+                add_state(id, std::move(record));
+            } else if (edit.what == operation::write && edit.record && edit.content_base != log_index{}) {
+                state_.read.try_emplace(edit.entry,
+                                        whole_record{edit.entry, edit.record->disk.inode, edit.record->hash});
+            }
+        }
+    }
+    void add_state(entry_id id, known_record record) {
+        entry_states& states = states_[id];
+        if (states.empty()) states.push_back(state_.synced.find(id));
+        states.push_back(std::move(record));
+    }
+
+    void add_displaced(const proposed_edit& edit) {
+        const auto intent = state_.intents.find(edit.staged);
+        if (intent == state_.intents.end() || !edit.record) return;
+        if (!is_decided(edit) || changes_.without_effect.contains(command_of(edit))) return;
+        local_record record = *edit.record;
+        if (committed_.find(command_of(edit))) record.id = command_of(edit);  // a conflict copy
+        if (const folder::entry* const now = committed_.find(record.id); now && has_content(*now, record)) {
+            record.where = now->where;
+            record.content_version = now->content_version;
+            record.placement_version = now->placement_version;
+            intent->second.path = *committed_.path_of(record.id);
+        }
+        intent->second.expected = std::move(record);
+    }
+
+    bool is_decided(const proposed_edit& edit) const {
+        if (edit.sequence == 0) return true;
+        const auto proven = proven_.find(edit.session.number);
+        if (proven != proven_.end() && edit.sequence <= proven->second) return true;
+        const auto ended = changes_.ended.find(edit.session.number);
+        return ended != changes_.ended.end() ? edit.sequence <= ended->second : shows(edit);
+    }
+
+    /// Whether the committed tree has the result of the edit. It does not matter if an equal edit by another node
+    /// caused that result.
+    bool shows(const proposed_edit& edit) const {
+        const folder::entry* const now = committed_.find(edit.entry);
+        if (!now || !edit.record) return !now && !edit.record;
+        switch (edit.what) {
+            case operation::write: return now->content_version > edit.content_base && has_content(*now, *edit.record);
+            case operation::move:
+                return now->placement_version > edit.placement_base && now->where == edit.record->where;
+            case operation::set_attributes:
+                return now->mode == edit.record->mode && now->mtime_ns == edit.record->mtime_ns;
+            default: return false;  // the constructor has already checked commands that create an entry
+        }
+    }
+
+    /// The local record that edit_tracker::decided() would have made.
+    known_record record_after(const proposed_edit& edit) {
+        if (!edit.record) return std::nullopt;
+        local_record record = *edit.record;
+        if (const auto other = merged_.find(record.where.parent); other != merged_.end())
+            record.where.parent = other->second;
+        const folder::entry* const now = committed_.find(edit.entry);
+        if (!now) return without_entry(edit, std::move(record));
+        const bool is_as_made = makes_new(edit) && now->placement_version == now->content_version;
+        if (is_as_made || ((makes_new(edit) || edit.what == operation::move) && now->where == record.where))
+            record.placement_version = now->placement_version;
+        if ((makes_new(edit) || edit.what == operation::write) && has_content(*now, record))
+            record.content_version = now->content_version;
+        return record;
+    }
+
+    /// Like record_after(), for an entry that the committed tree lacks. With a record, this node will delete the file.
+    known_record without_entry(const proposed_edit& edit, local_record record) {
+        const bool brings_content = makes_new(edit) || edit.what == operation::write;
+        const auto there = committed_.child(record.where.parent, record.where.name);
+        const folder::entry* const other = there ? committed_.find(*there) : nullptr;
+        if (other && brings_content && has_content(*other, record)) return merged(std::move(record), *other);
+        const bool had_effect = !changes_.without_effect.contains(command_of(edit));
+        // The user moved the file after another node had removed it. The file stays, as a new one.
+        if (edit.what == operation::move && record.type != folder::entry_type::directory && !had_effect)
+            return std::nullopt;
+        // The cluster has refused the content, so this disk has the only copy.
+        if (brings_content && (!had_effect || folder::exceeds_path_limits(committed_, record.where)))
+            return std::nullopt;
+        return record;
+    }
+
+    known_record merged(local_record record, const folder::entry& other) {
+        const known_record known = state_.synced.find(other.id);
+        if (proposed_.contains(other.id) || (known && !same_inode(known->disk, record.disk))) return record;
+        merged_[record.id] = other.id;
+        record.id = other.id;
+        record.placement_version = other.placement_version;
+        record.content_version = other.content_version;
+        return record;
+    }
+
+    journal_state& state_;
+    const committed_changes& changes_;
+    const folder::tree& committed_ = changes_.now;
+    const std::map<entry_id, std::vector<proposed_edit>> proposed_;
+    ended_sessions proven_;  ///< the highest sequence numbers that have left an entry in the committed tree
+    std::map<entry_id, entry_id> merged_;
+    std::map<entry_id, entry_states> states_;
+};
+
+/// Whether a record of the journal is newer than a proposal of the file `proposed`. The two files have no common order.
+inline bool is_newer(const local_record& record, const proposed_edit& edit) {
+    if (record.content_version > edit.content_base || record.placement_version > edit.placement_base) return true;
+    // Mode and mtime have no version number. A chmod of a directory by this node leaves the old ctime in its record.
+    if (edit.what != operation::set_attributes || !edit.record || !same_inode(record.disk, edit.record->disk))
+        return false;
+    const std::int64_t recorded_ns = record.disk.ctime_ns, edited_ns = edit.record->disk.ctime_ns;
+    return recorded_ns > edited_ns || (recorded_ns == edited_ns && record.mode != edit.record->mode);
+}
+
+}  // namespace detail
+
+LOCKSTEP_DECL std::map<entry_id, entry_states> take_own_edits(journal_state& state, const committed_changes& changes) {
+    return detail::decided_edits(state, changes).run();
+}
+
+LOCKSTEP_DECL void add_former_proposals(journal_state& state, const std::vector<byte_buffer>& records) {
+    constexpr std::uint8_t version = 1, recorded_tag = 2;
+    for (const byte_buffer& bytes : records) {
+        byte_reader from{byte_view(bytes)};
+        if (from.number<std::uint8_t>() != version) continue;
+        if (from.number<std::uint8_t>() == recorded_tag) {
+            state.proposed.erase(detail::read_entry_id(from));
+            continue;
+        }
+        const proposed_edit edit = detail::read_proposal(from);
+        const known_record record = state.synced.find(edit.entry);
+        if (from.failed() || (record && detail::is_newer(*record, edit))) continue;
+        detail::replay(state, edit);
+    }
+}
+
+}  // namespace lockstep::sync

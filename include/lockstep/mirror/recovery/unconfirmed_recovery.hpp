@@ -1,0 +1,181 @@
+// Gives local records to users' edits that were committed, but not fsynced and recorded, when the last run ended.
+// After a kill, the disk has the last of them. A power failure may have undone any part: the name, the bytes, the mode or
+// the mtime. The record then describes what is left, so that no scan proposes it, and the writer repairs it. Blocking.
+#pragma once
+
+#include <lockstep/base/probe.hpp>
+#include <lockstep/mirror/local/torn_bytes.hpp>
+#include <lockstep/mirror/recovery/entry_finder.hpp>
+#include <lockstep/mirror/recovery/own_edits.hpp>
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::sync::detail {
+
+template <file_system FileSystem>
+class unconfirmed_recovery {
+public:
+    unconfirmed_recovery(recovering_disk<FileSystem>& disk, entry_finder<FileSystem>& finder,
+                         const folder::tree& committed)
+        : disk_(disk), finder_(finder), committed_(committed) {}
+
+    void run(std::map<entry_id, entry_states> edited) {
+        // Erase all records before adding any, since two entries may have swapped paths.
+        for (const auto& [id, states] : edited) records_.erase(id);
+        for (const auto& [id, states] : edited)
+            if (states.back()) claim(*states.back());
+        std::erase_if(edited, [this](const auto& each) { return is_away(each.second); });
+        if (disk_.out.state.rebooted) return find_remains(edited);
+        for (const auto& [id, states] : edited) request_syncs(states);
+    }
+
+private:
+    template <class F>
+    static bool any_state(const entry_states& states, F holds) {
+        return std::ranges::any_of(states, [&](const known_record& state) { return state && holds(*state); });
+    }
+
+    bool is_away(const entry_states& states) const {
+        return any_state(states, [this](const local_record& state) { return disk_.is_away(state.where); });
+    }
+    bool is_free(const folder::placement& where) const { return !records_.child(where.parent, where.name); }
+
+    /// Stores a record, unless the cluster confirms that its name belongs to another one.
+    void claim(const local_record& record) {
+        const auto other = records_.child(record.where.parent, record.where.name);
+        const bool is_taken = other && other == committed_.child(record.where.parent, record.where.name) &&
+                              (finder_.in_place(*records_.find(*other)) || !finder_.in_place(record));
+        if (record.parked || !is_taken) disk_.put(record);
+    }
+
+    void request_syncs(const entry_states& states) {
+        for (const known_record& state : states)
+            if (const auto path = state ? finder_.path_of(state->where) : std::nullopt)
+                disk_.unsynced.insert(split_path(*path).parent);
+        if (const auto found = states.back() ? finder_.find(*states.back()) : std::nullopt)
+            disk_.sync_later(found->path, found->disk.type);
+    }
+
+    void find_remains(const std::map<entry_id, entry_states>& edited) {
+        for (const auto& [id, states] : edited) records_.erase(id);
+        for (const auto& [id, states] : edited)
+            if (const known_record found = under_known_name(states)) claim(*found);
+        for (const auto& [id, states] : edited)
+            if (states.back()) find_last(states);
+    }
+
+    /// The newest name of the entry that leads to one of its inodes.
+    known_record under_known_name(const entry_states& states) {
+        for (auto named = states.rbegin(); named != states.rend(); ++named) {
+            const auto found = *named ? finder_.occupant(**named) : std::nullopt;
+            if (!found) continue;
+            const auto held = std::find_if(states.rbegin(), states.rend(), [&](const known_record& state) {
+                return state && same_inode(state->disk, found->disk);
+            });
+            if (held == states.rend()) continue;
+            sometimes(probe::committed_edit_undone, named != states.rbegin() || held != states.rbegin());
+            local_record record = as_found(**held, *found, states);
+            record.where = (*named)->where;
+            record.parked = (*named)->parked;
+            record.placement_version = (*named)->placement_version;
+            return record;
+        }
+        return std::nullopt;
+    }
+
+    /// Accounts for the inode of the last edit, if it has none of the entry's names.
+    void find_last(const entry_states& states) {
+        const local_record& last = *states.back();
+        const known_record known = records_.find(last.id);
+        if (known && same_inode(known->disk, last.disk)) return;
+        const auto found = finder_.search(last.disk);
+        if (found && has_earlier_name(last, *found)) return record_earlier_name(as_found(last, *found, states), *found);
+        if (known || !is_free(last.where)) return;
+        // Only a user can have removed a durable file. Without a record, any other file is written again.
+        const bool was_durable = states.front() && same_inode(states.front()->disk, last.disk);
+        if (found) disk_.put(as_found(last, *found, states));
+        else if (was_durable || finder_.occupant(last)) disk_.put(last);
+    }
+
+    /// A later rename would have advanced the ctime. A name that was made up for a command was never on the disk.
+    static bool has_earlier_name(const local_record& last, const sighting& found) {
+        return found.disk.ctime_ns <= last.disk.ctime_ns && !is_name_of_command(last.where.name, last.id) &&
+               !entry_finder<FileSystem>::is_in_staging(found.path);
+    }
+
+    /// Records a file under the temporary name of its save. If the old version is still in place, the file gets an id
+    /// that the cluster lacks, so that the writer removes it.
+    void record_earlier_name(local_record record, const sighting& found) {
+        const split_path at(found.path);
+        const auto parent = records_.resolve(at.parent);
+        // One of several hard links may be meant to stay.
+        if (!parent || (record.type != folder::entry_type::directory && may_have_more_names(record.disk))) return;
+        record.where = {*parent, at.name};
+        record.placement_version = {};
+        if (records_.contains(record.id)) record.id = {session_id{}, found.disk.inode};
+        if (is_free(record.where)) disk_.put(record);
+    }
+
+    /// Gives `record` the attributes and bytes that the power failure has left. A user's later edit stays a difference.
+    local_record as_found(local_record record, const sighting& found, const entry_states& states) {
+        const file_status& now = found.disk;
+        if (record.type == folder::entry_type::symlink) return record;
+        const bool is_untouched = now.ctime_ns <= record.disk.ctime_ns;
+        const bool is_new = !states.front() || !same_inode(states.front()->disk, now);
+        const bool had_mode = any_state(states, [&](const local_record& s) { return s.disk.mode == now.mode; });
+        if (now.mode != record.disk.mode && (is_untouched || had_mode || (is_new && is_wider(now, record)))) {
+            record.mode = now.mode & 0777;
+            record.disk.mode = now.mode;
+        }
+        record.listed_ns = 0;
+        if (record.type != folder::entry_type::file) return record;
+        const bool had_mtime =
+            any_state(states, [&](const local_record& s) { return s.disk.mtime_ns == now.mtime_ns; });
+        if (!is_untouched && !had_mtime) return record;
+        if (now.mtime_ns != record.disk.mtime_ns) record.mtime_ns = record.disk.mtime_ns = now.mtime_ns;
+        record.disk.ctime_ns = std::min(record.disk.ctime_ns, now.ctime_ns);
+        if (is_new || any_state(states, [&](const local_record& s) { return s.hash != record.hash; }))
+            take_torn_bytes(record, found, states);
+        return record;
+    }
+
+    /// The mode with which a file was created is unknown. So a wider one from before the boot counts as that mode.
+    bool is_wider(const file_status& now, const local_record& record) const {
+        return (now.mode & ~record.disk.mode) != 0 && now.ctime_ns <= disk_.out.state.boot.boot_ns;
+    }
+
+    /// Lets the writer replace bytes that are an old version, or a part of the committed one. Other bytes may be a later
+    /// write whose timestamps were lost, and become a conflict copy.
+    void take_torn_bytes(local_record& record, const sighting& found, const entry_states& states) {
+        FileSystem& fs = disk_.fs;
+        const file_status& now = found.disk;
+        const split_path at(found.path);
+        auto parent = fs.open_directory_at(*disk_.root, at.parent);
+        if (!parent) return;
+        auto file = fs.open_file(*parent, at.name, open_mode::read, 0);
+        const auto hash = hash_of(fs, *parent, at.name, now);
+        if (!file || !hash || *hash == record.hash) return;
+        const bool is_old = any_state(states, [&](const local_record& s) { return s.hash == *hash; });
+        const bool had_size = any_state(states, [&](const local_record& s) { return s.size == now.size; });
+        const std::uint64_t durable_size = states.front() ? states.front()->size : 0;
+        const bool is_part = now.size == record.size ? looks_torn(fs, *file, now.size, durable_size)
+                                                     : now.size < record.size || had_size;
+        // Timestamps in whole seconds can hide a later save.
+        if (!is_old && now.size != 0 && (!is_part || may_be_coarse(now.ctime_ns))) return;
+        sometimes(probe::committed_bytes_torn);
+        record.hash = *hash;
+        record.size = record.disk.size = now.size;
+        record.content_version = {};
+    }
+
+    recovering_disk<FileSystem>& disk_;
+    entry_finder<FileSystem>& finder_;
+    const folder::tree& committed_;
+    local_tree& records_ = disk_.out.state.synced;
+};
+
+}  // namespace lockstep::sync::detail
