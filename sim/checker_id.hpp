@@ -75,6 +75,7 @@ namespace lockstep::sim {
     X(past_states_kept)                                                                                                \
     X(pre_vote)                                                                                                        \
     X(probe_economy)                                                                                                   \
+    X(provenance)                                                                                                      \
     X(pull_window)                                                                                                     \
     X(purged_files)                                                                                                    \
     X(quorum_contact)                                                                                                  \
@@ -87,7 +88,6 @@ namespace lockstep::sim {
     X(spare_budget)                                                                                                    \
     X(state_machine_safety)                                                                                            \
     X(steady_leader)                                                                                                   \
-    X(stood_somewhere)                                                                                                 \
     X(successive_saves)                                                                                                \
     X(term_order)                                                                                                      \
     X(timely_edits)                                                                                                    \

@@ -59,7 +59,7 @@ struct run_result {
     std::uint64_t chunked = 0;         ///< applied commands whose contents are in chunks
     std::uint64_t compactions = 0;     ///< log compactions since each node's last start
     std::uint64_t installed = 0;       ///< snapshots installed
-    std::uint64_t content_looks = 0;   ///< content checks made by content_checker and stood_somewhere
+    std::uint64_t content_looks = 0;   ///< content checks made by content_checker
     std::uint64_t configurations = 0;  ///< configuration entries that reached a disk
     std::uint64_t collections = 0;     ///< collections of unused chunks since each node's last start
     std::uint64_t denials_named = 0;   ///< denied paths that a node listed in its status

@@ -9,7 +9,7 @@
 #include <sim/checkers/log_file_checker.hpp>
 #include <sim/checkers/needless_witness.hpp>
 #include <sim/checkers/past_states.hpp>
-#include <sim/checkers/stood_somewhere.hpp>
+#include <sim/checkers/provenance.hpp>
 #include <sim/checkers/stored_contents.hpp>
 #include <sim/checkers/timely_edits.hpp>
 #include <sim/checkers/trees_equal.hpp>
@@ -63,6 +63,7 @@ public:
             if (members().has_data(m->id()) && what.tuned.ignores) add_private_user(*m, *users_.back());
             if (members().has_data(m->id()) && what.tuned.feed && what.tuned.node.history.enabled)
                 add_feed_client(m->id(), *users_.back());
+            if (has_files(m->id()) && !is_reader) provenance_.watch(m->id(), m->disk());
             contents_.watch(*m);
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
         }
@@ -310,6 +311,7 @@ private:
         for (auto& u : users_)
             if (u->feed) u->feed->started(id);
         folders_.started(id, faults_->atlas().is_damaged(id));
+        if (faults_->atlas().is_damaged(id)) provenance_.lost_records(id);
         const auto tell = [this, &m, who = s.who](const report& r) {
             standings_.forget(m.id());
             reported(m, who, r);
@@ -325,7 +327,6 @@ private:
                 past_.saved(id, program_of(id)->core()->base().index);
             }
             contents_.entry_applied(id, e);
-            whole_.applied(e);
             damage_.applied(e);
             rollbacks_.applied(id, e);
             for (auto& u : users_)
@@ -408,6 +409,7 @@ private:
     }
 
     void command_applied(log_index index, const folder::command& command, const folder::tree& tree) {
+        provenance_.applied(index, command, tree, /*keeps_modes=*/what_.tuned.upgraded_max == duration::zero());
         if (command.what == folder::operation::purge) past_.purge_applied(index);
         if (may_have_old_files(command.session.node)) {
             locks_.edited_without_lock(index, command, history_);
@@ -481,12 +483,12 @@ private:
         r.contents = history_.contents().size();
         r.chunked = contents_.apply_looks();
         r.installed = installed_;
-        r.content_looks = contents_.majority_looks() + whole_.looks();
+        r.content_looks = contents_.majority_looks();
     }
 
     upgrade_plan upgrades_{w_, what_};
     edit_history history_;
-    stood_somewhere whole_{w_, history_, [this](node_id id) { return faults_->atlas().is_damaged(id); }};
+    provenance provenance_{w_, root_path};
     contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};
     folder_checkers<node_type> folders_;
     std::unique_ptr<trees_equal> trees_;

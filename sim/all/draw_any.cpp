@@ -4,6 +4,7 @@
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/slow_links.hpp>
 #include <sim/workload/rotting_files.hpp>
+#include <sim/workload/unattended_node.hpp>
 
 #include <range/v3/action/push_back.hpp>
 #include <range/v3/numeric/accumulate.hpp>
@@ -260,6 +261,7 @@ private:
         if (random_.one_in(2)) aim_at(one_of(random_, parts), s_);
     }
     void add_faults(std::initializer_list<part> parts) {
+        draw_unattended_node(world_, s_.nodes, s_.tuned, s_.edits);
         add_few_kinds(s_);
         if (random_.one_in(2)) aim_at(one_of(random_, parts), s_);
         if (random_.one_in(2)) return;

@@ -3,8 +3,7 @@
 // - A user replaced, changed or removed the content, or it equals a committed one.
 // - The power failed before the user or the node had synced it.
 // - The node deleted it while five newer versions of its path were aside, or after its disk was nearly full.
-// trees_equal checks that the edits are set back. stood_somewhere checks that none is committed, since the users of a
-// reader have a history of their own.
+// trees_equal checks that the edits are set back. provenance checks that none is committed.
 // Source: docs/operating/readers.md.
 #pragma once
 

@@ -54,7 +54,7 @@ public:
         if (manifest->level != 1) std::ranges::copy(data_of(command), std::back_inserter(names));
         return names;
     }
-    /// Only the content's chunks. Empty for a content that no user wrote, which stood_somewhere reports.
+    /// Only the content's chunks. Empty for a content that no user wrote, which provenance reports.
     std::vector<content_hash> data_of(const folder::command& command) const {
         std::vector<content_hash>& chunks = known_[command.hash];
         if (history_ && chunks.empty()) chunks = chunks_of(history_->bytes_of(command.hash), cuts_);

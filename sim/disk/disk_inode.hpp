@@ -31,7 +31,7 @@ struct disk_inode {
     disk_inode(std::shared_ptr<volume> file_system, std::uint64_t unique, file_type kind, std::uint32_t permissions,
                std::int64_t now_ns)
         : pool(std::move(file_system)), serial(unique), type(kind), mode(permissions), durable_mode(permissions),
-          mtime_ns(now_ns), ctime_ns(now_ns), birth_ns(now_ns), durable_mtime_ns(now_ns) {
+          mtime_ns(now_ns), ctime_ns(now_ns), birth_ns(now_ns), durable_mtime_ns(now_ns), durable_ctime_ns(now_ns) {
         if (pool->free.empty()) number = pool->next++;
         else number = pool->free.extract(pool->free.begin()).value();
     }
@@ -58,8 +58,8 @@ struct disk_inode {
     /// Simulates a failed sync: only some changes reach the disk, but the kernel marks all of them clean.
     LOCKSTEP_DECL void sync_failed(random_generator& random, unsynced_counts& counts);
     /// Simulates a power failure: each unsynced change is lost, kept or torn at sector boundaries. If `being_synced`,
-    /// the first changes are kept, the next is torn, and the rest are lost.
-    LOCKSTEP_DECL void lose_power(random_generator& random, unsynced_counts& counts, bool being_synced = false);
+    /// the first changes are kept, the next is torn, and the rest are lost. Returns whether the content changed.
+    LOCKSTEP_DECL bool lose_power(random_generator& random, unsynced_counts& counts, bool being_synced = false);
 
     /// Makes reads at offset `at` return `bytes` instead of the true content.
     void alter(std::uint64_t at, byte_view bytes) {
@@ -87,9 +87,11 @@ struct disk_inode {
     std::int64_t ctime_ns;
     std::int64_t birth_ns;
     std::int64_t durable_mtime_ns;
-    std::uint64_t links = 0;    ///< number of hard links
-    std::uint64_t open = 0;     ///< number of open descriptors
-    std::uint64_t writers = 0;  ///< descriptors open for writing
+    std::int64_t durable_ctime_ns;
+    std::uint64_t stamped_size = 0;  ///< the size when the timestamps were last synced
+    std::uint64_t links = 0;         ///< number of hard links
+    std::uint64_t open = 0;          ///< number of open descriptors
+    std::uint64_t writers = 0;       ///< descriptors open for writing
     std::uint64_t times_opened = 0;
     bool locked = false;
     bool top = false;            ///< the root of its file system

@@ -18,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,6 +33,17 @@ enum class crash_kind : std::uint8_t {
 
 enum class alteration : std::uint8_t { append, overwrite, unlink, decay };
 
+/// `torn`: a power failure has changed the content.
+enum class inode_change : std::uint8_t { content, mode, mtime, torn };
+
+/// A change of one directory entry. Null stands for a free name.
+struct name_edit {
+    inode_ptr directory;
+    std::string name;
+    inode_ptr before;
+    inode_ptr after;
+};
+
 /// Receives each directory change, as inotify does.
 class disk_observer {
 public:
@@ -42,6 +54,10 @@ public:
     virtual void file_changed(const disk_inode&, event_kind) {}
     /// Called before a regular file gets other bytes, or loses a name.
     virtual void altering(const disk_inode&, alteration) {}
+    /// Called after each call that creates, removes or renames.
+    virtual void names_changed(std::span<const name_edit>) {}
+    /// Called after the change, even if it raises no event.
+    virtual void inode_changed(const disk_inode&, inode_change) {}
     /// Called after a successful sync. The file's content, or the directory's entries, are durable.
     virtual void synced(const disk_inode&) {}
     /// Called after a failed sync. Later syncs succeed, although only the page cache may have the content.
@@ -214,12 +230,6 @@ private:
         inode_ptr directory{};  ///< the directory in which the file was opened; updated by renames
         std::string name{};
     };
-    struct name_edit {
-        inode_ptr directory;
-        std::string name;
-        inode_ptr before;
-        inode_ptr after;
-    };
     /// The directory changes made by one call. A power failure keeps or loses them atomically.
     struct name_change {
         std::vector<name_edit> edits;
@@ -257,6 +267,7 @@ private:
     LOCKSTEP_DECL void tell(const inode_ptr& directory, event_kind kind, bool is_directory, std::uint32_t cookie,
                             std::string_view name);
     LOCKSTEP_DECL void foretell(const disk_inode& file, alteration how);
+    LOCKSTEP_DECL void tell_changed(const disk_inode& inode, inode_change how);
     static LOCKSTEP_DECL bool refuses_leases(const disk_inode& file);
     LOCKSTEP_DECL void tell_of(const descriptor& d, event_kind kind);
     LOCKSTEP_DECL bool is_within(inode_ptr inner, const inode_ptr& outer) const;

@@ -9,6 +9,7 @@
 #include <sim/scenario.hpp>
 #include <sim/user_machine/draw_machine_changes.hpp>
 #include <sim/workload/rotting_files.hpp>
+#include <sim/workload/unattended_node.hpp>
 
 #include <algorithm>
 #include <array>
@@ -338,6 +339,7 @@ inline void draw_workload(const world& w, scenario& s) {
     }
     if (has_budgets(s.tuned))
         std::ranges::copy(draw_large_edits(w, s.nodes, s.tuned, s.faulty), std::back_inserter(s.edits));
+    draw_unattended_node(w, s.nodes, s.tuned, s.edits);
     order_by_time(s.edits);
 }
 

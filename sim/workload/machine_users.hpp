@@ -2,7 +2,6 @@
 // have a log writer, a saver, a user with ignored files, or a client of the feed.
 #pragma once
 
-#include <sim/checkers/stood_somewhere.hpp>
 #include <sim/machine/machine.hpp>
 #include <sim/scenario.hpp>
 #include <sim/workload/barrier_asker.hpp>
@@ -18,6 +17,15 @@
 #include <utility>
 
 namespace lockstep::sim {
+
+/// Records the bytes of every file on a disk, so that the checkers of chunks know a torn file's conflict copy.
+inline void note_all(const sim_disk& disk, edit_history& history) {
+    const auto note = [&](const disk_inode& top) {
+        for_each_file(top, [&](const disk_inode& file) { history.stood(file.content); });
+    };
+    note(*disk.root());
+    disk.for_each_hidden(note);
+}
 
 /// Lifetime: the machine and the history outlive it, and it outlives the events of the world.
 class machine_users {

@@ -117,6 +117,8 @@ LOCKSTEP_DECL void disk_inode::sync(bool attributes) {
     if (!attributes) return;
     durable_mode = mode;
     durable_mtime_ns = mtime_ns;
+    durable_ctime_ns = ctime_ns;
+    stamped_size = content.size();
 }
 
 LOCKSTEP_DECL byte_buffer disk_inode::durable_content() {
@@ -134,25 +136,31 @@ LOCKSTEP_DECL void disk_inode::sync_failed(random_generator& random, unsynced_co
     ++rewrites;
 }
 
-LOCKSTEP_DECL void disk_inode::lose_power(random_generator& random, unsynced_counts& counts, bool being_synced) {
+LOCKSTEP_DECL bool disk_inode::lose_power(random_generator& random, unsynced_counts& counts, bool being_synced) {
+    bool is_torn = false;
     if (!unsynced.empty() || durable) {
         byte_buffer image = durable_content();
         if (being_synced && !unsynced.empty()) detail::redo_up_to_one(image, unsynced, random, counts);
         else detail::redo_some(image, unsynced, random, counts);
-        if (image != content) before_loss = content;
+        is_torn = image != content;
+        if (is_torn) before_loss = content;
         set_size(image.size());
         content = std::move(image);
         ++rewrites;
     }
     unsynced.clear();
     durable.reset();
-    if (random.one_in(2)) mode = durable_mode;
+    const bool loses_mode = random.one_in(2);
     // A directory's mtime is persisted with its entries: see sim_disk::lose_names().
-    if (random.one_in(2) && !is_directory()) mtime_ns = durable_mtime_ns;
-    durable_mode = mode;
-    durable_mtime_ns = mtime_ns;
+    const bool loses_mtime = random.one_in(2) && !is_directory();
+    if (loses_mode) mode = durable_mode;
+    if (loses_mtime) mtime_ns = durable_mtime_ns;
+    // The ctime reaches the disk with any other field of the inode. Overwritten bytes can reach it without them.
+    if (loses_mode && loses_mtime && content.size() == stamped_size) ctime_ns = durable_ctime_ns;
+    sync(/*attributes=*/true);
     open = writers = 0;
     locked = told_gone = false;
+    return is_torn;
 }
 
 }  // namespace lockstep::sim

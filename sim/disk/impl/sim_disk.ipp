@@ -81,6 +81,7 @@ LOCKSTEP_DECL result<> sim_disk::set_mode(fd f, std::uint32_t mode) {
     if (found == descriptors_.end()) return make_error_code(errc::invalid_argument);
     found->second.inode->mode = mode & 07777;
     found->second.inode->ctime_ns = clock_ns(f);
+    tell_changed(*found->second.inode, inode_change::mode);
     tell_of(found->second, event_kind::attributes);
     return {};
 }
@@ -90,6 +91,7 @@ LOCKSTEP_DECL result<> sim_disk::set_mtime(fd f, std::int64_t ns, bool touch) {
     if (found == descriptors_.end()) return make_error_code(errc::invalid_argument);
     found->second.inode->mtime_ns = found->second.inode->pool->stored(ns);
     found->second.inode->ctime_ns = clock_ns(f);
+    tell_changed(*found->second.inode, inode_change::mtime);
     tell_of(found->second, touch ? event_kind::attributes : event_kind::modified);
     return {};
 }
@@ -99,6 +101,7 @@ LOCKSTEP_DECL result<> sim_disk::set_mtime_at(fd dir, std::string_view name, std
     if (!found) return found.error();
     (*found)->mtime_ns = (*found)->pool->stored(ns);
     (*found)->ctime_ns = stamp_of(*(*found)->pool);
+    tell_changed(**found, inode_change::mtime);
     tell(inode_of(dir), event_kind::modified, (*found)->is_directory(), 0, name);
     return {};
 }
@@ -137,6 +140,7 @@ LOCKSTEP_DECL result<> sim_disk::write_at(fd f, std::uint64_t at, byte_view in) 
     foretell(*d.inode, at < d.inode->content.size() ? alteration::overwrite : alteration::append);
     d.inode->write(at, in);
     d.inode->mtime_ns = d.inode->ctime_ns = clock_ns(f);
+    tell_changed(*d.inode, inode_change::content);
     tell_of(d, event_kind::modified);
     return {};
 }
@@ -150,6 +154,7 @@ LOCKSTEP_DECL result<> sim_disk::resize(fd f, std::uint64_t size) {
     foretell(*d.inode, size < d.inode->content.size() ? alteration::overwrite : alteration::append);
     d.inode->resize(size);
     d.inode->mtime_ns = d.inode->ctime_ns = clock_ns(f);
+    tell_changed(*d.inode, inode_change::content);
     tell_of(d, event_kind::modified);
     return {};
 }
@@ -189,6 +194,7 @@ LOCKSTEP_DECL void sim_disk::decay(disk_inode& file) {
     const std::byte flipped = file.content[at] ^ std::byte{1};
     file.write(at, {&flipped, 1});
     file.sync(/*attributes=*/false);
+    tell_changed(file, inode_change::content);
 }
 
 LOCKSTEP_DECL std::vector<open_inode> sim_disk::open_files() const {
@@ -212,6 +218,10 @@ LOCKSTEP_DECL void sim_disk::tell(const inode_ptr& directory, event_kind kind, b
 LOCKSTEP_DECL void sim_disk::foretell(const disk_inode& file, alteration how) {
     if (file.type != file_type::regular) return;
     for (disk_observer* o : observers_) o->altering(file, how);
+}
+
+LOCKSTEP_DECL void sim_disk::tell_changed(const disk_inode& inode, inode_change how) {
+    for (disk_observer* o : observers_) o->inode_changed(inode, how);
 }
 
 /// Reports a change made through a descriptor. A file's event goes to the file and to the directory it was opened in. A

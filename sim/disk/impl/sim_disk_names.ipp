@@ -28,9 +28,10 @@ LOCKSTEP_DECL void sim_disk::commit(name_change change) {
     for (const auto& edit : change.edits) {
         apply(edit.directory, edit.name, edit.after);
         edit.directory->mtime_ns = edit.directory->ctime_ns = now;
-        if (edit.before) edit.before->ctime_ns = now;
-        if (edit.after) edit.after->ctime_ns = now;
+        if (edit.before) edit.before->ctime_ns = edit.before->durable_ctime_ns = now;
+        if (edit.after) edit.after->ctime_ns = edit.after->durable_ctime_ns = now;
     }
+    for (disk_observer* o : observers_) o->names_changed(change.edits);
     unsynced_names_.push_back(std::move(change));
     if (unsynced_names_.size() > unsynced_names_max) unsynced_names_.pop_front();
 }

@@ -135,7 +135,8 @@ LOCKSTEP_DECL void sim_disk::drop_names(const inode_ptr& directory) {
 LOCKSTEP_DECL void sim_disk::lose_contents(const inode_ptr& inode) {
     if (inode->mark == last_mark_) return;
     inode->mark = last_mark_;
-    inode->lose_power(random_, unsynced_, inode == being_synced_);
+    const bool is_torn = inode->lose_power(random_, unsynced_, inode == being_synced_);
+    if (is_torn) tell_changed(*inode, inode_change::torn);
     // Nobody reads a node's `.keep` files. Drawing their fate would change that of all later files in a scenario.
     for (const auto& [name, child] : inode->entries)
         if (name != ".keep") lose_contents(child);

@@ -11,7 +11,6 @@
 #include <sim/checkers/lock_holds.hpp>
 #include <sim/checkers/nothing_lost.hpp>
 #include <sim/checkers/stands_since.hpp>
-#include <sim/checkers/stood_somewhere.hpp>
 #include <sim/checkers/successive_saves.hpp>
 #include <sim/checkers/trees_equal.hpp>
 #include <sim/checkers/users_modes.hpp>
@@ -541,43 +540,6 @@ TEST_CASE("a passed barrier requires a content under every hard link of its file
     CHECK_FALSE(passes());
     CHECK(here.verdict() ==
           "a barrier passed on node 1 without the content previously closed there as f (4 bytes), under 2 names");
-}
-
-TEST_CASE("a committed content must have existed in a file, possibly as the result of a power failure") {
-    disk_bench b;
-    edit_history history;
-    bool damaged = false;
-    stood_somewhere checker(b.w, history, [&](node_id) { return damaged; });
-    const auto applied = [&](std::uint64_t index, std::string_view text) {
-        folder::command c;
-        c.session = {node_id(1), 1};
-        c.what = folder::operation::create;
-        c.path = "f";
-        c.content = shared_bytes::copy_of(text);
-        c.hash = sha256(c.content.view());
-        c.size = c.content.size();
-        raft::entry e;
-        e.index = log_index(index);
-        e.kind = raft::entry_kind::command;
-        e.data = encode_command(c);
-        checker.applied(e);
-    };
-    history.stood(as_bytes("half"));
-    applied(1, "half");
-    applied(2, "");
-    b.write("/data", "f", "torn");
-    note_all(b.disk, history);
-    applied(3, "torn");
-    damaged = true;
-    applied(4, "a bit that is wrong");
-    CHECK(b.verdict().empty());
-    CHECK(checker.looks() == 2);
-    damaged = false;
-    applied(4, "told by another node too");
-    CHECK(b.verdict().empty());
-    applied(5, "half old, half new");
-    CHECK(b.verdict() == "node 1 proposed f at index 5 with a content that no file ever had");
-    CHECK(b.failed_checker() == "stood_somewhere");
 }
 
 namespace {

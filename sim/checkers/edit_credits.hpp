@@ -1,0 +1,198 @@
+// The ledger of provenance.hpp for one disk. Each call of a user leaves credits: the changes of an inode that the node
+// may propose. The node's own calls leave none.
+#pragma once
+
+#include <sim/checkers/known_paths.hpp>
+#include <sim/workload/edit_history.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace lockstep::sim {
+
+enum class aspect : std::uint8_t {
+    arrival,    ///< the inode got a name; the value is its file_type
+    departure,  ///< it lost a name; the value is its file_type
+    content,    ///< the value is edit_history::key()
+    torn,       ///< a content that a power failure left
+    mode,
+    mtime,
+};
+
+/// Must live until the disk's last change.
+class edit_credits final : public disk_observer {
+public:
+    struct credit {
+        std::uint64_t inode = 0;
+        std::uint64_t call = 0;  ///< rises with time
+        aspect what{};
+        std::uint64_t value = 0;
+        std::uint64_t uses = 0;  ///< at first one for each hard link
+        known_paths::place at;   ///< the name that the call gave or took, if any
+    };
+
+    edit_credits(sim_disk& disk, const std::string& root) : disk_(disk), root_(disk.find(root)), paths_(disk, root) {
+        disk.add_observer(*this);
+        credit_all();
+    }
+    edit_credits(const edit_credits&) = delete;
+    edit_credits& operator=(const edit_credits&) = delete;
+
+    /// Acts as if a user had just put each file in its place.
+    void credit_all() {
+        ++calls_;
+        const auto credit_below = [this](const disk_inode& top) {
+            for (const auto& [name, inode] : top.entries) arrived(top, name, *inode);
+        };
+        credit_below(*root_);
+        disk_.for_each_hidden(credit_below);
+    }
+
+    /// Prefers the credit of a call that named this path, and then the oldest.
+    std::optional<credit> find(std::string_view path, aspect what, std::uint64_t value) const {
+        const auto places = paths_.places_of(path);
+        const auto rank = [&](const credit& c) { return std::pair(!places.contains(c.at), c.call); };
+        std::optional<credit> best;
+        for (const std::uint64_t inode : paths_.inodes_at(path))
+            for (const credit& c : account_of(inode).credits)
+                if (c.what == what && c.value == value && (!best || rank(c) < rank(*best))) best = c;
+        return best;
+    }
+    /// The oldest credit of anything below a directory.
+    std::optional<credit> find_below(std::string_view path) const {
+        std::optional<credit> best;
+        for (const std::uint64_t inode : paths_.inodes_below(path))
+            for (const credit& c : account_of(inode).credits)
+                if ((c.what == aspect::arrival || c.what == aspect::content) && (!best || c.call < best->call))
+                    best = c;
+        return best;
+    }
+    /// Also spends the older credits of that inode and aspect, since they are out of date.
+    void spend(const credit& spent) {
+        limit(spent, [&](const credit& c) { return c.what == spent.what && c.call <= spent.call; });
+    }
+    /// A rename credits a removal and a new file too. A node that has proposed it as a move needs neither.
+    void spend_call(const credit& spent) {
+        limit(spent, [&](const credit& c) { return c.call == spent.call; });
+    }
+
+    /// Whether a directory at this path has had the mode at or after a call.
+    bool had_mode(std::string_view path, std::uint32_t mode, std::uint64_t since) const {
+        return std::ranges::any_of(paths_.inodes_at(path), [&](std::uint64_t inode) {
+            const account& a = account_of(inode);
+            return a.mode == mode || (a.modes_until.contains(mode) && a.modes_until.at(mode) >= since);
+        });
+    }
+
+    /// Call once no command from before the last power failure can be committed. A file may have passed through its
+    /// torn content while it was written, and an empty one always has.
+    void revoke_torn() {
+        for (const credit& torn : std::exchange(tears_, {}))
+            std::erase_if(accounts_[torn.inode].credits, [&](const credit& c) {
+                return c.what == aspect::content && c.value == torn.value && c.call < torn.call;
+            });
+    }
+
+private:
+    struct account {
+        std::vector<credit> credits;
+        std::set<std::uint64_t> closed;  ///< the contents with which users have closed the file
+        bool may_tear = false;           ///< a node must sync its own files before users see them
+        bool is_torn = false;
+        std::optional<std::uint32_t> mode;
+        std::map<std::uint32_t, std::uint64_t> modes_until;  ///< for each former mode, the call that ended it
+    };
+
+    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
+    void sync_failed(const disk_inode& file) override { accounts_[file.serial].may_tear = true; }
+    void file_changed(const disk_inode& file, event_kind kind) override {
+        if (kind == event_kind::closed_write && account_of(file.serial).may_tear)
+            accounts_[file.serial].closed.insert(edit_history::key(file.content));
+    }
+
+    void names_changed(std::span<const name_edit> edits) override {
+        ++calls_;
+        for (const name_edit& e : edits) {
+            if (e.after) paths_.add(*e.directory, e.name, *e.after);
+            if (e.after) note_mode(*e.after);
+            if (disk_.actor() != sim_disk::user) continue;
+            if (e.before) departed(*e.directory, e.name, *e.before);
+            if (e.after) arrived(*e.directory, e.name, *e.after);
+        }
+    }
+
+    void inode_changed(const disk_inode& inode, inode_change how) override {
+        ++calls_;
+        note_mode(inode);
+        if (how == inode_change::torn) return tore(inode);
+        if (disk_.actor() != sim_disk::user) return;
+        account& a = accounts_[inode.serial];
+        if (how == inode_change::content) a.may_tear = true;
+        // A node cannot tell a user who touches a torn file from one who has written it.
+        if (how == inode_change::content || a.is_torn) add(inode, aspect::content, edit_history::key(inode.content));
+        a.is_torn = false;
+        if (how == inode_change::mode) add(inode, aspect::mode, inode.mode & 0777);
+        else add(inode, aspect::mtime, static_cast<std::uint64_t>(inode.mtime_ns));
+    }
+
+    void tore(const disk_inode& file) {
+        if (!account_of(file.serial).may_tear) return;
+        account& a = accounts_[file.serial];
+        a.is_torn = true;
+        add(file, aspect::torn, edit_history::key(file.content));
+        if (!a.closed.contains(a.credits.back().value)) tears_.push_back(a.credits.back());
+    }
+
+    void arrived(const disk_inode& directory, const std::string& name, const disk_inode& inode) {
+        const known_paths::place at = paths_.add(directory, name, inode);
+        note_mode(inode);
+        add(inode, aspect::arrival, static_cast<std::uint64_t>(inode.type), at);
+        add(inode, aspect::mode, inode.mode & 0777, at);
+        for (const auto& [inner, below] : inode.entries) arrived(inode, inner, *below);
+        if (inode.is_directory()) return;
+        add(inode, aspect::content, edit_history::key(inode.content), at);
+        add(inode, aspect::mtime, static_cast<std::uint64_t>(inode.mtime_ns), at);
+    }
+    void departed(const disk_inode& directory, const std::string& name, const disk_inode& inode) {
+        add(inode, aspect::departure, static_cast<std::uint64_t>(inode.type), paths_.add(directory, name, inode));
+        for (const auto& [inner, below] : inode.entries) departed(inode, inner, *below);
+    }
+
+    void note_mode(const disk_inode& inode) {
+        if (!inode.is_directory()) return;
+        paths_.add_directory(inode);
+        account& a = accounts_[inode.serial];
+        if (a.mode) a.modes_until[*a.mode] = calls_;
+        a.mode = inode.mode & 0777;
+    }
+
+    void add(const disk_inode& inode, aspect what, std::uint64_t value, known_paths::place at = {}) {
+        accounts_[inode.serial].credits.push_back(
+            {inode.serial, calls_, what, value, std::max<std::uint64_t>(inode.links, 1), std::move(at)});
+    }
+    void limit(const credit& spent, const auto& is_affected) {
+        std::vector<credit>& credits = accounts_[spent.inode].credits;
+        for (credit& c : credits)
+            if (is_affected(c)) c.uses = std::min(c.uses, spent.uses - 1);
+        std::erase_if(credits, [](const credit& c) { return c.uses == 0; });
+    }
+    const account& account_of(std::uint64_t inode) const {
+        static const account empty;
+        const auto found = accounts_.find(inode);
+        return found == accounts_.end() ? empty : found->second;
+    }
+
+    const sim_disk& disk_;
+    inode_ptr root_;
+    known_paths paths_;
+    std::map<std::uint64_t, account> accounts_;  ///< by the serial of the inode
+    std::vector<credit> tears_;                  ///< for revoke_torn()
+    std::uint64_t calls_ = 0;
+};
+
+}  // namespace lockstep::sim

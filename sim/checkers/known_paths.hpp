@@ -1,0 +1,83 @@
+// Remembers each name that each inode of a disk has had. A command gives the path at which its node saw a file, and the
+// file or a directory above it may have moved since.
+#pragma once
+
+#include <sim/disk/sim_disk.hpp>
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace lockstep::sim {
+
+/// NAME for the temporary name `.NAME.lockstep-…`, otherwise `name` itself.
+inline std::string_view lasting_name(std::string_view name) {
+    const std::size_t mark = name.rfind(".lockstep-");
+    return name.starts_with('.') && mark != name.npos && mark > 1 ? lasting_name(name.substr(1, mark - 1)) : name;
+}
+
+class known_paths {
+public:
+    using serials = std::set<std::uint64_t>;
+    /// The serial of a directory, and a name in it.
+    using place = std::pair<std::uint64_t, std::string>;
+
+    known_paths(const sim_disk& disk, const std::string& root) : disk_(disk), root_(disk.find(root)->serial) {}
+
+    place add(const disk_inode& directory, std::string_view name, const disk_inode& inode) {
+        add_directory(directory);
+        place at{directory.serial, plain(name)};
+        inodes_[at].insert(inode.serial);
+        return at;
+    }
+    /// The root of a volume gets its name by a mount, which no observer hears of.
+    void add_directory(const disk_inode& directory) {
+        if (const inode_ptr above = directory.parent.lock()) add(*above, directory.name, directory);
+    }
+
+    /// The places that a path below the root may have meant.
+    std::set<place> places_of(std::string_view path) const {
+        const std::size_t slash = path.rfind('/');
+        std::set<place> found;
+        for (const std::uint64_t above : slash == path.npos ? serials{root_} : inodes_at(path.substr(0, slash)))
+            found.emplace(above, plain(path.substr(slash + 1)));
+        return found;
+    }
+    serials inodes_at(std::string_view path) const {
+        serials found;
+        for (const place& at : places_of(path))
+            if (const auto known = inodes_.find(at); known != inodes_.end())
+                found.insert(known->second.begin(), known->second.end());
+        return found;
+    }
+    /// The inodes that have been at any depth below a path.
+    serials inodes_below(std::string_view path) const {
+        serials found;
+        for (const std::uint64_t directory : inodes_at(path)) collect(directory, found);
+        return found;
+    }
+
+private:
+    void collect(std::uint64_t directory, serials& found) const {
+        for (auto at = inodes_.lower_bound({directory, {}}); at != inodes_.end() && at->first.first == directory; ++at)
+            for (const std::uint64_t inode : at->second)
+                if (found.insert(inode).second) collect(inode, found);
+    }
+
+    std::string plain(std::string_view name) const {
+        std::string text(lasting_name(name));
+        if (disk_.tells_case()) return text;
+        for (char& c : text)
+            if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+        return text;
+    }
+
+    const sim_disk& disk_;
+    std::uint64_t root_;
+    std::map<place, serials> inodes_;
+};
+
+}  // namespace lockstep::sim

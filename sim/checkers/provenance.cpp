@@ -1,0 +1,167 @@
+#include <sim/checkers/provenance.hpp>
+
+#include <sim/checkers/edit_credits.hpp>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace lockstep::sim {
+namespace {
+
+/// Matches one command with the credits of its node.
+class audit {
+public:
+    audit(edit_credits& credits, const folder::command& command, const folder::tree& before, const folder::tree& after)
+        : credits_(credits), command_(command), before_(before), after_(after) {}
+
+    /// Names the change that no user made, or returns an empty string.
+    std::string unfounded_change() {
+        using enum folder::operation;
+        switch (command_.what) {
+            case create:
+            case replace: return is_directory() ? new_directory() : new_file();
+            case write: return new_content();
+            case move: return new_place();
+            case remove: return claim(aspect::departure, type()) ? "" : "a removal";
+            case set_attributes: return new_attributes();
+            default: return {};
+        }
+    }
+
+    /// The path of a new directory whose mode is neither its former one nor that on the node, or an empty string.
+    std::string directory_with_other_mode(const std::map<entry_id, folder::entry>& former) const {
+        std::string_view path = command_.path;
+        const folder::entry* e = after_.find(after_.find(own_id()) ? own_id() : command_.entry);
+        for (; e; e = after_.find(e->where.parent)) {
+            const auto is_same = [&](const auto& old) {
+                return old.second.mode == e->mode &&
+                       lasting_name(old.second.where.name) == lasting_name(path.substr(path.rfind('/') + 1));
+            };
+            const bool is_new = e->type == folder::entry_type::directory && !before_.find(e->id);
+            if (is_new && !credits_.had_mode(path, e->mode, first_call()) && std::ranges::none_of(former, is_same))
+                return std::string(path);
+            path = path.substr(0, path.rfind('/'));
+        }
+        return {};
+    }
+
+    void spend() {
+        if (before_.entries_digest() == after_.entries_digest()) return;
+        for (const edit_credits::credit& c : claimed_) {
+            credits_.spend(c);
+            if (command_.what == folder::operation::move && after_.find(command_.entry)) credits_.spend_call(c);
+        }
+    }
+
+private:
+    /// An edit inside a directory beats its removal.
+    std::string new_directory() {
+        return claim(aspect::arrival, type()) || credits_.find_below(command_.path) ? "" : "a new directory";
+    }
+
+    std::string new_file() {
+        if (!claim(aspect::content, content()) && !claim(aspect::torn, content())) return "a new file";
+        claim_along(aspect::arrival, type());
+        claim_along(aspect::mode, command_.mode);
+        claim_along(aspect::mtime, mtime());
+        return {};
+    }
+
+    std::string new_content() {
+        if (after_.find(own_id())) return new_file().empty() ? "" : "a conflict copy";
+        if (!before_.find(command_.entry)) return new_file();
+        if (!claim(aspect::content, content()))
+            return credits_.find(command_.path, aspect::torn, content()) ? "torn bytes as an edit" : "an edit";
+        claim_along(aspect::mtime, mtime());  // a power failure may keep the bytes of a write without its time
+        return new_mode();
+    }
+
+    /// Any node may give or end a temporary name.
+    std::string new_place() {
+        if (lasting_name(command_.where.name) != command_.where.name) return {};
+        const folder::entry* const old = before_.find(command_.entry);
+        const bool was_temporary = old && old->where.name != command_.where.name &&
+                                   lasting_name(old->where.name) == command_.where.name;
+        return was_temporary || claim(aspect::arrival, type()) ? "" : "a move";
+    }
+
+    std::string new_attributes() {
+        const bool has_mtime = command_.type == folder::entry_type::file && command_.sets_mtime;
+        return has_mtime && !claim(aspect::mtime, mtime()) ? "a change of the mtime" : new_mode();
+    }
+    std::string new_mode() {
+        const bool has_mode = command_.type != folder::entry_type::symlink && command_.sets_mode;
+        return has_mode && !claim(aspect::mode, command_.mode) ? "a change of the mode" : "";
+    }
+
+    bool claim(aspect what, std::uint64_t value) {
+        const auto found = credits_.find(command_.path, what, value);
+        if (found) claimed_.push_back(*found);
+        return found.has_value();
+    }
+    /// For an aspect that the command carries along with a content, whether a user has changed it or not.
+    void claim_along(aspect what, std::uint64_t value) {
+        const auto found = credits_.find(command_.path, what, value);
+        if (found && found->inode == claimed_.front().inode && found->call <= first_call()) claimed_.push_back(*found);
+    }
+
+    std::uint64_t first_call() const { return claimed_.empty() ? 0 : claimed_.front().call; }
+    entry_id own_id() const { return {command_.session, command_.sequence}; }
+    bool is_directory() const { return command_.type == folder::entry_type::directory; }
+    std::uint64_t content() const { return edit_history::key(command_.hash); }
+    std::uint64_t mtime() const { return static_cast<std::uint64_t>(command_.mtime_ns); }
+    std::uint64_t type() const {
+        const file_type other = command_.type == folder::entry_type::file ? file_type::regular : file_type::symlink;
+        return static_cast<std::uint64_t>(is_directory() ? file_type::directory : other);
+    }
+
+    edit_credits& credits_;
+    const folder::command& command_;
+    const folder::tree& before_;
+    const folder::tree& after_;
+    std::vector<edit_credits::credit> claimed_;
+};
+
+}  // namespace
+
+provenance::provenance(world& w, std::string root) : world_(w), root_(std::move(root)) {}
+provenance::~provenance() = default;
+
+void provenance::watch(node_id id, sim_disk& disk) { credits_[id] = std::make_unique<edit_credits>(disk, root_); }
+
+void provenance::lost_records(node_id id) {
+    if (credits_.contains(id)) credits_.at(id)->credit_all();
+}
+
+void provenance::applied(log_index index, const folder::command& command, const folder::tree& after, bool keeps_modes) {
+    if (index <= judged_) return;
+    judged_ = index;
+    const folder::tree before = std::exchange(tree_, after);
+    const node_id id = command.session.node;
+    const bool is_ignored = before.session(id) == after.session(id);  // repeated, out of order, or of an ended session
+    if (is_ignored || folder::is_about_lock(command.what)) return;
+    if (command.what == folder::operation::open_session) {
+        if (credits_.contains(id)) credits_.at(id)->revoke_torn();
+        return;
+    }
+
+    world_.judged(checker_id::provenance);
+    const auto fail = [&](const std::string& change, const std::string& path) {
+        const std::string kind = "committed " + change + " that none of its users made";
+        world_.fail(exit_class::correctness,
+                    "node " + std::to_string(id.value) + " " + kind + ": " + path + ", at index " +
+                        std::to_string(index.value),
+                    kind);
+    };
+    if (!credits_.contains(id)) return fail("an edit", command.path);
+    audit books(*credits_.at(id), command, before, after);
+    if (const std::string change = books.unfounded_change(); !change.empty()) return fail(change, command.path);
+    if (const std::string path = books.directory_with_other_mode(directories_); keeps_modes && !path.empty())
+        return fail("a change of a returning directory's mode", path);
+    books.spend();
+    if (const folder::entry* const old = before.find(command.entry); old && old->type == folder::entry_type::directory)
+        directories_[old->id] = after.find(old->id) ? *after.find(old->id) : *old;
+}
+
+}  // namespace lockstep::sim

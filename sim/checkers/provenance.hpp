@@ -1,0 +1,48 @@
+// Checks that each committed change stems from a call of a user on the node that proposed it, and that each call counts
+// once. So a node without users proposes nothing, whatever happens to it.
+// - Bytes that a power failure has torn may only become a conflict copy or a new file.
+// - A command that changes nothing needs a call too, but does not use it up.
+// - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
+// Source: README, "What it promises".
+#pragma once
+
+#include <sim/disk/sim_disk.hpp>
+
+#include <lockstep/folder/command.hpp>
+#include <lockstep/folder/tree.hpp>
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+namespace lockstep::sim {
+
+class edit_credits;
+
+/// Must live until the last change of each disk.
+class provenance {
+public:
+    provenance(world& w, std::string root);
+    ~provenance();
+    provenance(const provenance&) = delete;
+    provenance& operator=(const provenance&) = delete;
+
+    /// The files that the disk already has count as new. A node that is not watched must propose no edit.
+    void watch(node_id id, sim_disk& disk);
+    /// Call when a node starts whose records may be lost or outdated. It may propose each of its files once more.
+    void lost_records(node_id id);
+    /// Call whenever a node has applied a command. `keeps_modes` is false for log formats that give each returning
+    /// directory the mode 0755.
+    void applied(log_index index, const folder::command& command, const folder::tree& after, bool keeps_modes = true);
+
+private:
+    world& world_;
+    std::string root_;
+    std::map<node_id, std::unique_ptr<edit_credits>> credits_;
+    log_index judged_;
+    folder::tree tree_;                              ///< at `judged_`
+    std::map<entry_id, folder::entry> directories_;  ///< the last state of each, also after its removal
+};
+
+}  // namespace lockstep::sim
