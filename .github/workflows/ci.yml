@@ -46,7 +46,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - name: Build the latest release, for the tests of upgrades
-        run: tests/released/build_release.sh 85a4920d
+        run: tests/released/build_release.sh a4af00e9
       - name: Run .ci/run
         env:
           STAGES: ${{ inputs.stages }}
