@@ -92,6 +92,20 @@ TEST_CASE("a stamp or a purge needs version 4, and older nodes get the command w
     CHECK(decode_command(encode_command(command)).value() == command);
 }
 
+TEST_CASE("the modes of directories need version 6, and older nodes get the command without them") {
+    auto command = example();
+    command.stamp_ms = 1;
+    const auto older = encode_command(command);
+    command.follows_revival = GENERATE(false, true);
+    if (!command.follows_revival) command.parent_modes = {0700};
+    const auto bytes = encode_command(command);
+    const std::string tail = command.follows_revival ? "0100000000" : "0001000000c001";
+    CHECK(hex(bytes.view()) == "06" + hex(older.view()).substr(2) + tail);
+    CHECK(decode_command(bytes).value() == command);
+    CHECK(encode_command_for(5, command) == older);
+    torture(bytes, decode_command, encode_command, newest_command_version);
+}
+
 TEST_CASE("unknown and unnecessary flags are rejected as corrupt") {
     auto command = example();
     command.sets_mode = false;

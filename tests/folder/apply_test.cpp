@@ -165,6 +165,48 @@ TEST_CASE("creating a file recreates its removed parent directories") {
     REQUIRE(w.log.at("d").mode == made_directory_mode);
 }
 
+TEST_CASE("recreated directories get the modes that the command names, and others keep theirs") {
+    world w;
+    const entry top = w.make("t", directory);
+    const entry outer = w.make("t/o", directory);
+    const entry inner = w.make("t/o/i", directory);
+    const entry inside = w.make("t/o/i/f", file, "1");
+    const entry outside = w.make("g", file, "2");
+    command c;
+    SECTION("by a new file") { c = w.b.create(w.seen, "t/o/i/g", file, "3"); }
+    SECTION("by an edit") { c = w.b.write(w.seen, inside, "3"); }
+    SECTION("by a move") { c = w.b.move(w.seen, outside, "t/o/i/g"); }
+    c.parent_modes = {0711, 0700, 0570};
+    for (const entry& e : {inside, inner, outer}) w.add(w.a.remove(w.seen, e));
+    REQUIRE(w.add(c).kind == outcome_kind::applied);
+    CHECK(w.log.at("t") == top);
+    CHECK(w.log.at("t/o").mode == 0700);
+    CHECK(w.log.at("t/o/i").mode == 0570);
+}
+
+TEST_CASE("a command needs one valid mode for each directory of its path, or none") {
+    world w;
+    w.make("d", directory);
+    command c = w.b.create(w.seen, "d/f", file, "1");
+    SECTION("too many") { c.parent_modes = {0700, 0700}; }
+    SECTION("too large") { c.parent_modes = {01000}; }
+    CHECK(w.add(c).kind == outcome_kind::invalid);
+}
+
+TEST_CASE("a chmod follows its directory through a revival, but not to another user's directory") {
+    const bool follows = GENERATE(false, true);
+    const bool is_made_by_user = GENERATE(false, true);
+    world w;
+    const entry d = w.make("d", directory);
+    w.add(w.a.remove(w.seen, d));
+    if (is_made_by_user) w.add(w.a.create(w.log.committed, "d", directory, {}));
+    w.add(w.b.create(w.seen, "d/f", file, "1"));
+    command c = w.b.set_attributes(w.seen, d, 0700, 0);
+    c.follows_revival = follows;
+    w.add(c);
+    CHECK((w.log.at("d").mode == 0700) == (follows && !is_made_by_user));
+}
+
 TEST_CASE("a file created in a renamed directory appears in it") {
     world w;
     const entry d = w.make("d", directory);

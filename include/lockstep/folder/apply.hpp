@@ -39,9 +39,6 @@ struct outcome {
     friend bool operator==(const outcome&, const outcome&) = default;
 };
 
-/// The mode of a directory that apply() recreates, because a command puts a file into it after its removal.
-inline constexpr std::uint32_t made_directory_mode = 0755;
-
 /// The id of the k-th missing parent directory that the command at `index` recreates. The id uses node 0, which never
 /// sends commands, so it cannot collide with an id that a node chose.
 inline entry_id made_entry(log_index index, std::uint64_t k) noexcept {

@@ -3,6 +3,7 @@
 
 #include <lockstep/base/bytes.hpp>
 #include <lockstep/folder/entry.hpp>
+#include <lockstep/folder/parent_modes.hpp>
 
 #include <string>
 
@@ -28,6 +29,13 @@ enum class operation : std::uint8_t {
 constexpr bool is_about_lock(operation what) noexcept {
     return what == operation::lock || what == operation::renew || what == operation::unlock;
 }
+
+namespace detail {
+inline bool has_place(operation what) noexcept {
+    return what == operation::create || what == operation::write || what == operation::move ||
+           what == operation::replace;
+}
+}  // namespace detail
 
 /// `where` is the parent and name that the proposing node saw on its disk. `path` is the same place as a full
 /// path ("a/b/c"); it is used if the parent directory no longer exists. Fields that the operation does not use
@@ -57,7 +65,15 @@ struct command {
     std::int64_t stamp_ms = 0;
     std::uint32_t ttl_ms = 0;  ///< for lock
     bool queues = false;       ///< for lock: if false, it is refused while the lock is held
+    /// For an operation with a place: the modes with which it recreates the directories of `path`.
+    detail::parent_modes parent_modes{};
+    /// For set_attributes: if `entry` was removed, it applies to the directory that was recreated at `path`.
+    bool follows_revival = false;
     friend bool operator==(const command&, const command&) = default;
 };
+
+namespace detail {
+inline bool keeps_directory_modes(const command& c) noexcept { return c.follows_revival || !c.parent_modes.empty(); }
+}  // namespace detail
 
 }  // namespace lockstep::folder

@@ -30,9 +30,9 @@ LOCKSTEP_DECL std::string_view to_string(outcome_kind kind) noexcept {
 
 namespace detail {
 
-inline bool has_place(operation what) noexcept {
-    return what == operation::create || what == operation::write || what == operation::move ||
-           what == operation::replace;
+inline bool has_valid_parent_modes(const command& c) noexcept {
+    if (c.parent_modes.empty()) return true;
+    return has_place(c.what) && c.parent_modes.size() == parents_in(c.path) && std::ranges::max(c.parent_modes) <= 0777;
 }
 
 inline bool well_placed(const command& c) noexcept {
@@ -62,6 +62,7 @@ inline bool well_filled(const command& c) noexcept {
 
 LOCKSTEP_DECL bool well_formed(const command& c) noexcept {
     if (c.session.node == no_node || c.session.number == 0) return false;
+    if (!detail::has_valid_parent_modes(c) || (c.follows_revival && c.what != operation::set_attributes)) return false;
     if (c.what == operation::open_session) return c.sequence == 0;
     if (c.what == operation::purge) return c.sequence == 0 && (c.path.empty() || valid_path(c.path));
     if (c.sequence == 0 || c.entry == root_entry || c.mode > 0777) return false;
@@ -260,9 +261,15 @@ private:
 
     outcome_kind set_attributes() {
         const entry* known = tree_.find(command_.entry);
+        if (!known && command_.follows_revival) known = recreated_directory();
         if (!known) return outcome_kind::no_op;
         entry e = *known;
         return apply_attributes(e) ? outcome_kind::applied : outcome_kind::no_op;
+    }
+
+    const entry* recreated_directory() const {
+        const auto there = tree_.resolve(command_.path);
+        return there && there->session.node == no_node ? tree_.find(*there) : nullptr;
     }
 
     outcome_kind replace() {
@@ -292,16 +299,16 @@ private:
     entry_id make_parents() {
         entry_id at = root_entry;
         std::string_view rest = split_last(command_.path).first;
-        while (!rest.empty()) {
+        for (std::size_t depth = 0; !rest.empty(); ++depth) {
             const auto [name, after] = split_first(rest);
             const auto next = tree_.child(at, name);
-            at = next && tree_.is_directory(*next) ? *next : make_directory({at, std::string(name)});
+            at = next && tree_.is_directory(*next) ? *next : make_directory({at, std::string(name)}, depth);
             rest = after;
         }
         return at;
     }
 
-    entry_id make_directory(placement where) {
+    entry_id make_directory(placement where, std::size_t depth) {
         sometimes(probe::parents_made_anew);
         if (tree_.child(where.parent, where.name)) where.name = free_name(where);
         entry e;
@@ -309,7 +316,7 @@ private:
         while (tree_.find(e.id));
         e.where = std::move(where);
         e.type = entry_type::directory;
-        e.mode = made_directory_mode;
+        e.mode = command_.parent_modes.empty() ? made_directory_mode : command_.parent_modes[depth];
         e.content_version = e.placement_version = index_;
         put(e);
         return e.id;

@@ -3,6 +3,7 @@
 #include <lockstep/folder_codec/command.hpp>
 
 #include <lockstep/codec/archive.hpp>
+#include <lockstep/folder/path.hpp>
 
 namespace lockstep {
 
@@ -26,6 +27,7 @@ inline constexpr std::uint8_t chunked_command_version = 2;
 inline constexpr std::uint8_t flagged_command_version = 3;
 inline constexpr std::uint8_t stamped_command_version = 4;
 inline constexpr std::uint8_t lock_command_version = 5;
+inline constexpr std::uint8_t reviving_command_version = 6;
 
 /// Version 3 has these flags before the fields of version 1. Version 4 also has the stamp after them.
 enum command_flags : std::uint8_t { is_chunked = 1, sets_mode = 2, sets_mtime = 4 };
@@ -54,6 +56,22 @@ void serialize(Archive& ar, stamped_command& c) {
     ar(c.flags, c.command, c.command.stamp_ms);
 }
 
+/// Version 6 appends to version 4 what a removed directory needs to return with its mode.
+struct reviving_command {
+    std::uint8_t flags = 0;
+    folder::command command;
+};
+inline void load(input_archive& ar, reviving_command& c) {
+    ar(c.flags, c.command, c.command.stamp_ms, c.command.follows_revival);
+    c.command.parent_modes.resize(ar.count(folder::depth_max, sizeof(std::uint16_t)));
+    for (std::uint16_t& mode : c.command.parent_modes) ar(mode);
+}
+inline void append_revival(byte_buffer& bytes, const folder::command& c) {
+    append_le(bytes, static_cast<std::uint8_t>(c.follows_revival));
+    append_le(bytes, static_cast<std::uint32_t>(c.parent_modes.size()));
+    for (const std::uint16_t mode : c.parent_modes) append_le(bytes, mode);
+}
+
 /// Version 5 is only for commands about locks, and has only their fields.
 struct command_about_lock {
     folder::command command;
@@ -70,6 +88,7 @@ void serialize(Archive& ar, command_about_lock& about) {
 /// The lowest version up to `newest` that holds as much of the command as possible.
 inline std::uint8_t version_for(const folder::command& c, std::uint8_t newest) noexcept {
     if (folder::is_about_lock(c.what)) return lock_command_version;
+    if (newest >= reviving_command_version && folder::detail::keeps_directory_modes(c)) return reviving_command_version;
     if (c.what == folder::operation::purge || (newest >= stamped_command_version && c.stamp_ms != 0))
         return stamped_command_version;
     if (newest >= flagged_command_version && !(c.sets_mode && c.sets_mtime)) return flagged_command_version;
@@ -78,7 +97,7 @@ inline std::uint8_t version_for(const folder::command& c, std::uint8_t newest) n
 
 template <class Flagged>
 result<folder::command> decode_flagged_command(const shared_bytes& bytes) {
-    auto decoded = decode_all<Flagged>(bytes, stamped_command_version);
+    auto decoded = decode_all<Flagged>(bytes, reviving_command_version);
     if (!decoded) return decoded.error();
     const unsigned flags = decoded->flags;
     if (flags > (is_chunked | sets_all)) return make_error_code(errc::corrupt);
@@ -94,6 +113,7 @@ inline result<folder::command> decode_fields(const shared_bytes& bytes, std::uin
         if (!about) return about.error();
         return std::move(about->command);
     }
+    if (version == reviving_command_version) return decode_flagged_command<reviving_command>(bytes);
     if (version == stamped_command_version) return decode_flagged_command<stamped_command>(bytes);
     if (version == flagged_command_version) return decode_flagged_command<flagged_command>(bytes);
     auto command = decode_all<folder::command>(bytes, chunked_command_version);
@@ -117,7 +137,8 @@ LOCKSTEP_DECL shared_bytes encode_command_for(std::uint8_t newest, const folder:
     }
     if (version >= codec::flagged_command_version) append_le(bytes, codec::flags_of(command));
     codec::encode_to(bytes, command);
-    if (version == codec::stamped_command_version) append_le(bytes, static_cast<std::uint64_t>(command.stamp_ms));
+    if (version >= codec::stamped_command_version) append_le(bytes, static_cast<std::uint64_t>(command.stamp_ms));
+    if (version == codec::reviving_command_version) codec::append_revival(bytes, command);
     return shared_bytes(std::move(bytes));
 }
 

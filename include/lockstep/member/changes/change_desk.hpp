@@ -12,6 +12,7 @@
 #include <lockstep/member/roster.hpp>
 #include <lockstep/raft/core.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <set>
@@ -43,6 +44,7 @@ public:
             recent_commit_ = std::exchange(sampled_commit_, member_.log().commit_index());
             sample_at_ = now + lag_max;
         }
+        if (core().may_change_configuration() && may_raise_further(present())) propose(present());
         if (!advance()) return;
         ask();
         advance();  // the leader's own report may have been the last one missing
@@ -192,10 +194,19 @@ private:
         return !move.waits_for.empty();
     }
 
+    /// A raised format follows the members' programs. The configuration then vouches for members that are away.
+    bool may_raise_further(const raft::configuration& next) const {
+        const auto is_known = [this](const auto& member) { return present().members.contains(member.first); };
+        return next.log_format == shapes_log_format &&
+               member_.members().all_read_revivals(member_.options().log_format) &&
+               std::ranges::all_of(next.members, is_known);
+    }
+
     void propose(raft::configuration next) {
         // A leader that has heard of a newer configuration than its own is deposed, and does not know it yet.
         if (member_.members().known().committed().index > core().configuration().index) return;
         note_drops(next);
+        if (may_raise_further(next)) next.log_format = revival_log_format;
         if (member_.may_store_configurations()) member_.step(raft::input::change_configuration{std::move(next)});
     }
 

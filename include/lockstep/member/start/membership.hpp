@@ -202,6 +202,12 @@ public:
             peers(), [&](node_id peer) { return log_formats_.contains(peer) && log_formats_.at(peer) >= format; });
     }
 
+    /// Whether this node, which reads `own`, and all its peers read revival_log_format. False for a single node, so
+    /// that an older program can still join it.
+    bool all_read_revivals(std::uint8_t own) const {
+        return own >= revival_log_format && !peers().empty() && all_peers_read(revival_log_format);
+    }
+
     /// Whether a node's program reads this log format. Assumed of this node, and once older programs are refused.
     bool reads(node_id node, std::uint8_t format) const {
         const bool refuses_older = known_.has_changed() || known_.is_keyed();

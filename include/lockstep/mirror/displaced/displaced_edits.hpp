@@ -107,6 +107,7 @@ public:
         known.where = now->where;
         known.placement_version = now->placement_version;
         file->item.path = committed_.path_of(edit.entry).value_or(file->item.path);
+        file->item.parent_modes = folder::detail::modes_above(committed_, now->where.parent, file->item.path);
         // If the committed entry (say, a new conflict copy) has no file on this disk yet, move the displaced file
         // there. The program's further writes then go to a visible file.
         if (now->type != known.type || tracker_.local().find(edit.entry) || files_.is_returning(edit.entry)) return;

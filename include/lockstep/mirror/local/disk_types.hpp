@@ -2,6 +2,7 @@
 // the event loop and a lane.
 #pragma once
 
+#include <lockstep/folder/parent_modes.hpp>
 #include <lockstep/mirror/local/local_tree.hpp>
 #include <lockstep/mirror/local/root.hpp>
 
@@ -35,6 +36,7 @@ struct disk_action {
     std::string built;           ///< for a large file: its name in staging, where it is complete and fsynced
     bool sync_content = false;   ///< a user has edited the entry, and that edit may not be durable yet
     bool moves_by_copy = false;  ///< for removals: the entry will be written again at another place
+    folder::detail::parent_modes parent_modes{};  ///< above `path`, if the step may displace a file
 };
 
 /// An old file or directory that this node moved to staging in order to replace or remove it. A user may have edited it
@@ -46,7 +48,8 @@ struct displaced_item {
     local_record expected;  ///< its last local record, which has the base versions for an edit
     bool kept = false;      ///< unchanged, but maybe still open; `expected.disk` is its stat result in staging
     std::string volume{};   ///< the volume whose staging directory has the file (volumes.hpp)
-    std::uint64_t volume_number = 0;  ///< identifies `volume` (volume_identity.hpp); 0: unknown
+    std::uint64_t volume_number = 0;              ///< identifies `volume` (volume_identity.hpp); 0: unknown
+    folder::detail::parent_modes parent_modes{};  ///< above `path`
     friend bool operator==(const displaced_item&, const displaced_item&) = default;
 };
 

@@ -30,6 +30,7 @@ struct intent_record {
     std::optional<local_record> expected;  ///< the local record of the old file at `path`, if any
     /// The step moves an entry, sets its attributes or removes a directory. `staged` is then only the key of the intent.
     bool in_place = false;
+    folder::detail::parent_modes parent_modes{};  ///< above the old file, for a late edit of it
 };
 
 /// Says that all steps of a batch have succeeded, but may not be durable yet.

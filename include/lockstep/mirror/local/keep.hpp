@@ -51,6 +51,7 @@ inline intent_record displaced_intent(const displaced_item& item) {
     intent.path = item.path;
     intent.removal = true;
     intent.expected = item.expected;
+    intent.parent_modes = item.parent_modes;
     return intent;
 }
 inline bool is_displaced_intent(const intent_record& intent) {

@@ -91,6 +91,7 @@ private:
             displaced_item item{
                 .staged = intent.staged, .path = intent.path, .expected = *intent.expected, .volume = volume};
             item.volume_number = number_of(volume);
+            item.parent_modes = intent.parent_modes;
             disk_.out.displaced.push_back(std::move(item));
         }
         const std::string name = intent.staged;
@@ -179,6 +180,7 @@ private:
             return;
         sometimes(probe::intent_left_an_edit);
         displaced_item item{intent.staged, intent.path, *intent.expected};
+        item.parent_modes = intent.parent_modes;
         // For a file in staging, `doubted` means that a reboot has closed it. Here the flag may be older than the move
         // to staging, so the file may still be open.
         item.expected.doubted = false;
@@ -192,6 +194,7 @@ private:
         const auto now = fs_.status_at(*disk_.staging, intent.staged);
         if (!now && now.error() == errc::not_found) return false;
         displaced_item item{intent.staged, intent.path, *intent.expected};
+        item.parent_modes = intent.parent_modes;
         item.kept = item.expected.doubted || (now && same_state(*now, item.expected.disk));
         remember(std::move(item));
         return true;

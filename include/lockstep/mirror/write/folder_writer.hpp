@@ -439,6 +439,11 @@ private:
         }
         // Only scan_records knows when a directory's listing time may safely be written to the journal.
         for (auto& action : actions) action.record.listed_ns = 0;
+        for (auto& action : actions)
+            if (action.expected &&
+                (action.what == sync::disk_action::kind::write || action.what == sync::disk_action::kind::remove_file))
+                action.parent_modes =
+                    folder::detail::modes_above(tracker_.local(), action.expected->where.parent, action.path);
         sync::disk_request request{context_.root, std::move(actions), nonce_++, volume_};
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
         if (const auto top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;

@@ -190,6 +190,7 @@ private:
             intent.built = step.staged.disk;
             intent.record = step.action.record;
             intent.expected = step.action.expected;
+            intent.parent_modes = step.action.parent_modes;
             records.push_back(encode_record(intent));
         }
         if (out_.fatal) return false;

@@ -98,6 +98,7 @@ public:
 
     /// Call after a command was applied. Returns what it means for this session.
     command_standing applied(const folder::command& command, folder::outcome_kind outcome) {
+        log_has_revivals_ = log_has_revivals_ || folder::detail::keeps_directory_modes(command);
         if (command.what == folder::operation::purge) return command_standing::foreign;
         const bool opens = command.what == folder::operation::open_session;
         if (command.session != id_) {
@@ -174,10 +175,16 @@ private:
         submit(std::move(command));
     }
 
+    /// Revivals need no raised configuration. Once the log has one, each member must read them anyway.
+    std::uint8_t usable_format() const {
+        if (log_has_revivals_ || member_.members().all_read_revivals(options_.log_format)) return revival_log_format;
+        return member_.members().log_format(options_.log_format);
+    }
+
     /// Proposes commands, re-encoding any that are too new for some member to read. The format is checked on each send,
     /// because a member may have restarted with an older release.
     void propose(std::vector<outbox::piece> pieces) {
-        const std::uint8_t newest = member_.members().log_format(options_.log_format);
+        const std::uint8_t newest = usable_format();
         for (auto& piece : pieces) {
             for (auto& command : piece)
                 if (version_of_command(command.view()) > newest) {
@@ -198,6 +205,7 @@ private:
     time_point begin_again_at_ = never;
     std::uint64_t last_sent_ = 0;        ///< a sequence number
     std::deque<folder::command> ahead_;  ///< commands that wait for an edit with a lower number
+    bool log_has_revivals_ = false;
     outbox outbox_;
     commit_timer timer_;
     lifetime alive_;

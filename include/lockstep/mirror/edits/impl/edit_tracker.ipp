@@ -398,6 +398,7 @@ LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, find
     folder::command command = describe(found, operation::write);
     command.entry = item.expected.id;
     command.where = item.expected.where;
+    if (item.parent_modes.size() == folder::detail::parents_in(item.path)) command.parent_modes = item.parent_modes;
     command.content_base = item.expected.content_version;
     command.placement_base = item.expected.placement_version;
     set_what_changed(command, item.expected);
@@ -463,6 +464,11 @@ LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t 
     command.session = session_;
     command.sequence = next_sequence_++;
     if (command.path.empty()) command.path = local_.path_of(command.where).value_or(command.where.name);
+    command.follows_revival =
+        command.what == operation::set_attributes && command.type == folder::entry_type::directory;
+    // A displaced file may have outlived its directory, and then brings the modes itself.
+    if (folder::detail::has_place(command.what) && local_.find(command.where.parent))
+        command.parent_modes = folder::detail::modes_above(local_, command.where.parent, command.path);
     // The record of a file whose version is gone cannot follow the cluster, so its placement may be outdated too.
     const folder::entry* const gone = gone_.find(command.entry);
     if (gone && gone->where == command.where && gone->content_version == command.content_base)

@@ -128,7 +128,7 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
 }
 
 inline std::uint8_t version_of(const intent_record& i) noexcept {
-    if (i.in_place) return 5;
+    if (i.in_place || !i.parent_modes.empty()) return 5;
     return std::max(version_of(i.record), i.expected ? version_of(*i.expected) : std::uint8_t{1});
 }
 inline void write(byte_buffer& to, const intent_record& i, std::uint8_t version) {
@@ -138,6 +138,9 @@ inline void write(byte_buffer& to, const intent_record& i, std::uint8_t version)
     write(to, i.built);
     write(to, i.record, version);
     if (i.expected) write(to, *i.expected, version);
+    if (version < 5) return;
+    append_le(to, static_cast<std::uint8_t>(i.parent_modes.size()));
+    for (const std::uint16_t mode : i.parent_modes) append_le(to, mode);
 }
 inline intent_record read_intent(byte_reader& from, std::uint8_t version) {
     intent_record i;
@@ -150,6 +153,8 @@ inline intent_record read_intent(byte_reader& from, std::uint8_t version) {
     i.built = read_status(from);
     i.record = read_record(from, version);
     if ((flags & 2) != 0) i.expected = read_record(from, version);
+    if (version >= 5) i.parent_modes.resize(from.number<std::uint8_t>());
+    for (std::uint16_t& mode : i.parent_modes) mode = from.number<std::uint16_t>();
     return i;
 }
 

@@ -25,6 +25,7 @@ void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
               : state == displaced_state::written ? probe::displaced_file_still_open
                                                   : probe::edit_between_exchange_and_look);
     displaced_item item{step.staged.name, action.path, *action.expected};
+    item.parent_modes = action.parent_modes;
     item.volume = batch.request.volume;
     item.volume_number = batch.request.volume_number;
     // For a file in staging, `doubted` means that it was moved there before a reboot, and so cannot be open. This file
