@@ -78,6 +78,7 @@ struct disk_batch {
     bool staging_touched = false;     ///< the staging directory needs an fsync too
     /// Set if one sync of this device, between building and the first step, replaces the fsyncs of single files.
     std::optional<std::uint64_t> synced_device{};
+    bool has_flushed_device = false;  ///< a file on `synced_device` was fsynced since
     /// The directory in which the last new small file has inherited no attributes.
     std::optional<std::string> plain_parent{};
 

@@ -31,6 +31,7 @@ bool sync_content(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
         step.fail(synced.error());
         return false;
     }
+    if (batch.synced_device == now->device) batch.has_flushed_device = true;
     return true;
 }
 
@@ -62,7 +63,9 @@ void confirm(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     if (!now) return step.fail(now.error());
     if (!same_inode(*now, action.record.disk)) return step.retry();
     // A file that may be stored once keeps its fsync. Only that is sure to report a write that failed before the batch.
-    if (batch.synced_device != now->device || now->size >= batch.request.root.thin_bytes_min) {
+    // So does the first file: after overwrites in place, XFS flushes the device's cache only for the fsync of a file.
+    const bool is_durable = batch.synced_device == now->device && batch.has_flushed_device;
+    if (!is_durable || now->size >= batch.request.root.thin_bytes_min) {
         if (!sync_content(batch, step, **parent, at.name, action.record.disk)) return;
         now = batch.fs.status_at(**parent, at.name);
     }
