@@ -139,6 +139,11 @@ public:
         return who_->alive && !disk_.inode_of(d.fd_)->pool->options.tells_case;
     }
 
+    mapped_writes mapped_writes_in(const directory& d) const {
+        const bool is_unstamped = who_->alive && !disk_.inode_of(d.fd_)->pool->options.stamps_mappings;
+        return is_unstamped ? mapped_writes::unstamped : mapped_writes::stamped;
+    }
+
     std::string sharing(const directory& d) const {
         return who_->alive && disk_.inode_of(d.fd_)->pool->options.shared ? "NFS" : "";
     }

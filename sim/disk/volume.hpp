@@ -25,6 +25,7 @@ struct disk_options {
     bool ignores_rename_flags = false;  ///< exchange and no_replace report success, and replace the target
     bool clones = true;                 ///< it has reflinks
     std::uint64_t many_files = 16;      ///< from this many on, files share one sync and one watch
+    bool stamps_mappings = true;        ///< a write through a mapping changes the timestamps; false for tmpfs
 };
 
 struct volume {

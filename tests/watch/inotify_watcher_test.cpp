@@ -77,6 +77,11 @@ hint inside(std::string path) { return {hint::kind::directory, std::move(path), 
 const hint everything{};
 using hints_t = std::vector<hint>;
 
+hint closed(hint h) {
+    h.closed_write = true;
+    return h;
+}
+
 }  // namespace
 
 TEST_CASE("each event of a file causes a hint for its path") {
@@ -89,6 +94,7 @@ TEST_CASE("each event of a file causes a hint for its path") {
         hint wanted = name("a/f");
         wanted.removed = kind == event_kind::moved_from || kind == event_kind::removed;
         wanted.moved_here = kind == event_kind::moved_to;
+        wanted.closed_write = kind == event_kind::closed_write;
         CHECK(w.delivered() == hints_t{wanted});
     }
     w.give(a, event_kind::modified, "f");
@@ -115,9 +121,9 @@ TEST_CASE("events of one path in a batch are merged into one hint") {
     const auto a = w.add("a", "a");
     for (const auto kind : {event_kind::created, event_kind::modified, event_kind::modified, event_kind::closed_write})
         w.give(a, kind, "f");
-    CHECK(w.delivered() == hints_t{name("a/f")});
+    CHECK(w.delivered() == hints_t{closed(name("a/f"))});
     for (const auto kind : {event_kind::closed_write, event_kind::modified}) w.give(a, kind, "f");
-    CHECK(w.delivered() == hints_t{name("a/f", true)});
+    CHECK(w.delivered() == hints_t{closed(name("a/f", true))});
 }
 
 TEST_CASE("the events of a burst are read together, and the first one after it at once") {
@@ -471,7 +477,7 @@ TEST_CASE("a path with a new file can be watched again") {
     w.give(before, event_kind::closed_write);
     CHECK(w.delivered().empty());
     w.give(w.kernel.last_watch(), event_kind::closed_write);
-    CHECK(w.delivered() == hints_t{by_file("f")});
+    CHECK(w.delivered() == hints_t{closed(by_file("f"))});
 }
 
 TEST_CASE("after lost events, watched files are scanned and added again") {

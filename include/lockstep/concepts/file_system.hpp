@@ -313,6 +313,22 @@ concept syncs_volumes = requires(F& fs, const typename F::directory& dir, std::s
     detail::may_bypass(&F::sync_volume, &F::sync_file);
 };
 
+/// Whether the first write through each memory mapping changes the timestamps of a file.
+enum class mapped_writes : std::uint8_t {
+    unknown,
+    stamped,
+    unstamped,  ///< the files are in memory: they are cheap to read, and no disk can damage them
+};
+
+namespace detail {
+/// Optional: a `file_system` may tell that for the volume of a directory.
+template <class F>
+mapped_writes mapped_writes_in(F& fs, const typename F::directory& dir) {
+    if constexpr (requires { fs.mapped_writes_in(dir); }) return fs.mapped_writes_in(dir);
+    else return mapped_writes::unknown;
+}
+}  // namespace detail
+
 /// A file that a program has open, by the numbers of its file_status.
 struct open_inode {
     static constexpr std::uint64_t any_device = ~std::uint64_t{0};  ///< the device is not known

@@ -27,6 +27,7 @@ struct hint {
     bool by_file = false;         ///< the hint comes from a file watch, which has now ended: see add_file()
     bool moved_here = false;      ///< kind `name` only: a program renamed something to this path. false if not known
     bool changed_again = false;   ///< with `moved_here`: the hint also stands for a later change of the path
+    bool closed_write = false;    ///< a program closed the file, and could write to it until then; false if not known
     friend bool operator==(const hint&, const hint&) = default;
 };
 

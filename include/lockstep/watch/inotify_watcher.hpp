@@ -242,6 +242,7 @@ private:
             hints[at->second].removed |= h.removed;
             hints[at->second].by_file |= h.by_file;
             hints[at->second].moved_here |= h.moved_here;
+            hints[at->second].closed_write |= h.closed_write;
         };
         for (const auto& event : events) {
             ++counters_.events;
@@ -273,16 +274,16 @@ private:
     }
 
     /// The hint for a file whose own watch has ended, normally by reporting its single event.
-    static hint from_file_watch(const std::string& path, bool open_for_write = false) {
-        hint h{hint::kind::name, path, open_for_write};
+    static hint from_file_watch(const std::string& path, event_kind last = event_kind::ignored) {
+        hint h{hint::kind::name, path, last == event_kind::modified};
+        h.closed_write = last == event_kind::closed_write;
         h.by_file = true;
         return h;
     }
 
     template <class AddHint>
     void translate(const kernel_event& event, AddHint& add_hint) {
-        for (const auto& file : files_.take(event.watch))
-            add_hint(from_file_watch(file, event.kind == event_kind::modified));
+        for (const auto& file : files_.take(event.watch)) add_hint(from_file_watch(file, event.kind));
         auto path = paths_.find(event.watch);
         if (path == paths_.end()) return;
         if (auto others = other_paths_.find(event.watch); others != other_paths_.end())
@@ -305,6 +306,7 @@ private:
         const bool removed = event.kind == event_kind::removed || event.kind == event_kind::moved_from;
         hint h{hint::kind::name, name, event.kind == event_kind::modified, removed};
         h.moved_here = event.kind == event_kind::moved_to;
+        h.closed_write = event.kind == event_kind::closed_write;
         return h;
     }
 

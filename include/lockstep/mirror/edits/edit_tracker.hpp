@@ -191,6 +191,15 @@ public:
         if (known && !known->suspect && !drifted_.contains(file)) rerecorded_.push_back(file);
         suspect(file, generation);
     }
+    /// Call if a program may have written to a file without changing its timestamps. The next scan reads the file, and
+    /// a difference is an edit. Returns false if that was so already.
+    bool may_be_written(entry_id file) {
+        known_record record = local_.find(file);
+        if (!record || record->type != folder::entry_type::file || !record->stamps_trusted) return false;
+        record->stamps_trusted = false;
+        local_.put(*record);
+        return true;
+    }
     /// Call for a damaged file that needs no repair.
     void end_suspicion(entry_id file) { set_suspect(file, false); }
 

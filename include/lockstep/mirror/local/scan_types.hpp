@@ -208,9 +208,10 @@ struct scan_result {
     std::vector<scan_target> unreachable;
     /// Volumes seen in this scan that seem to store timestamps in whole seconds only.
     std::set<std::string> coarse_volumes;
-    std::optional<rule_file> rules;              ///< set if the scan has looked at `.lockstepignore`
-    bool was_blind = false;                      ///< see ignore_view::is_blind
-    std::map<std::string, std::string> renamed;  ///< for renamed_paths::withheld
+    std::map<std::string, mapped_writes> volumes;  ///< those whose top directory was listed
+    std::optional<rule_file> rules;                ///< set if the scan has looked at `.lockstepignore`
+    bool was_blind = false;                        ///< see ignore_view::is_blind
+    std::map<std::string, std::string> renamed;    ///< for renamed_paths::withheld
     /// Whether a directory holds ignored names, by path. Only for directories that the committed tree lacks.
     std::map<std::string, bool> holds_ignored;
     std::vector<std::string> moved_to_ignored;  ///< old paths of directories that were renamed to an ignored name

@@ -21,6 +21,7 @@
 #include <lockstep/mirror/scan/scan_records.hpp>
 #include <lockstep/mirror/scan/stale_listings.hpp>
 #include <lockstep/mirror/scan/unseen_changes.hpp>
+#include <lockstep/mirror/scan/unstamped_writes.hpp>
 #include <lockstep/mirror/scan/waiting_links.hpp>
 
 #include <algorithm>
@@ -60,6 +61,7 @@ public:
                 list_later(h.what == hint::kind::directory ? h.path : sync::split_path(h.path).parent);
             if (h.what == hint::kind::everything) {
                 ++rescans_;
+                if (!context_.watcher.counters().polling) unstamped_.closes_missed(context_.generation);
                 request_scan(sync::whole_directory());
             } else if (h.what == hint::kind::directory) {
                 if (!h.path.empty()) request_scan({.path = h.path});
@@ -67,6 +69,7 @@ public:
             } else {
                 sync::scan_target target{
                     .path = h.path, .removal_seen = h.removed, .moved_here = h.moved_here, .by_other_name = h.by_file};
+                if (h.closed_write) unstamped_.closed(h.path, context_.generation);
                 if (h.open_for_write) target.written = sync::open_file::between_writes;
                 if (h.open_for_write)
                     context_.scan_after(options_.open_file_interval, std::move(target), context_.generation);
@@ -110,6 +113,7 @@ public:
         // Always check the root. If it was unmounted without an event, the barrier would otherwise see no changes and
         // pass.
         request_scan({});
+        if (context_.watcher.counters().polling) unstamped_.closes_missed(context_.generation);
         for (auto& target : barrier_scans_.targets()) request_scan(std::move(target));
         for (const auto& [entry, held] : tracker_.held()) request_scan({.path = held.path});
     }
@@ -146,6 +150,7 @@ public:
 
     /// Queues the scheduled scans whose time has come, and those that a barrier waits for.
     void prepare() {
+        unstamped_.turn([this](const std::string& path) { return large_.is_read(path); });
         queue_.schedule_full_scan(context_.now(), sync::full_scan_pause(options_.rescan_interval, committed_.size()));
         for (auto& scan : ignore_.turn(context_.now(), context_.flushes.oldest().value_or(context_.generation)))
             queue_.add(std::move(scan.first), scan.second);
@@ -344,6 +349,7 @@ private:
         if (context_.now() >= open_more_at_) open_max_ = std::min(open_max_ + 1, sync::open_directories_max);
         context_.reports.root_read();
         take_ignored(result, generation);
+        unstamped_.listed(result.volumes, generation);
         moves_.scanned(result, targets, context_.now());
         moves_.mark_incomplete(result.findings, tracker_.local(),
                                [this](const std::string& path) { return has_changes_in(path); });
@@ -519,7 +525,10 @@ private:
     void tell_tracker(sync::finding found, std::uint64_t generation) {
         const sync::known_record known = tracker_.local().find(found.entry);
         found.was_damaged = known && context_.node.thin && context_.node.thin->is_damaged(*known);
-        if (known && sync::is_damage(found, *known)) {
+        if (known && sync::is_damage(found, *known) && unstamped_.explains(found)) {
+            found.was_damaged = false;
+            tracker_.may_be_written(known->id);
+        } else if (known && sync::is_damage(found, *known)) {
             // An edit wins against a removal. Damage must not.
             if (known->stamps_trusted && known->suspect && !committed_.find(known->id))
                 return tracker_.end_suspicion(known->id);
@@ -563,6 +572,7 @@ private:
 
     scan_records<Context> records_{context_};
     sync::stale_listings listings_;
+    sync::detail::unstamped_writes unstamped_{tracker_, queue_};
     sync::open_file_pace open_files_{options_.open_file_rate};
     sync::save_pace saves_{{options_.open_file_interval, options_.open_file_rate, options_.settle}};
     barrier_scans barrier_scans_;

@@ -165,6 +165,8 @@ private:
         const std::shared_ptr<directory>& here = *opened;
         const auto before = fs_.status(*here);
         if (before && target.path.empty()) check_time_grain(target.path, *before);
+        if (volume_of(request_.local, target.path) == target.path)
+            out_.volumes[target.path] = lockstep::detail::mapped_writes_in(fs_, *here);
         auto items = handles_.checked(fs_.list(*here));
         if (!items) return note_directory(target.path);
         ignored_.listed();

@@ -22,6 +22,8 @@ inline constexpr std::uint64_t attribute_mount_root = 0x2000;
 inline std::int64_t nanoseconds(const statx_timestamp& at) noexcept { return nanoseconds(at.tv_sec, at.tv_nsec); }
 
 inline constexpr std::uint32_t btrfs_type = 0x9123683e;  ///< `f_type` of statfs()
+inline constexpr std::uint32_t ext4_type = 0xef53;
+inline constexpr std::uint32_t xfs_type = 0x58465342;
 
 /// The kernel does not report btrfs subvolumes as mount points, but files cannot be renamed into them.
 inline bool is_btrfs_subvolume(int dir, const struct statx& found) noexcept {

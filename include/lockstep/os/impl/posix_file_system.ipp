@@ -114,6 +114,21 @@ LOCKSTEP_DECL std::string posix_file_system::sharing(const directory& dir) const
     return std::string(detail::sharing_of(dir.native_handle()));
 }
 
+LOCKSTEP_DECL mapped_writes posix_file_system::mapped_writes_in(const directory& dir) const {
+    constexpr std::uint32_t tmpfs_type = 0x01021994;
+    constexpr std::uint32_t ramfs_type = 0x858458f6;
+    struct statfs found {};
+    if (::fstatfs(dir.native_handle(), &found) != 0) return mapped_writes::unknown;
+    switch (static_cast<std::uint32_t>(found.f_type)) {
+        case detail::ext4_type:
+        case detail::xfs_type:
+        case detail::btrfs_type: return mapped_writes::stamped;
+        case tmpfs_type:
+        case ramfs_type: return mapped_writes::unstamped;
+        default: return mapped_writes::unknown;
+    }
+}
+
 LOCKSTEP_DECL bool posix_file_system::is_own_name(const directory& dir, std::string_view name) const {
     // FUSE and NFS rename a removed file to .fuse_hidden<hex> or .nfs<hex> while a program has it open.
     const auto is_numbered = [&](std::string_view stem, std::size_t digits) {

@@ -20,8 +20,6 @@ namespace detail {
 /// Whether syncfs() reaches the device and reports each error. Linux before 5.17 drops errors, and FUSE and network
 /// file systems need not pass the call on.
 inline bool is_syncfs_reliable(int fd) {
-    constexpr std::uint32_t ext4_type = 0xef53;
-    constexpr std::uint32_t xfs_type = 0x58465342;
     static const bool reports_errors = [] {
         std::pair<int, int> version;
         char dot = 0;

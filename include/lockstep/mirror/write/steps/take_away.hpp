@@ -31,6 +31,8 @@ void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     // For a file in staging, `doubted` means that it was moved there before a reboot, and so cannot be open. This file
     // was moved just now.
     item.expected.doubted = false;
+    // The writer may have a mapping, and no event reports a close in staging.
+    if (state == displaced_state::written) item.expected.stamps_trusted = false;
     if (keeps) item = keep_unchanged(batch.fs, *batch.staging, std::move(item));
     step.outcome.displaced = std::move(item);
 }
