@@ -177,11 +177,9 @@ result<> set_modified(std::int64_t ns, Set set, Status status) {
     auto times = modified_at(ns);
     if (set(times.data()) != 0) return file_error(errno);
     // File systems that use libfuse 2 ignore a modification time that comes without an access time.
-    constexpr std::uint64_t coarsest_step = 2'000'000'000;  // FAT stores times in steps of 2 seconds
+    // That looks like rounding, so a file system with coarse times gets the second call too.
     struct stat found {};
-    if (status(found) != 0) return {};
-    const std::int64_t now = nanoseconds(times_of(found).modified);
-    if (now <= ns && static_cast<std::uint64_t>(ns) - static_cast<std::uint64_t>(now) < coarsest_step) return {};
+    if (status(found) != 0 || nanoseconds(times_of(found).modified) == ns) return {};
     times[0] = times_of(found).accessed;
     return done(set(times.data()));
 }
