@@ -301,7 +301,7 @@ private:
 
     /// An ended request never returns. So one that is still first was renewed by each decided renewal.
     void hold(call& c) {
-        if (!is_first(c)) return end(c, {event::lost, 0, errc::lock_lost, "it has expired"});
+        if (!is_first(c)) return end(c, {event::lost, 0, errc::lock_lost, "it has expired, or was unlocked by force"});
         if (!c.client_awaits || !is_renewed(c)) return;
         sometimes(probe::lock_renewed_by_note, !is_decided(c.sequence));
         c.client_awaits = false;
