@@ -38,6 +38,10 @@ public:
     bool contains(const sync::local_record& good) const {
         return contains(good.id) && files_.at(good.id).hash == good.hash;
     }
+    /// What a person must do about a file that gives I/O errors. Empty for any other file.
+    std::string remedy(entry_id id) const {
+        return contains(id) && files_.at(id).why == errc::io_error ? explain(files_.at(id).why) : std::string();
+    }
     /// Since the start.
     std::uint64_t found() const noexcept { return found_; }
     named_paths unrepaired() const {
@@ -79,18 +83,20 @@ private:
     };
 
     static std::string explain(error_code why) {
-        return why == errc::corrupt ? "its bytes differ, although its timestamps do not" : why.message();
+        if (why == errc::corrupt) return "its bytes differ, although its timestamps do not";
+        return why.message() + ". Write the output of `lockstep cat` to a new file, and rename that over this one";
     }
     std::string path_of(entry_id id) const {
         const auto committed = context_.node.committed().path_of(id);
         return committed ? *committed : context_.mirror.local().last_path_of(id).value_or("a file");
     }
 
-    /// Whether the cluster has given up that version, or this disk has it in a new file.
+    /// Whether the cluster has removed the file, or this disk has a newer version or a new file.
     bool is_replaced(entry_id id, const damage& file) const {
         const folder::entry* const wanted = context_.node.committed().find(id);
-        if (!wanted || wanted->hash != file.hash) return true;
         const sync::known_record here = context_.mirror.local().find(id);
+        // An unreadable file blocks the newer version too.
+        if (!wanted || wanted->hash != file.hash) return !wanted || !here || here->hash != file.hash;
         return here && here->hash == file.hash && file.disk && !sync::same_inode(here->disk, *file.disk);
     }
 

@@ -152,6 +152,7 @@ private:
     /// Why the file will not pass by itself. Empty if no reason is known.
     std::string obstacle_for(const path_standing& standing) const {
         using enum path_state;
+        if (std::string remedy = damaged_.remedy(file_.id); !remedy.empty()) return remedy;
         if (standing.state != in_sync && standing.state != sending && standing.state != arriving)
             return standing.reason;
         if (standing.state == in_sync && file_.why && file_.why != errc::corrupt) return file_.why.message();
