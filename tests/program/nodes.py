@@ -71,11 +71,12 @@ class Node:
         self.directory.mkdir(parents=True)
         self.log = self.directory.with_name("log")
         self.options = list(options)
+        self.launcher: list[str] = []
         self.process: NodeProcess | None = None
 
     def start(self) -> None:
-        state = self.directory.with_name("state")
-        command = [os.environ["LOCKSTEP"], "run", str(self.directory), "--state", str(state), *self.options]
+        state = [] if "--state" in self.options else ["--state", str(self.directory.with_name("state"))]
+        command = [*self.launcher, os.environ["LOCKSTEP"], "run", str(self.directory), *state, *self.options]
         self.process = NodeProcess(command, self.log)
         self.process.wait_until_serving()
 

@@ -24,6 +24,8 @@ constexpr version_number version_0_1{0, 1};
 constexpr version_number version_0_2{0, 2};
 /// Adds roles and budgets for spares.
 constexpr version_number version_0_3{0, 3};
+/// Adds the modes of directories that return.
+constexpr version_number version_0_5{0, 5};
 
 /// The directory of one release. contents.sh checks that it holds nothing that the tests leave out.
 struct release {

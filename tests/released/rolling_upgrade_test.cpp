@@ -75,3 +75,34 @@ TEST_CASE("a barrier names a stopped node and waits for it, although the leader 
         else CHECK(on_release.code == 0);
     }
 }
+
+TEST_CASE("a directory returns alike on all nodes during an upgrade, and with its mode afterwards") {
+    for (const release& from : releases()) {
+        INFO(from.directory.string());
+        stored_cluster c(from);
+        const auto revive = [&c](const std::string& name) {
+            fs::create_directory(c.dir[2] / name);
+            fs::permissions(c.dir[2] / name, fs::perms(0700));
+            c.write(2, name + "/note", "first");
+            c.settle();
+            CHECK(c.node[2]->end(SIGTERM).code == 0);
+            fs::remove_all(c.dir[1] / name);
+            REQUIRE(c.barrier(1).code == 0);
+            c.write(2, name + "/note", "second");
+            c.start(2);
+            c.settle();
+            const fs::perms mode = fs::status(c.dir[3] / name).permissions();
+            for (std::size_t id : {1u, 2u}) CHECK(fs::status(c.dir[id] / name).permissions() == mode);
+            return mode;
+        };
+        c.program[3] = from.program();
+        c.start_first();
+        c.settle();
+        CHECK(revive("during") == fs::perms(from.version() < version_0_5 ? 0755 : 0700));
+        CHECK(c.node[3]->end(SIGTERM).code == 0);
+        c.program[3] = LOCKSTEP_PROGRAM;
+        c.start(3);
+        c.settle();
+        CHECK(revive("after") == fs::perms(0700));
+    }
+}

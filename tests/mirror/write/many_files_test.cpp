@@ -59,7 +59,7 @@ TEST_CASE("many files are durable after one sync of their volume") {
     SECTION("received") { REQUIRE_FALSE(w.receive().fatal); }
     SECTION("saved here") { REQUIRE_FALSE(w.save_and_confirm().fatal); }
     CHECK(w.calls[sim::fs_call::sync_volume] == 1);
-    CHECK(w.calls[sim::fs_call::sync_file] <= 1);  // the journal
+    CHECK(w.calls[sim::fs_call::sync_file] <= 1);  // the journal, or the first confirmed file
     w.check_files_survive_power_failure();
 }
 
