@@ -47,6 +47,7 @@ void for_each_feature(const tunables& t, F f) {
     f("coarse-stamps", t.coarse_disks);
     f("no-exchange", t.disks_without_exchange);
     f("shared-disks", t.shared_disks);
+    f("unstamped-disks", t.unstamped_disks);
     f("unsafe-renames", t.unsafe_disks);
     f("case-ignored", t.disks_without_case);
     f("state-apart", on(t.state_apart));

@@ -88,7 +88,9 @@ struct tunables {
     duration commit_within{};  ///< the limit of checkers/timely_edits.hpp; 0: none
     /// For folders, machines and groups: the node that all prefer as their leader; 0: none.
     std::uint64_t preferred_leader = 0;
-    std::uint64_t rival_leader = 0;  ///< unless it is 0, the preferred node itself prefers this one
+    std::uint64_t rival_leader = 0;     ///< unless it is 0, the preferred node itself prefers this one
+    std::uint64_t unstamped_disks = 0;  ///< on the first N machines, a write through a mapping changes no timestamp
+    std::uint64_t upgraded_from = first_log_format;  ///< the log format of an open cluster before its upgrade
     host_tunables hosts;
 };
 
@@ -180,6 +182,9 @@ void for_each_tunable(T& t, F f) {
     number("queue-bytes", t.transport.queue_bytes_max, 2 << 20, 96 << 20);
     number("bulk-queue-bytes", t.transport.bulk_queue_bytes_max, 64 << 10, 8 << 20);
     number("queue-frames", t.transport.queue_frames_max, 16, 8192);
+
+    number("unstamped-disks", t.unstamped_disks, 0, 9);
+    number("upgraded-from", t.upgraded_from, first_log_format, newest_log_format);
     number("write-bytes", t.transport.write_bytes, 1, 1 << 20);
     number("strangers-max", t.transport.strangers_max, 8, 64);
 
@@ -359,6 +364,7 @@ inline disk_options first_disk(const tunables& t, node_id node) {
     disk.clones = node.value > t.disks_without_clones;
     disk.many_files = t.many_files;
     disk.shared = node.value <= t.shared_disks;
+    disk.stamps_mappings = node.value > t.unstamped_disks;
     disk.tells_case = node.value > t.disks_without_case;
     if (node.value > t.coarse_disks) return disk;
     disk.stamp_grain_ns = t.stamp_grain.count();

@@ -84,6 +84,27 @@ public:
         add_faults({part::transfers, part::spares});
     }
 
+    /// Users write through mappings, as on tmpfs. Others replace, move and remove the same files.
+    void mapped_files() {
+        using enum edit_verb;
+        begin_quiet_folder(3);
+        s_.tuned.unstamped_disks = random_.between(2, 3);
+        s_.tuned.node.inline_max = 1000;
+        s_.tuned.barrier_pause_max = 3s;
+        const auto any_name = [this] { return "mapped" + std::to_string(random_.below(3)); };
+        for (duration at = 1s; at < s_.faulty; at += draw(random_, 1ms, 500ms)) {
+            edit_order order{one_of(random_, std::array{map, map, map, map, save, save, move, remove}), any_name(), {}};
+            if (order.verb == save) order.number = random_.between(100, 2000);
+            if (order.verb == move) order.to = any_name();
+            if (order.verb == map && random_.one_in(3)) order.held = draw(random_, 1ms, 1s);
+            add_edit(at, any_node(), std::move(order));
+        }
+        for (const fault_kind kind : {fault_kind::crash, fault_kind::cut}) {
+            const duration at = draw(random_, 2s, s_.faulty);
+            add_fault(s_, at, kind, any_node(), 2s);
+        }
+    }
+
     /// A witness, readers, locks and thin files meet.
     void shapes() {
         begin_folder(random_.between(3, 5));
@@ -143,6 +164,7 @@ public:
         if (random_.one_in(3)) {
             s_.tuned.commit_within = 6s;
             s_.tuned.upgraded_max = 30s;
+            if (!s_.keys && random_.one_in(2)) s_.tuned.upgraded_from = shapes_log_format;
             return;
         }
         const fault_kind kind = one_of(random_, std::array{crash, cut, pause, stall_disk, full, full, full});
@@ -304,6 +326,7 @@ constexpr theme themes[] = {
 auto theme_of(std::uint64_t seed) {
     // A further weight would give most seeds another theme, and the kill matrix counts seeds.
     if (seed % 12 == 2) return &themed_run::groups;
+    if (seed % 60 == 29) return &themed_run::mapped_files;
     std::uint64_t ticket =
         world(seed).fork("theme").below(ranges::accumulate(themes, std::uint64_t{0}, {}, &theme::weight));
     const theme* chosen = themes;

@@ -101,7 +101,8 @@ public:
     LOCKSTEP_DECL result<> set_mtime(fd f, std::int64_t ns, bool touch = false);
     LOCKSTEP_DECL result<> set_mtime_at(fd dir, std::string_view name, std::int64_t ns);
     LOCKSTEP_DECL result<std::size_t> read_at(fd f, std::uint64_t at, std::span<std::byte> out) const;
-    LOCKSTEP_DECL result<> write_at(fd f, std::uint64_t at, byte_view in);
+    /// A write through a mapping causes no event, and only some file systems stamp it.
+    LOCKSTEP_DECL result<> write_at(fd f, std::uint64_t at, byte_view in, bool is_mapped = false);
     LOCKSTEP_DECL result<> resize(fd f, std::uint64_t size);
     LOCKSTEP_DECL result<> sync(fd f, bool attributes);
     /// Marks `f` as being synced, so that a power failure interrupts that sync. 0 clears the mark.

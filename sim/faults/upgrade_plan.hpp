@@ -15,7 +15,7 @@ namespace lockstep::sim {
 class upgrade_plan {
 public:
     upgrade_plan(world& w, const scenario& what)
-        : world_(w), older_(what.keys ? members_log_format : first_log_format) {
+        : world_(w), older_(what.keys ? members_log_format : static_cast<std::uint8_t>(what.tuned.upgraded_from)) {
         const duration last = std::min(what.tuned.upgraded_max, what.faulty);
         for (node_id id(1); id.value <= what.nodes && last != duration::zero(); ++id) {
             if (role_of(what.tuned, id) != newcomer_role::member) break;  // no older program joins after a role

@@ -131,6 +131,8 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "state-disk",
                                           "many-files",
                                           "commit-within",
+                                          "unstamped-disks",
+                                          "upgraded-from",
                                           "round-trip"};
     return name.starts_with("host-") || std::ranges::find(apart, name) != std::end(apart);
 }

@@ -29,6 +29,7 @@ enum class edit_verb : std::uint8_t {
     copy,   ///< write the file's bytes to `to`, in place
     read,   ///< keep the file open for reading
     decay,  ///< the disk changes a bit, without an event or a timestamp
+    map,    ///< overwrite the first bytes through a memory mapping
 };
 
 struct edit_order {
@@ -71,6 +72,7 @@ inline constexpr edit_grammar edit_grammars[] = {
     {.name = "copy", .to = true, .may_sync = true},
     {.name = "read", .opens = true},
     {.name = "decay"},
+    {.name = "map", .opens = true},
 };
 inline constexpr std::uint64_t ordered_bytes_max = 1'000'000;
 

@@ -89,6 +89,7 @@ public:
     /// Overwrites a file several times in quick succession, so that neither size nor timestamps reveal the changes.
     LOCKSTEP_DECL void rewrite(const std::string& path);
     LOCKSTEP_DECL void patch(const std::string& path);
+    LOCKSTEP_DECL void write_mapped(const std::string& path);
     LOCKSTEP_DECL void queue_same_size(const std::string& path, std::string line, bool keeps_mtime);
     LOCKSTEP_DECL void remove(const std::string& path);
     LOCKSTEP_DECL void remove_tree(const std::string& path);

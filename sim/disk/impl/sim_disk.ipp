@@ -129,7 +129,7 @@ LOCKSTEP_DECL result<> sim_disk::make_room(const descriptor& d, std::uint64_t si
     return make_error_code(errc::no_space);
 }
 
-LOCKSTEP_DECL result<> sim_disk::write_at(fd f, std::uint64_t at, byte_view in) {
+LOCKSTEP_DECL result<> sim_disk::write_at(fd f, std::uint64_t at, byte_view in, bool is_mapped) {
     const auto found = descriptors_.find(f);
     if (found == descriptors_.end()) return make_error_code(errc::invalid_argument);
     descriptor& d = found->second;
@@ -139,9 +139,9 @@ LOCKSTEP_DECL result<> sim_disk::write_at(fd f, std::uint64_t at, byte_view in) 
     LOCKSTEP_TRY(make_room(d, end));
     foretell(*d.inode, at < d.inode->content.size() ? alteration::overwrite : alteration::append);
     d.inode->write(at, in);
-    d.inode->mtime_ns = d.inode->ctime_ns = clock_ns(f);
+    if (!is_mapped || d.inode->pool->options.stamps_mappings) d.inode->mtime_ns = d.inode->ctime_ns = clock_ns(f);
     tell_changed(*d.inode, inode_change::content);
-    tell_of(d, event_kind::modified);
+    if (!is_mapped) tell_of(d, event_kind::modified);
     return {};
 }
 

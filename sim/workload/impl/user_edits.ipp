@@ -69,6 +69,20 @@ LOCKSTEP_DECL void sim_user::patch(const std::string& path) {
     queue_same_size(path, signature() + "\n", true);
 }
 
+LOCKSTEP_DECL void sim_user::write_mapped(const std::string& path) {
+    tell("write to a mapping of " + path);
+    queue_open(path, open_mode::read_write, false);
+    queue([line = signature() + "\n", this] {
+        const inode_ptr inode = disk_.inode_of(file_);
+        if (inode->content.size() < line.size()) return false;
+        give_up(*inode, inode->content);
+        const bool written = !disk_.write_at(file_, 0, as_bytes(line), /*is_mapped=*/true).has_error();
+        history_.stood(inode->content);
+        return written;
+    });
+    queue_close(path, false);
+}
+
 /// Overwrites the file with copies of `line` in one step. Keeps its size, unless it is shorter than `line`.
 LOCKSTEP_DECL void sim_user::queue_same_size(const std::string& path, std::string line, bool keeps_mtime) {
     queue([=, this] {
