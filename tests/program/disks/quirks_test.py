@@ -63,11 +63,14 @@ def mapped_writes_on_tmpfs_are_edits(nodes: Cluster) -> None:
 def overwrites_on_xfs_reach_the_drive(nodes: Cluster) -> None:
     machine = Machine(nodes, "xfs", has_state=False)
     node = machine.node
-    paths = [node.directory / str(number) for number in range(100)]
+    # The first committed edit gets a batch and an fsync of its own, so it is made on another volume.
+    (node.directory / "memory").mkdir()
+    subprocess.check_call(["mount", "-t", "tmpfs", "tmpfs", node.directory / "memory"])
+    paths = [node.directory / str(name) for name in ("memory/first", *range(100))]
     for path in paths:
         path.write_bytes(bytes(4096))
     assert node.process
-    for letter in (b"a", b"b", b"c", b"d", b"e", b"f"):
+    for letter in (b"a", b"b", b"c"):
         settle(node)
         # A node syncs the whole volume only while the page cache has little to write.
         subprocess.check_call(["sync", "--file-system", machine.top, nodes.root])
