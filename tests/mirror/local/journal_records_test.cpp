@@ -307,3 +307,10 @@ TEST_CASE("after a crash at any call, a compacted journal replays to the last sy
         }
     }
 }
+
+TEST_CASE("an intent keeps the modes of the directories above its file") {
+    sync::intent_record announced = intent("t-1-0", 1);
+    announced.parent_modes = {0700};
+    const auto decoded = sync::decode_record(sync::encode_record(announced)).value();
+    CHECK(std::get<sync::intent_record>(decoded).parent_modes == announced.parent_modes);
+}

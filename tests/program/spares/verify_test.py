@@ -79,7 +79,9 @@ def files_of_all_sizes_are_repaired(nodes: Cluster) -> None:
     one, two = thin_pair(nodes)
     files = add_files(two, empty=0, note=100, spared=200_000, thin=5 * MIB, intact=2 * MIB)
     drop_spares(one)
-    decay(one, "note", "spared", "thin", stays_cached=True)
+    decay(one, "note", "thin", stays_cached=True)
+    decay(one, "spared")
+    open(one.directory / "spared", "r+b").close()  # on ext4, a close alone is no sign of a write
     assert one.ask("verify", "intact") == "1 file (2.0 MiB): 1 intact\n"
     told = one.ask("verify")
     assert "repaired thin\n" in told and "2 intact, 3 repaired" in told, told
