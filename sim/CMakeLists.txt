@@ -32,13 +32,20 @@ add_library(lockstep_sim_compiled STATIC ${CMAKE_CURRENT_BINARY_DIR}/sim.cpp ${j
 target_link_libraries(lockstep_sim_compiled
     PUBLIC lockstep_portable lockstep_sim PRIVATE lockstep_warnings lockstep_quick_build)
 
+# The stories and their model, which do not depend on the node.
+file(GLOB turn_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/turns/*.cpp)
+add_library(lockstep_sim_turns STATIC ${turn_sources})
+target_link_libraries(lockstep_sim_turns
+    PUBLIC lockstep_sim_compiled PRIVATE range-v3::range-v3 lockstep_warnings lockstep_quick_build)
+set_target_properties(lockstep_sim_turns PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+
 # The three kinds of simulated node. They share their member, log and transport. Hosts of groups share little with them.
 set(node_sources simulation.cpp replicated/consensus.cpp user_machine/word_lists.cpp user_machine/order_book.cpp
     groups/group_run.cpp checkers/provenance.cpp)
 set_source_files_properties(groups/group_run.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 list(TRANSFORM node_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 add_library(lockstep_sim_nodes STATIC ${node_sources} ${CMAKE_CURRENT_BINARY_DIR}/machine_runs.cpp)
-target_link_libraries(lockstep_sim_nodes PUBLIC lockstep_sim_compiled PRIVATE lockstep_warnings lockstep_quick_build)
+target_link_libraries(lockstep_sim_nodes PUBLIC lockstep_sim_turns PRIVATE lockstep_warnings lockstep_quick_build)
 set_target_properties(lockstep_sim_compiled lockstep_sim_nodes PROPERTIES ${lockstep_joined})
 
 set(main_source ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
@@ -47,7 +54,7 @@ set(operator_new_source ${CMAKE_CURRENT_SOURCE_DIR}/commands/operator_new.cpp)
 # Only the program has the playground's server. It merely waits and copies, so it is compiled in the quickest way.
 set(play_source ${CMAKE_CURRENT_SOURCE_DIR}/commands/play.cpp)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
-list(REMOVE_ITEM sources ${main_source} ${operator_new_source} ${play_source} ${jobs_source} ${node_sources})
+list(REMOVE_ITEM sources ${main_source} ${operator_new_source} ${play_source} ${jobs_source} ${node_sources} ${turn_sources})
 # Each report names the commit that the simulator was built from.
 set(version_source ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 add_custom_target(lockstep_sim_version BYPRODUCTS ${version_source} VERBATIM

@@ -93,6 +93,7 @@ namespace lockstep::sim {
     X(timely_edits)                                                                                                    \
     X(trees_equal)                                                                                                     \
     X(true_reports)                                                                                                    \
+    X(turns)                                                                                                           \
     X(users_modes)                                                                                                     \
     X(visible_files)                                                                                                   \
     X(vote_durability)                                                                                                 \

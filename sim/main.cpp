@@ -20,7 +20,7 @@ constexpr command all[] = {
     {"run", &commands::run},   {"consensus", &commands::run_consensus},   {"check-history", &commands::check_history},
     {"view", &commands::view}, {"explore", &commands::explore},           {"machine", &commands::run_machine},
     {"demo", &commands::demo}, {"rendezvous", &commands::run_rendezvous}, {"all", &commands::run_all},
-    {"play", &commands::play}, {"groups", &commands::run_groups},
+    {"play", &commands::play}, {"groups", &commands::run_groups},         {"stories", &commands::stories},
 };
 
 constexpr const char* overview = R"(Examples:

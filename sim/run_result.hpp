@@ -75,6 +75,9 @@ struct run_result {
     std::uint64_t logs_open = 0;       ///< log writers' files that stayed open to the end
     std::uint64_t log_states = 0;      ///< states of log writers' files observed on disks
 
+    // Turns workload.
+    std::uint64_t armed_calls = 0;  ///< the calls, or syncs, that waiting crashes have counted
+
     // Consensus workload.
     std::uint64_t operations = 0;  ///< operations requested by clients
     std::uint64_t unanswered = 0;  ///< operations that timed out with an unknown outcome

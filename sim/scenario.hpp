@@ -6,6 +6,7 @@
 #include <sim/expectation.hpp>
 #include <sim/faults/draw_faults.hpp>
 #include <sim/tunables.hpp>
+#include <sim/turns/story_step.hpp>
 
 #include <optional>
 #include <set>
@@ -20,6 +21,7 @@ enum class workload_kind : std::uint8_t {
     machine,     ///< clients use a `cluster` of a plain struct, with snapshots, sessions and changes of members
     rendezvous,  ///< machines with one list of names and one secret form a cluster, and lose their volumes
     groups,      ///< each machine is a host of several groups, which share its log and its connections
+    turns,       ///< users take turns in a replicated directory, which must equal a model
 };
 
 struct scenario {
@@ -44,6 +46,7 @@ struct scenario {
     std::uint64_t more_seeds = 0;
     /// If not 0, no cluster runs: the user's machine gets up to this many commands (user_machine/lone_run.hpp).
     std::uint64_t alone = 0;
+    std::vector<story_step> story;  ///< only for the workload `turns`
 };
 
 inline constexpr std::uint64_t scenario_seeds_max = 1'000'000;
@@ -80,7 +83,8 @@ inline std::vector<node_id> spares_of(const scenario& s) {
 }
 
 inline bool can_prefer_leader(const scenario& s) {
-    return s.workload != workload_kind::consensus && s.workload != workload_kind::rendezvous;
+    return s.workload != workload_kind::consensus && s.workload != workload_kind::rendezvous &&
+           s.workload != workload_kind::turns;
 }
 
 /// A pure function of its arguments.
@@ -91,6 +95,7 @@ LOCKSTEP_DECL std::string to_text(const scenario& s);
 /// Formats one line of a scenario.
 LOCKSTEP_DECL std::string line_of(const fault& f);
 LOCKSTEP_DECL std::string line_of(const planned_edit& e);
+LOCKSTEP_DECL std::string line_of(const story_step& step);
 
 struct parsed_scenario {
     scenario what;

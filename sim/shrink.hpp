@@ -25,6 +25,7 @@ public:
             fewer(&scenario::faults);
             fewer(&scenario::edits);
             fewer(&scenario::operations);
+            fewer(&scenario::story);
             shorter_end();
             usual_values();
         }
@@ -34,7 +35,7 @@ public:
 private:
     std::size_t size() const {
         return smallest_.faults.size() + smallest_.edits.size() + smallest_.operations.size() + smallest_.nodes +
-               smallest_.without.size() + (smallest_.idle != duration::zero()) + varied();
+               smallest_.story.size() + smallest_.without.size() + (smallest_.idle != duration::zero()) + varied();
     }
 
     bool take(scenario candidate) {
@@ -66,6 +67,7 @@ private:
 
     /// Tries to remove each node. Starts with the highest id, whose removal renumbers no other node.
     void fewer_nodes() {
+        if (!smallest_.story.empty()) return;  // it needs a majority that moves on
         for (std::uint64_t id = smallest_.nodes; id != 0 && smallest_.nodes > 1; --id)
             take(without(smallest_, node_id(id)));
     }

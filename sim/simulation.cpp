@@ -29,6 +29,7 @@
 #include <sim/replicated/consensus.hpp>
 #include <sim/trace/files_trace.hpp>
 #include <sim/trace/standing_cache.hpp>
+#include <sim/turns/turn_cluster.hpp>
 #include <sim/user_machine/word_lists.hpp>
 #include <sim/workload/lock_users.hpp>
 #include <sim/workload/lost_state.hpp>
@@ -544,6 +545,7 @@ run_result simulate(const scenario& what, const run_hooks& hooks) {
     if (what.workload == workload_kind::machine) return simulate_word_lists(what, hooks);
     if (what.workload == workload_kind::rendezvous) return rendezvous_run(what, hooks).run();
     if (what.workload == workload_kind::groups) return simulate_groups(what, hooks);
+    if (what.workload == workload_kind::turns) return turns::turn_cluster(what, hooks).run();
     return folder_cluster(what, hooks).run();
 }
 

@@ -3,6 +3,7 @@
 #include <sim/all/fault_mix.hpp>
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/slow_links.hpp>
+#include <sim/turns/draw_story.hpp>
 #include <sim/workload/rotting_files.hpp>
 #include <sim/workload/unattended_node.hpp>
 
@@ -73,6 +74,8 @@ public:
         begin({.workload = workload_kind::groups, .faulty = 12s, .swarm = random_.one_in(4)});
         if (random_.one_in(3)) aim_at(one_of(random_, std::array{part::consensus, part::snapshots}), s_);
     }
+
+    void story() { s_ = turns::draw_story(world_.seed()); }
 
     void thin_files() {
         begin_folder(one_of(random_, std::array{2u, 3u, 3u, 3u, 3u, 5u}));
@@ -327,6 +330,7 @@ auto theme_of(std::uint64_t seed) {
     // A further weight would give most seeds another theme, and the kill matrix counts seeds.
     if (seed % 12 == 2) return &themed_run::groups;
     if (seed % 60 == 29) return &themed_run::mapped_files;
+    if (seed % 4 == 3) return &themed_run::story;
     std::uint64_t ticket =
         world(seed).fork("theme").below(ranges::accumulate(themes, std::uint64_t{0}, {}, &theme::weight));
     const theme* chosen = themes;

@@ -81,8 +81,8 @@ private:
     std::string new_place() {
         if (lasting_name(command_.where.name) != command_.where.name) return {};
         const folder::entry* const old = before_.find(command_.entry);
-        const bool was_temporary = old && old->where.name != command_.where.name &&
-                                   lasting_name(old->where.name) == command_.where.name;
+        const bool was_temporary =
+            old && old->where.name != command_.where.name && lasting_name(old->where.name) == command_.where.name;
         return was_temporary || claim(aspect::arrival, type()) ? "" : "a move";
     }
 

@@ -22,6 +22,8 @@ int run_machine(int argc, char** argv);
 int run_rendezvous(int argc, char** argv);
 /// Runs hosts of several groups.
 int run_groups(int argc, char** argv);
+/// Runs all stories of two edits.
+int stories(int argc, char** argv);
 /// Checks histories in files for linearizability.
 int check_history(int argc, char** argv);
 /// Shows a trace.

@@ -365,7 +365,7 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
                "128 something did not happen in time; 129 a property was violated.\n\n"
                "Other commands, each with --help:\n"
                "lockstep-sim play, all, demo, consensus, machine, rendezvous, groups, explore,\n"
-               "view, check-history. `lockstep-sim run` is the same as `lockstep-sim`.");
+               "stories, view, check-history. `lockstep-sim run` is the same as `lockstep-sim`.");
     try {
         app.parse(argc, argv);
     } catch (const CLI::Success& asked) {  // --help, --version

@@ -55,6 +55,8 @@ struct disk_inode {
     LOCKSTEP_DECL void resize(std::uint64_t size);
     /// fdatasync, and fsync if `attributes`.
     LOCKSTEP_DECL void sync(bool attributes);
+    /// Call just before lose_power(), which then keeps no unsynced change.
+    LOCKSTEP_DECL void drop_unsynced();
     /// Simulates a failed sync: only some changes reach the disk, but the kernel marks all of them clean.
     LOCKSTEP_DECL void sync_failed(random_generator& random, unsynced_counts& counts);
     /// Simulates a power failure: each unsynced change is lost, kept or torn at sector boundaries. If `being_synced`,

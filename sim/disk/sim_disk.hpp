@@ -181,6 +181,8 @@ public:
     LOCKSTEP_DECL void release(std::uint64_t owner);
     /// Simulates a power failure, which affects all owners.
     LOCKSTEP_DECL void lose_power();
+    /// Makes the next power failure lose all unsynced changes, instead of drawing their fates.
+    void doom_unsynced() noexcept { is_doomed_ = true; }
     std::uint64_t power_losses() const noexcept { return power_losses_; }
     /// The wall-clock time of the last power failure, or 0. The machine boots at once.
     std::int64_t boot_ns() const noexcept { return boot_ns_; }
@@ -308,6 +310,7 @@ private:
     std::int64_t boot_ns_ = 0;
     std::uint64_t refused_for_room_ = 0;
     inode_ptr being_synced_;
+    bool is_doomed_ = false;
     unsynced_counts unsynced_;
 };
 

@@ -28,7 +28,8 @@ std::string to_text(std::unsigned_integral auto v) { return std::to_string(v); }
 inline std::string to_text(bool v) { return v ? "yes" : "no"; }
 inline std::string to_text(duration v) { return sim::to_text(v); }
 
-inline constexpr std::string_view workload_names[] = {"folder", "consensus", "machine", "rendezvous", "groups"};
+inline constexpr std::string_view workload_names[] = {"folder",     "consensus", "machine",
+                                                      "rendezvous", "groups",    "turns"};
 inline constexpr std::string_view operation_names[] = {"ask", "propose", "read"};
 
 inline std::string_view name_of(workload_kind kind) { return workload_names[static_cast<std::size_t>(kind)]; }
@@ -64,22 +65,26 @@ inline std::string to_text(const fault& f) {
     return text;
 }
 
+inline std::string to_text(const edit_order& order) {
+    const edit_grammar& g = edit_grammars[static_cast<std::size_t>(order.verb)];
+    std::string text = " " + std::string(g.name) + " " + order.path;
+    if (g.to) text += " " + order.to;
+    if (g.number == edit_number::bytes) text += " " + std::to_string(order.number);
+    if (g.number == edit_number::mode) {
+        char octal[24];
+        text.append(" ").append(octal, std::to_chars(octal, octal + sizeof octal, order.number, 8).ptr);
+    }
+    if (order.synced) text += " synced";
+    if (order.held != duration::zero()) text += " held " + sim::to_text(order.held);
+    return text;
+}
+
 inline std::string to_text(const planned_edit& e) {
     std::string text =
         "at " + sim::to_text(e.at) + " edit " + std::to_string(e.node.value) + " n" + std::to_string(e.number);
     if (e.what.verb == edit_verb::any) return text;
-    const edit_grammar& g = edit_grammars[static_cast<std::size_t>(e.what.verb)];
     if (e.call != 0) text += " call " + std::to_string(e.call);
-    text += " " + std::string(g.name) + " " + e.what.path;
-    if (g.to) text += " " + e.what.to;
-    if (g.number == edit_number::bytes) text += " " + std::to_string(e.what.number);
-    if (g.number == edit_number::mode) {
-        char octal[24];
-        text.append(" ").append(octal, std::to_chars(octal, octal + sizeof octal, e.what.number, 8).ptr);
-    }
-    if (e.what.synced) text += " synced";
-    if (e.what.held != duration::zero()) text += " held " + sim::to_text(e.what.held);
-    return text;
+    return text + to_text(e.what);
 }
 
 }  // namespace detail
@@ -124,6 +129,17 @@ LOCKSTEP_DECL bool parse_duration(std::string_view text, duration& out) {
 LOCKSTEP_DECL std::string line_of(const fault& f) { return detail::to_text(f); }
 LOCKSTEP_DECL std::string line_of(const planned_edit& e) { return detail::to_text(e); }
 
+LOCKSTEP_DECL std::string line_of(const story_step& step) {
+    std::string text = "then " + std::string(story_verb_names[static_cast<std::size_t>(step.verb)]) + " ";
+    text += step.verb == story_verb::wait ? to_text(step.time) : std::to_string(step.node.value);
+    if (step.verb == story_verb::edit || step.verb == story_verb::race) text += detail::to_text(step.edit);
+    if (step.verb == story_verb::race)
+        text += " | " + std::to_string(step.rival.value) + detail::to_text(step.rival_edit);
+    if (step.verb == story_verb::crash) text += " " + std::string(outage_names[static_cast<std::size_t>(step.how)]);
+    if (step.call != 0) text += (step.at_sync ? " sync " : " call ") + std::to_string(step.call);
+    return text;
+}
+
 LOCKSTEP_DECL std::string to_text(const scenario& s) {
     std::string text = "scenario " + std::to_string(detail::scenario_version) + "\n";
     if (s.workload != workload_kind::folder) text += "workload " + std::string(detail::name_of(s.workload)) + "\n";
@@ -147,6 +163,7 @@ LOCKSTEP_DECL std::string to_text(const scenario& s) {
     });
     for (const fault& f : s.faults) text += detail::to_text(f) + "\n";
     for (const planned_edit& e : s.edits) text += detail::to_text(e) + "\n";
+    for (const story_step& step : s.story) text += line_of(step) + "\n";
     for (const planned_operation& o : s.operations)
         text += "at " + to_text(o.at) + " " + std::string(detail::name_of(o.kind)) + " " +
                 std::to_string(o.node.value) + " o" + std::to_string(o.number) + "\n";

@@ -88,7 +88,7 @@ private:
         const std::string value(peek());
         scenario& s = out_.what;
         bool ok = true;
-        if (what != "at" && !is_expectation(what) &&
+        if (what != "at" && what != "then" && !is_expectation(what) &&
             !said_.insert(what == "set" ? "set " + value : std::string(what)).second)
             return what == "set" ? value + " is set twice" : std::string(what) + " is given twice";
         if (what == "scenario") {
@@ -103,6 +103,7 @@ private:
             ok = kind.has_value();
             s.workload = static_cast<workload_kind>(kind.value_or(0));
             check_later([this] { return is_rendezvous() || has_groups() ? beyond_workload() : ""; });
+            check_later([this] { return has_turns() ? beyond_turns() : ""; });
         } else if (what == "seed") {
             ok = parse_whole(next(), s.seed);
         } else if (what == "seeds") {
@@ -141,6 +142,8 @@ private:
             return expect_of_run(std::string(what));
         } else if (what == "at") {
             return at();
+        } else if (what == "then") {
+            return then();
         } else {
             return "\"" + std::string(what) + "\" is not a known keyword";
         }
@@ -226,6 +229,7 @@ private:
     }
 
     std::string at() {
+        check_later([this] { return has_turns() ? unavailable("at:") : ""; });
         duration when{};
         const std::string text(next());
         if (!parse_duration(text, when)) return "at " + text + ": want a time such as 1.5s";
@@ -306,6 +310,47 @@ private:
                 return name + ": held wants a time";
         }
         return {};
+    }
+
+    std::string then() {
+        check_later([this] { return has_turns() ? "" : "then: needs \"workload turns\""; });
+        const auto verb = place_of(next(), story_verb_names);
+        if (!verb) return "then: want a step such as edit, barrier or crash";
+        story_step& step = out_.what.story.emplace_back();
+        step.verb = static_cast<story_verb>(*verb);
+        if (step.verb == story_verb::wait) return parse_duration(next(), step.time) ? rest() : "wait: want a time";
+        if (!story_node(step.node)) return std::string(story_verb_names[*verb]) + ": want a node id";
+        std::string wrong;
+        if (step.verb == story_verb::crash) wrong = story_crash(step);
+        if (step.verb == story_verb::edit) wrong = story_edit(step.edit);
+        if (step.verb == story_verb::race) wrong = story_race(step);
+        return wrong.empty() ? rest() : wrong;
+    }
+    bool story_node(node_id& id) {
+        if (!parse_whole(next(), id.value)) return false;
+        check_later([this, id] { return is_node(id) ? "" : no_such_node; });
+        return true;
+    }
+    std::string story_crash(story_step& step) {
+        const auto how = place_of(next(), outage_names);
+        if (!how) return "crash: want process, power, or a word such as power-keeping-names";
+        step.how = static_cast<outage>(*how);
+        if (peek() != "call" && peek() != "sync") return {};
+        step.at_sync = next() == "sync";
+        return parse_whole(next(), step.call) && step.call != 0 ? "" : "crash: call and sync want a number from 1 on";
+    }
+    std::string story_edit(edit_order& what) {
+        planned_edit e;
+        if (std::string wrong = order(e); !wrong.empty()) return wrong;
+        what = e.what;
+        return e.call == 0 && is_story_edit(what) ? "" : "this edit is not available in a story";
+    }
+    std::string story_race(story_step& step) {
+        check_later([this] { return out_.what.nodes < 3 ? "race: needs three nodes" : ""; });
+        if (std::string wrong = story_edit(step.edit); !wrong.empty()) return wrong;
+        if (next() != "|" || !story_node(step.rival) || step.rival == step.node)
+            return "race: want |, another node and its edit";
+        return story_edit(step.rival_edit);
     }
 
     std::string operation(duration when, operation_kind kind) {
@@ -466,6 +511,12 @@ private:
     bool is_consensus() const { return out_.what.workload == workload_kind::consensus; }
     bool is_rendezvous() const { return out_.what.workload == workload_kind::rendezvous; }
     bool has_groups() const { return out_.what.workload == workload_kind::groups; }
+    bool has_turns() const { return out_.what.workload == workload_kind::turns; }
+    std::string beyond_turns() const {
+        for (const char* word : {"founders", "without", "idle", "set state-apart", "set mounts", "set coarse-disks"})
+            if (said_.contains(word)) return unavailable(word + std::string(":"));
+        return {};
+    }
     std::string beyond_workload() const {
         for (const char* word : {"founders", "without", "idle", "set messages"})
             if (said_.contains(word)) return unavailable(word + std::string(":"));

@@ -166,6 +166,15 @@ public:
         if (how == crash_kind::power && power_lost_) power_lost_();
     }
 
+    /// Unlike crash(), it also hits a machine whose program has ended.
+    void cut_power() {
+        if (running()) return crash(crash_kind::power);
+        disk_.lose_power();
+        links_.set_down(id_, true);
+        if (watch_) watch_(machine_event::power_lost);
+        if (power_lost_) power_lost_();
+    }
+
     /// Crashes immediately, and again within `alive_max` of each start, `times` in total. The program is restarted
     /// right after every crash, including the last, as under a supervisor.
     void crash_loop(std::uint64_t times, duration alive_max, crash_kind how) {

@@ -16,7 +16,8 @@ inline void draw_unattended_node(const world& w, std::uint64_t nodes, const tuna
     if (nodes == 1 || random.one_in(2)) return;
     const std::uint64_t with_programs = std::max({t.user.logs, t.savers, t.lock_users});
     const node_id unattended(random.between(std::min(with_programs + 1, nodes), nodes));
-    std::erase_if(edits, [&](const planned_edit& e) { return e.node == unattended && e.what.verb != edit_verb::decay; });
+    std::erase_if(edits,
+                  [&](const planned_edit& e) { return e.node == unattended && e.what.verb != edit_verb::decay; });
 }
 
 }  // namespace lockstep::sim

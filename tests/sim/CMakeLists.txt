@@ -16,6 +16,7 @@ endfunction()
 add_sim_test("everyday;address" sim_seeds sim ${sim} --seeds ${LOCKSTEP_PLAIN_SEEDS} --swarm-seeds ${LOCKSTEP_SWARM_SEEDS} --jobs 2)
 set_tests_properties(sim_seeds PROPERTIES COST 2000)
 add_sim_test(everyday sim_all sim ${sim} all --seeds ${LOCKSTEP_PLAIN_SEEDS} --jobs 2)
+add_sim_test(everyday sim_stories sim ${sim} stories --sample 300 --jobs 2)
 
 # Schedules that are kept because they failed once, or are known to be hard.
 file(GLOB scenarios CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/scenarios/*.scenario)
@@ -59,6 +60,7 @@ add_to_suites(everyday sim_checkers_can_fail sim_scenarios_name_their_case)
 # The remaining tests need an optimised simulator. In other builds, ctest lists them as not run.
 add_sim_test(thorough sim_all_probes sim ${sim} --seeds 0..299 --swarm-seeds 200..315 --scenarios ${scenarios} --all-probes --jobs 2)
 add_sim_test(thorough sim_all_checkers sim ${CMAKE_CURRENT_SOURCE_DIR}/checkers/each_judges.sh $<TARGET_FILE:lockstep-sim>)
+add_sim_test(thorough sim_all_stories sim ${sim} stories --jobs 2)
 add_sim_test(thorough sim_every_seed sim ${sim} --scenarios ${scenarios} --every-seed --keep-going --jobs 2)
 add_sim_test(thorough sim_repeats_more sim ${sim} --seeds 300..339 --swarm-seeds 316..345 --scenarios ${scenarios} --check-determinism --jobs 2)
 add_sim_test(thorough sim_consensus_more sim ${sim} consensus --seeds 40..299 --jobs 2 --check-determinism)
@@ -85,7 +87,7 @@ add_sim_test(thorough mutants mutants
     damaged_frame_believed)
 
 set(on_two_cores sim_all_probes sim_all_checkers sim_every_seed sim_repeats_more sim_consensus_more sim_machine_more sim_rendezvous_more
-    sim_groups_more mutants)
+    sim_groups_more sim_all_stories mutants)
 set_tests_properties(${on_two_cores} PROPERTIES PROCESSORS 2)
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
     set_tests_properties(${on_two_cores} explore_more sim_view sim_replay_more PROPERTIES DISABLED ON)

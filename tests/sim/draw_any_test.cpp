@@ -26,7 +26,7 @@ TEST_CASE("the seeds of all draw every workload, let the features meet, and can 
         const tunables& t = s.tuned;
         meetings += t.witnesses != 0 && t.readers != 0 && t.lock_users != 0 && has_budgets(t);
     }
-    CHECK(workloads.size() == 5);
+    CHECK(workloads.size() == 6);
     CHECK(meetings > 0);
 }
 

@@ -128,6 +128,13 @@ LOCKSTEP_DECL byte_buffer disk_inode::durable_content() {
     return image;
 }
 
+LOCKSTEP_DECL void disk_inode::drop_unsynced() {
+    if (!unsynced.empty()) durable = durable_content();
+    unsynced.clear();
+    mode = durable_mode;
+    if (!is_directory()) mtime_ns = durable_mtime_ns;
+}
+
 LOCKSTEP_DECL void disk_inode::sync_failed(random_generator& random, unsynced_counts& counts) {
     byte_buffer image = durable_content();
     detail::redo_some(image, unsynced, random, counts);

@@ -99,7 +99,7 @@ LOCKSTEP_DECL void sim_disk::lose_names() {
     for (auto change = unsynced_names_.rbegin(); change != unsynced_names_.rend(); ++change)
         for (auto e = change->edits.rbegin(); e != change->edits.rend(); ++e) apply(e->directory, e->name, e->before);
     const std::uint64_t cut = ++last_mark_;
-    const std::uint64_t mood = random_.below(3);  // all lost, all kept, or a mixture
+    const std::uint64_t mood = is_doomed_ ? 0 : random_.below(3);  // all lost, all kept, or a mixture
     for (const auto& change : unsynced_names_) {
         bool kept = mood == 1 || (mood == 2 && !random_.one_in(4));
         for (const auto& e : change.edits) kept = kept && e.directory->mark != cut;
@@ -135,6 +135,7 @@ LOCKSTEP_DECL void sim_disk::drop_names(const inode_ptr& directory) {
 LOCKSTEP_DECL void sim_disk::lose_contents(const inode_ptr& inode) {
     if (inode->mark == last_mark_) return;
     inode->mark = last_mark_;
+    if (is_doomed_) inode->drop_unsynced();
     const bool is_torn = inode->lose_power(random_, unsynced_, inode == being_synced_);
     if (is_torn) tell_changed(*inode, inode_change::torn);
     // Nobody reads a node's `.keep` files. Drawing their fate would change that of all later files in a scenario.
@@ -159,6 +160,7 @@ LOCKSTEP_DECL void sim_disk::lose_power() {
     lose_volumes();
     mount_again(mounts);
     being_synced_ = nullptr;
+    is_doomed_ = false;
 }
 
 }  // namespace lockstep::sim

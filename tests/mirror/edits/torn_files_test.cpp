@@ -33,13 +33,14 @@ struct change {
 }  // namespace
 
 TEST_CASE("an unread change may be torn only if its bytes are from before the boot") {
-    const change c = GENERATE(
-        change{"written before the boot", recorded, before_boot, before_boot, torn::if_empty, torn::always},
-        change{"unpacked before the boot", before_boot, long_ago, before_boot, torn::if_empty, torn::always},
-        change{"written before the boot, chown after it", before_boot, before_boot, after_boot, torn::never, torn::if_empty},
-        change{"written after the boot", recorded, after_boot, after_boot, torn::never, torn::never},
-        change{"cp -p after the boot", recorded, long_ago, after_boot, torn::never, torn::never},
-        change{"unpacked after the boot", after_boot, before_boot, after_boot, torn::never, torn::never});
+    const change c =
+        GENERATE(change{"written before the boot", recorded, before_boot, before_boot, torn::if_empty, torn::always},
+                 change{"unpacked before the boot", before_boot, long_ago, before_boot, torn::if_empty, torn::always},
+                 change{"written before the boot, chown after it", before_boot, before_boot, after_boot, torn::never,
+                        torn::if_empty},
+                 change{"written after the boot", recorded, after_boot, after_boot, torn::never, torn::never},
+                 change{"cp -p after the boot", recorded, long_ago, after_boot, torn::never, torn::never},
+                 change{"unpacked after the boot", after_boot, before_boot, after_boot, torn::never, torn::never});
     const bool was_cut = GENERATE(false, true);
     const bool is_empty = GENERATE(false, true);
     CAPTURE(c.name, was_cut, is_empty);

@@ -1,0 +1,208 @@
+#include <sim/turns/draw_story.hpp>
+
+#include <sim/all/fault_mix.hpp>
+#include <sim/turns/plain_tree.hpp>
+#include <sim/turns/story_writer.hpp>
+
+#include <array>
+#include <chrono>
+#include <string>
+
+namespace lockstep::sim::turns {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// A story is a series of episodes. In each, one node has some trouble, the others move on, and the node returns.
+class story_drawer {
+public:
+    explicit story_drawer(std::uint64_t seed) : random_(world(seed).fork("story")), out_(seed) {}
+
+    scenario draw_all() && {
+        vary_options();
+        const node_id first = any_node();
+        for (const char* name : {"a", "b", "c"}) edit(first, {edit_verb::write, name, {}, some_size()});
+        edit(first, {edit_verb::mkdir, "d", {}});
+        out_.barrier(first);
+        for (std::uint64_t left = random_.between(episodes_min, episodes_max); left != 0; --left) episode();
+        return std::move(out_.what);
+    }
+
+private:
+    static constexpr std::uint64_t episodes_min = 4, episodes_max = 16;
+    static constexpr std::uint64_t edits_in_turn_max = 5;
+    static constexpr std::uint64_t syncs_max = 8, calls_max = 160;  ///< about what one turn takes
+    static constexpr std::uint64_t start_factor = 4;                ///< a start takes that many times more
+    static constexpr std::array files{"a", "a", "b", "b", "c", "f.txt", "d/a", "d/b", "e/a", "d/s/a"};
+    static constexpr std::array directories{"d", "d", "e", "e", "d/s", "c"};
+
+    void vary_options() {
+        tunables& t = out_.what.tuned;
+        t.node.cuts = {256, 1024, 4096, t.node.cuts.listed_max};
+        t.node.piece_bytes = 4096;
+        t.node.history.enabled = random_.one_in(2);
+        if (random_.one_in(2)) t.node.log_bytes_max = tunables().node.log_bytes_max;
+        if (random_.one_in(4)) t.node.journal_bytes_min = 1 << 10;
+        if (random_.one_in(4)) t.node.batch_actions_max = random_.between(1, 4);
+        if (random_.one_in(4)) t.many_files = 2;
+        if (random_.one_in(2)) t.node.spares.thin_bytes_min = story_writer::log_bytes;
+        if (random_.one_in(6)) t.disks_without_exchange = out_.what.nodes;
+        large_one_in_ = one_of(random_, std::array{0u, 2u, 6u});
+        make_legal(t);
+    }
+
+    node_id any_node() { return node_id(random_.between(1, out_.what.nodes)); }
+    node_id other_than(node_id id) {
+        return node_id((id.value + random_.below(out_.what.nodes - 1)) % out_.what.nodes + 1);
+    }
+    outage any_outage() {
+        return random_.one_in(6) ? outage::process : static_cast<outage>(random_.below(std::size(outage_names)));
+    }
+    std::uint64_t some_size() {
+        if (random_.one_in(large_one_in_)) return story_writer::log_bytes + random_.between(1, 12'000);
+        return random_.one_in(20) ? 0 : one_of(random_, std::array{40u, 40u, 100u, 1500u});
+    }
+
+    edit_order any_edit() {
+        using enum edit_verb;
+        const bool of_directory = random_.one_in(4);
+        const auto some_name = [&] { return of_directory ? one_of(random_, directories) : one_of(random_, files); };
+        edit_order order;
+        order.verb = of_directory ? one_of(random_, std::array{mkdir, mkdir, move, move, chmod, remove_tree})
+                                  : one_of(random_, std::array{write, write, save, save, append, copy, remove, remove,
+                                                               move, move, move, chmod, chmod, touch, symlink});
+        order.path = some_name();
+        const edit_grammar& grammar = edit_grammars[static_cast<std::size_t>(order.verb)];
+        if (grammar.to) order.to = some_name();
+        if (grammar.number == edit_number::bytes) order.number = some_size();
+        if (grammar.number == edit_number::mode) order.number = one_of(random_, std::array{0700u, 0750u, 0755u, 0777u});
+        order.synced = grammar.may_sync && random_.one_in(5);
+        return order;
+    }
+    std::optional<plain_tree> guess(const edit_order& order) const {
+        return edited(likely_, order, out_.what.story.size() + 1, std::ssize(out_.what.story));
+    }
+    edit_order possible_edit() {
+        for (;;)
+            if (edit_order order = any_edit(); guess(order)) return order;
+    }
+    void edit(node_id author, const edit_order& order) {
+        auto after = guess(order);
+        if (!after) return;
+        likely_ = std::move(*after);
+        out_.edit(author, order);
+    }
+
+    std::vector<edit_order> batch() {
+        using enum edit_verb;
+        const std::uint64_t size = some_size();
+        switch (random_.below(6)) {
+            case 0: return {{move, "a", "t"}, {move, "b", "a"}, {move, "t", "b"}};
+            case 1: return {{move, "d", "t"}, {move, "e", "d"}, {move, "t", "e"}};
+            case 2: return {{save, "a", {}, size}, {save, "b", {}, size}, {write, "d/a", {}, size}};
+            case 3: return {{move, "a", "d/a"}, {move, "b", "d/b"}, {write, "a", {}, size}, {write, "b", {}, size}};
+            default:
+                return {{remove, "f.txt", {}},
+                        {move, "c", "f.txt"},
+                        {move, "b", "c"},
+                        {move, "a", "b"},
+                        {write, "a", {}, size}};
+        }
+    }
+
+    void turn(node_id author) {
+        const duration pause_max = one_of(random_, std::array{0ms, 0ms, 5ms, 200ms});
+        const auto edit_and_pause = [&](const edit_order& order) {
+            edit(author, order);
+            if (pause_max != 0ms) out_.wait(draw(random_, 1us, pause_max));
+        };
+        if (random_.one_in(3)) {
+            for (const edit_order& order : batch()) edit_and_pause(order);
+            return;
+        }
+        for (auto left = random_.one_in(2) ? 1 : random_.between(2, edits_in_turn_max); left != 0; --left)
+            edit_and_pause(possible_edit());
+    }
+
+    void arm(node_id node, outage how, std::uint64_t factor) {
+        if (random_.one_in(2)) out_.crash_at_sync(node, how, random_.between(1, factor * syncs_max));
+        else out_.crash_at_call(node, how, random_.between(1, factor * calls_max));
+    }
+
+    void crash_in_turn(node_id node) {
+        const node_id author = random_.one_in(2) ? node : other_than(node);
+        const outage how = any_outage();
+        if (!random_.one_in(3)) arm(node, how, 1);
+        turn(author);
+        if (!random_.one_in(4)) out_.wait(one_of(random_, std::array{5ms, 50ms, 200ms, 1500ms}));
+        if (random_.one_in(2)) out_.barrier(author);
+        out_.crash(node, how);
+        if (author != node) out_.barrier(author);
+    }
+    void edit_offline(node_id node) {
+        out_.add(story_verb::cut, node);
+        turn(node);
+        out_.wait(2s);
+        if (!random_.one_in(4)) out_.crash(node, any_outage());
+    }
+    void stop_and_reboot(node_id node) {
+        if (random_.one_in(2)) turn(node);
+        out_.add(story_verb::stop, node);
+        if (!random_.one_in(4)) turn(node);
+        out_.crash(node, random_.one_in(2) ? outage::keeping_all : any_outage());
+    }
+
+    void move_on_without(node_id node) {
+        const node_id author = other_than(node);
+        out_.barrier(author);
+        for (std::uint64_t left = random_.below(3); left != 0; --left) {
+            turn(author);
+            out_.barrier(author);
+        }
+        if (random_.one_in(2) && out_.what.tuned.node.log_bytes_max == story_writer::log_bytes) out_.fill_log(author);
+    }
+    void crash_in_start(node_id node) {
+        const outage how = any_outage();
+        arm(node, how, start_factor);
+        out_.add(story_verb::start, node);
+        out_.wait(1s);
+        out_.crash(node, how);
+    }
+
+    void race(node_id node) {
+        const edit_order first = possible_edit(), second = possible_edit();
+        out_.race(node, first, other_than(node), second);
+        likely_ = *guess(first);
+        likely_ = guess(second).value_or(likely_);
+    }
+
+    void episode() {
+        const node_id node = any_node();
+        switch (random_.below(10)) {
+            case 0: return race(node);
+            case 1: edit_offline(node); break;
+            case 2: stop_and_reboot(node); break;
+            default: crash_in_turn(node);
+        }
+        if (!random_.one_in(6)) move_on_without(node);
+        if (random_.one_in(4)) turn(node);
+        out_.add(story_verb::mend, node);
+        while (random_.one_in(4)) {
+            crash_in_start(node);
+            if (random_.one_in(2)) move_on_without(node);
+        }
+        out_.add(story_verb::start, node);
+        out_.barrier(node);
+    }
+
+    random_generator random_;
+    story_writer out_;
+    plain_tree likely_;  ///< the tree if no edit is lost or put off
+    std::uint64_t large_one_in_ = 0;
+};
+
+}  // namespace
+
+scenario draw_story(std::uint64_t seed) { return story_drawer(seed).draw_all(); }
+
+}  // namespace lockstep::sim::turns

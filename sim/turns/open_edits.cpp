@@ -1,0 +1,170 @@
+#include <sim/turns/open_edits.hpp>
+
+#include <range/v3/algorithm/any_of.hpp>
+#include <range/v3/algorithm/contains.hpp>
+#include <range/v3/range/conversion.hpp>
+#include <range/v3/view/concat.hpp>
+#include <range/v3/view/map.hpp>
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+namespace lockstep::sim::turns {
+namespace {
+
+bool looks_torn(const item& file) { return file.bytes.empty() || file.bytes.back() == '\0'; }
+
+template <class Items>
+bool has_bytes_of(const Items& items, const item& wanted) {
+    return ranges::any_of(items, [&](const item& it) { return it.type == wanted.type && it.bytes == wanted.bytes; });
+}
+
+/// For "d/.a.lockstep-1-2-3", it returns "d/a".
+std::string without_temporary_name(const std::string& path) {
+    std::string plain = path.substr(0, path.find(".lockstep-"));
+    if (plain != path) plain.erase(plain.rfind('/') + 1, 1);
+    return plain;
+}
+
+}  // namespace
+
+bool overlap(const path_set& a, const path_set& b) {
+    for (const std::string& one : a)
+        for (const std::string& other : b)
+            if (is_at_or_below(one, other) || is_at_or_below(other, one)) return true;
+    return false;
+}
+
+bool open_edits::past::has(const item& state) const {
+    return ranges::contains(std::span(states).subspan(committed), state);
+}
+
+/// Whether a committed edit has replaced some aspect of `state`.
+bool open_edits::past::has_given_up(const item& state) const {
+    const auto is_replaced = [&](auto aspect) {
+        return ranges::contains(states, state.*aspect, aspect) &&
+               !ranges::contains(std::span(states).subspan(committed), state.*aspect, aspect);
+    };
+    return is_replaced(&item::type) || is_replaced(&item::bytes) || is_replaced(&item::mode) ||
+           is_replaced(&item::mtime_ns);
+}
+
+void open_edits::add(const path_set& paths, const plain_tree& before, const plain_tree& after) {
+    is_read_ = false;
+    for (const std::string& path : paths) {
+        std::vector<item>& states = paths_[path].states;
+        if (states.empty()) states.push_back(item_at(before, path));
+        if (states.back() != item_at(after, path)) states.push_back(item_at(after, path));
+    }
+}
+
+void open_edits::join(open_edits other) { paths_.merge(other.paths_); }
+
+void open_edits::lost_power(const plain_tree& disk, bool was_stopped) {
+    if (is_in_doubt()) return;
+    remains_ = covered_part(disk);
+    was_stopped_ = was_stopped;
+    const auto is_suspect = [&](const item& file) { return !was_stopped || looks_torn(file); };
+    if (remains_ != last_tree()) doubt_ = doubt::lost;
+    else if (!is_read_ && ranges::any_of(new_files(), is_suspect)) doubt_ = doubt::unproven;
+}
+
+void open_edits::committed(const plain_tree& cluster) {
+    for (auto& [path, of] : paths_) {
+        const item& state = item_at(cluster, path);
+        while (of.has(state) && of.states[of.committed] != state) ++of.committed;
+    }
+}
+
+path_set open_edits::paths() const { return paths_ | ranges::views::keys | ranges::to<path_set>; }
+
+bool open_edits::covers(const std::string& path) const {
+    const std::string original = original_of(without_temporary_name(path));
+    return ranges::any_of(paths_ | ranges::views::keys, [&](const std::string& own) {
+        return is_at_or_below(path, own) || is_at_or_below(original, own);
+    });
+}
+
+bool open_edits::is_committed() const {
+    return std::ranges::all_of(paths_, [&](const auto& entry) {
+        const auto& [path, of] = entry;
+        const auto is_its_draft = [&](const auto& saved) { return draft_of(saved.first) == entry.first; };
+        return of.committed + 1 == of.states.size() || (of.committed == 0 && ranges::any_of(paths_, is_its_draft));
+    });
+}
+
+plain_tree open_edits::covered_part(plain_tree tree) const {
+    std::erase_if(tree, [this](const auto& entry) { return !covers(entry.first); });
+    return tree;
+}
+
+plain_tree open_edits::last_tree() const {
+    plain_tree tree;
+    for (const auto& [path, of] : paths_)
+        if (of.states.back().exists()) tree[path] = of.states.back();
+    return tree;
+}
+
+std::vector<item> open_edits::all_states() const {
+    std::vector<item> all;
+    for (const past& of : paths_ | ranges::views::values) all.insert(all.end(), of.states.begin(), of.states.end());
+    return all;
+}
+
+/// The files whose last bytes these edits have written.
+std::vector<item> open_edits::new_files() const {
+    std::vector<item> files;
+    for (const past& of : paths_ | ranges::views::values) {
+        const item& last = of.states.back();
+        const auto had_it = [&](const past& p) { return p.states[0].id == last.id && p.states[0].bytes == last.bytes; };
+        if (last.type == item_type::file && !ranges::any_of(paths_ | ranges::views::values, had_it))
+            files.push_back(last);
+    }
+    return files;
+}
+
+bool open_edits::is_copy(const std::string& path) const { return !paths_.contains(path) && original_of(path) != path; }
+
+bool open_edits::allows(const std::string& path, const item& found) const {
+    const bool is_file = found.type == item_type::file;
+    const bool is_whole = !is_file || has_bytes_of(all_states(), found);
+    const bool has_remained = is_file && has_bytes_of(remains_ | ranges::views::values, found);
+    if (is_copy(path)) return has_remained;
+    const past of = paths_.contains(path) ? paths_.at(path) : past{{item{}}};
+    if (of.has(found)) return true;
+    if (!is_whole) return has_remained && (of.has(item{}) || (was_stopped_ && !looks_torn(found)));
+    // The disk has kept some calls and lost others, such as a move without the chmod before it.
+    return found == item_at(remains_, path) && !of.has_given_up(found);
+}
+
+/// A file that the user has kept must keep a name. If the disk has lost nothing, it must also keep its last bytes.
+std::optional<mismatch> open_edits::find_lost_file(const plain_tree& found) const {
+    for (const auto& entry : last_tree()) {
+        const item& last = entry.second;
+        const bool is_old = ranges::any_of(paths_, [&](const auto& p) { return p.second.states[0].id == last.id; });
+        if (last.type == item_type::directory || (doubt_ == doubt::lost && !is_old)) continue;
+        std::vector<item> versions = doubt_ == doubt::lost ? all_states() : std::vector{last};
+        std::erase_if(versions, [&](const item& it) { return it.id != last.id; });
+        const auto stands_for_it = [&](const item& it) {
+            return has_bytes_of(versions, it) || (was_stopped_ && !looks_torn(it) && !has_bytes_of(all_states(), it));
+        };
+        if (!ranges::any_of(found | ranges::views::values, stands_for_it))
+            return mismatch{"lost file", entry.first + ": expected " + to_text(last) + ", found it under no name"};
+    }
+    return std::nullopt;
+}
+
+std::optional<mismatch> open_edits::judge(const plain_tree& found) const {
+    const plain_tree part = covered_part(found), last = last_tree();
+    const bool has_copy = ranges::any_of(part, [this](const auto& entry) { return is_copy(entry.first); });
+    if (doubt_ == doubt::none || (doubt_ == doubt::unproven && !has_copy)) return first_mismatch(last, part);
+    for (const std::string& path : ranges::views::concat(paths_ | ranges::views::keys, part | ranges::views::keys)) {
+        if (allows(path, item_at(part, path))) continue;
+        const mismatch wrong = mismatch_at(path, item_at(last, path), item_at(part, path));
+        return mismatch{wrong.kind + " of an uncommitted edit", wrong.text + ", which no power failure excuses"};
+    }
+    return find_lost_file(part);
+}
+
+}  // namespace lockstep::sim::turns
