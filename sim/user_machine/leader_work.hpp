@@ -32,6 +32,8 @@ public:
     }
 
     void started(node_id id, log_position) override { processes_[id] = {}; }
+    /// A leader that has lost its machine on disk gets a copy, which may reach into its own term.
+    void installed(node_id id, log_position at, std::uint64_t) override { processes_[id].applied = at.term; }
     void applied(const seen_apply& a) override {
         processes_[a.node].applied = a.entry.term;
         const history_step* const step = history_.find(a.entry.index);
@@ -56,7 +58,7 @@ private:
 
     struct process {
         term leads;    ///< as far as its program knows; 0 if it does not
-        term applied;  ///< of the last applied entry
+        term applied;  ///< of the last entry that its state includes
     };
 
     /// 0 unless the node leads.
