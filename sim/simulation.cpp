@@ -188,6 +188,7 @@ private:
         p->node.barrier(
             timeout, [this, id, &disk, asked = promises_.asked(disk), done = std::move(done)](const barrier_result& r) {
                 const bool promises = r.ok && told_of_edits(id, asked.at);
+                if (promises) provenance_.barrier_passed(id, asked.at);
                 if (promises && folders_.reader(id))
                     folders_.reader(id)->barrier_passed(asked.at, directories_.root_of(id));
                 else if (promises)
@@ -205,8 +206,8 @@ private:
     /// Whether the run is free of faults that could make a node unreachable from the leader.
     bool reaches_all() const {
         const tunables& t = what_.tuned;
-        return what_.faults.empty() && !what_.keys && t.links.lost_one_in == 0 && t.frames.lost_one_in == 0 &&
-               t.runtime.stall_one_in == 0 && t.network.corrupted_one_in == 0;
+        return what_.faults.empty() && !are_some_left_out() && !what_.keys && t.links.lost_one_in == 0 &&
+               t.frames.lost_one_in == 0 && t.runtime.stall_one_in == 0 && t.network.corrupted_one_in == 0;
     }
     std::vector<const sim_disk*> all_disks() const {
         std::vector<const sim_disk*> disks;
@@ -410,7 +411,7 @@ private:
     }
 
     void command_applied(log_index index, const folder::command& command, const folder::tree& tree) {
-        provenance_.applied(index, command, tree, /*keeps_modes=*/what_.tuned.upgraded_max == duration::zero());
+        provenance_.applied(index, command, tree);
         if (command.what == folder::operation::purge) past_.purge_applied(index);
         if (may_have_old_files(command.session.node)) {
             locks_.edited_without_lock(index, command, history_);
@@ -489,7 +490,7 @@ private:
 
     upgrade_plan upgrades_{w_, what_};
     edit_history history_;
-    provenance provenance_{w_, root_path};
+    provenance provenance_{w_, root_path, /*has_old_formats=*/what_.tuned.upgraded_max != duration::zero()};
     contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};
     folder_checkers<node_type> folders_;
     std::unique_ptr<trees_equal> trees_;

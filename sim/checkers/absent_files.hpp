@@ -24,7 +24,7 @@ public:
         newest.for_each([&](const folder::entry& e) { kept.insert(edit_history::key(e.hash)); });
         for_each_file(hidden, [&](const disk_inode& file) {
             const edit_history::closed_content* c = history_.find(file.content);
-            if (!c || !c->committed || c->given_up || c->move_lost) return;
+            if (!c || !c->committed || c->given_up || c->left_behind) return;
             // A moved file may be missing from the tree until its node finds the new path. nothing_lost checks such
             // files at the end of the run.
             if (c->moved_at != time_point{}) return;

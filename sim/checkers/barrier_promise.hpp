@@ -62,7 +62,7 @@ public:
         const auto names = names_left(q, own);
         for (const auto& [key, c] : history_.contents()) {
             // A file that was moved after the request is exempt: only a later scan may find its new path.
-            if (c.node != node || c.at >= q.at || c.moved_at >= q.at || c.given_up || c.maybe_lost || c.move_lost)
+            if (c.node != node || c.at >= q.at || c.moved_at >= q.at || c.given_up || c.maybe_lost || c.left_behind)
                 continue;
             if (is_private(c.path)) continue;  // an ignore rule may keep it on its node
             world_.judged(checker_id::barrier_promise);

@@ -34,9 +34,12 @@ public:
         std::uint64_t value = 0;
         std::uint64_t uses = 0;  ///< at first one for each hard link
         known_paths::place at;   ///< the name that the call gave or took, if any
+        time_point time{};
+        std::set<std::string, std::less<>> outdated_at{};  ///< the paths that have got a later value
     };
 
-    edit_credits(sim_disk& disk, const std::string& root) : disk_(disk), root_(disk.find(root)), paths_(disk, root) {
+    edit_credits(const world& w, sim_disk& disk, const std::string& root)
+        : world_(w), disk_(disk), root_(disk.find(root)), paths_(disk, root) {
         disk.add_observer(*this);
         credit_all();
     }
@@ -60,7 +63,9 @@ public:
         std::optional<credit> best;
         for (const std::uint64_t inode : paths_.inodes_at(path))
             for (const credit& c : account_of(inode).credits)
-                if (c.what == what && c.value == value && (!best || rank(c) < rank(*best))) best = c;
+                if (c.what == what && c.value == value && !c.outdated_at.contains(path) &&
+                    (!best || rank(c) < rank(*best)))
+                    best = c;
         return best;
     }
     /// The oldest credit of anything below a directory.
@@ -72,9 +77,12 @@ public:
                     best = c;
         return best;
     }
-    /// Also spends the older credits of that inode and aspect, since they are out of date.
-    void spend(const credit& spent) {
-        limit(spent, [&](const credit& c) { return c.what == spent.what && c.call <= spent.call; });
+    /// The older credits of that inode and aspect are then out of date. Until the session ends, they still count for
+    /// other paths: a large content may be on its way under the file's former name.
+    void spend(const credit& spent, const std::string& path) {
+        for (credit& c : accounts_[spent.inode].credits)
+            if (c.what == spent.what && c.call < spent.call) c.outdated_at.insert(path);
+        limit(spent, [&](const credit& c) { return c.what == spent.what && c.call == spent.call; });
     }
     /// A rename credits a removal and a new file too. A node that has proposed it as a move needs neither.
     void spend_call(const credit& spent) {
@@ -89,13 +97,22 @@ public:
         });
     }
 
-    /// Call once no command from before the last power failure can be committed. A file may have passed through its
-    /// torn content while it was written, and an empty one always has.
-    void revoke_torn() {
+    /// Call once no command of the node's earlier processes can be committed.
+    void session_opened() {
+        for (auto& [inode, a] : accounts_)
+            std::erase_if(a.credits, [](const credit& c) { return c.outdated_at.size() >= c.uses; });
+        // A file may have passed through its torn content while it was written, and an empty one always has.
         for (const credit& torn : std::exchange(tears_, {}))
             std::erase_if(accounts_[torn.inode].credits, [&](const credit& c) {
                 return c.what == aspect::content && c.value == torn.value && c.call < torn.call;
             });
+    }
+
+    /// Does nothing if a directory has moved since, because only a later scan may find what is missing in it.
+    void revoke_departures(time_point before) {
+        if (directory_left_at_ >= before) return;
+        for (auto& [inode, a] : accounts_)
+            std::erase_if(a.credits, [&](const credit& c) { return c.what == aspect::departure && c.time < before; });
     }
 
 private:
@@ -159,6 +176,7 @@ private:
         add(inode, aspect::mtime, static_cast<std::uint64_t>(inode.mtime_ns), at);
     }
     void departed(const disk_inode& directory, const std::string& name, const disk_inode& inode) {
+        if (inode.is_directory()) directory_left_at_ = world_.now();
         add(inode, aspect::departure, static_cast<std::uint64_t>(inode.type), paths_.add(directory, name, inode));
         for (const auto& [inner, below] : inode.entries) departed(inode, inner, *below);
     }
@@ -173,7 +191,7 @@ private:
 
     void add(const disk_inode& inode, aspect what, std::uint64_t value, known_paths::place at = {}) {
         accounts_[inode.serial].credits.push_back(
-            {inode.serial, calls_, what, value, std::max<std::uint64_t>(inode.links, 1), std::move(at)});
+            {inode.serial, calls_, what, value, std::max<std::uint64_t>(inode.links, 1), std::move(at), world_.now()});
     }
     void limit(const credit& spent, const auto& is_affected) {
         std::vector<credit>& credits = accounts_[spent.inode].credits;
@@ -187,11 +205,13 @@ private:
         return found == accounts_.end() ? empty : found->second;
     }
 
+    const world& world_;
     const sim_disk& disk_;
     inode_ptr root_;
     known_paths paths_;
     std::map<std::uint64_t, account> accounts_;  ///< by the serial of the inode
-    std::vector<credit> tears_;                  ///< for revoke_torn()
+    std::vector<credit> tears_;                  ///< since the last session was opened
+    time_point directory_left_at_{};
     std::uint64_t calls_ = 0;
 };
 

@@ -1,8 +1,7 @@
 // Checks, at the end of a run, that every content that a user closed still exists. The exceptions are:
 // - A user who had the content replaced, changed or removed it.
 // - The power failed before the content was synced, and it was not committed.
-// - A power failure undid an unsynced move of the file. A later change to its old path may already be committed,
-//   and no file system guarantees that the move becomes durable first.
+// - A user moved the file on a machine that left the cluster before it had sent the new path.
 // Source: README, "What it promises".
 #pragma once
 
@@ -25,7 +24,7 @@ public:
         if (!history_.contents().empty()) w.judged(checker_id::nothing_lost);
         const std::set<std::uint64_t> there = contents();
         for (const auto& [key, content] : history_.contents()) {
-            if (content.given_up || content.move_lost || (content.maybe_lost && !content.committed) ||
+            if (content.given_up || content.left_behind || (content.maybe_lost && !content.committed) ||
                 there.contains(key))
                 continue;
             w.fail(exit_class::correctness, "lost: the content that node " + std::to_string(content.node.value) +

@@ -12,8 +12,9 @@ namespace {
 /// Matches one command with the credits of its node.
 class audit {
 public:
-    audit(edit_credits& credits, const folder::command& command, const folder::tree& before, const folder::tree& after)
-        : credits_(credits), command_(command), before_(before), after_(after) {}
+    audit(edit_credits& credits, const folder::command& command, const folder::tree& before, const folder::tree& after,
+          bool has_old_format)
+        : credits_(credits), command_(command), before_(before), after_(after), has_old_format_(has_old_format) {}
 
     /// Names the change that no user made, or returns an empty string.
     std::string unfounded_change() {
@@ -49,7 +50,7 @@ public:
     void spend() {
         if (before_.entries_digest() == after_.entries_digest()) return;
         for (const edit_credits::credit& c : claimed_) {
-            credits_.spend(c);
+            credits_.spend(c, command_.path);
             if (command_.what == folder::operation::move && after_.find(command_.entry)) credits_.spend_call(c);
         }
     }
@@ -74,7 +75,7 @@ private:
         if (!claim(aspect::content, content()))
             return credits_.find(command_.path, aspect::torn, content()) ? "torn bytes as an edit" : "an edit";
         claim_along(aspect::mtime, mtime());  // a power failure may keep the bytes of a write without its time
-        return new_mode();
+        return sets_all() ? "" : new_mode();
     }
 
     /// Any node may give or end a temporary name.
@@ -87,6 +88,7 @@ private:
     }
 
     std::string new_attributes() {
+        if (sets_all()) return claim(aspect::mtime, mtime()) ? "" : new_mode();
         const bool has_mtime = command_.type == folder::entry_type::file && command_.sets_mtime;
         return has_mtime && !claim(aspect::mtime, mtime()) ? "a change of the mtime" : new_mode();
     }
@@ -106,6 +108,8 @@ private:
         if (found && found->inode == claimed_.front().inode && found->call <= first_call()) claimed_.push_back(*found);
     }
 
+    /// Whether the format cannot say which attributes the user has changed.
+    bool sets_all() const { return has_old_format_ && command_.sets_mode && command_.sets_mtime; }
     std::uint64_t first_call() const { return claimed_.empty() ? 0 : claimed_.front().call; }
     entry_id own_id() const { return {command_.session, command_.sequence}; }
     bool is_directory() const { return command_.type == folder::entry_type::directory; }
@@ -120,21 +124,29 @@ private:
     const folder::command& command_;
     const folder::tree& before_;
     const folder::tree& after_;
+    bool has_old_format_;
     std::vector<edit_credits::credit> claimed_;
 };
 
 }  // namespace
 
-provenance::provenance(world& w, std::string root) : world_(w), root_(std::move(root)) {}
+provenance::provenance(world& w, std::string root, bool has_old_formats)
+    : world_(w), root_(std::move(root)), has_old_formats_(has_old_formats) {}
 provenance::~provenance() = default;
 
-void provenance::watch(node_id id, sim_disk& disk) { credits_[id] = std::make_unique<edit_credits>(disk, root_); }
+void provenance::watch(node_id id, sim_disk& disk) {
+    credits_[id] = std::make_unique<edit_credits>(world_, disk, root_);
+}
 
 void provenance::lost_records(node_id id) {
     if (credits_.contains(id)) credits_.at(id)->credit_all();
 }
 
-void provenance::applied(log_index index, const folder::command& command, const folder::tree& after, bool keeps_modes) {
+void provenance::barrier_passed(node_id id, time_point asked) {
+    if (credits_.contains(id)) credits_.at(id)->revoke_departures(asked);
+}
+
+void provenance::applied(log_index index, const folder::command& command, const folder::tree& after) {
     if (index <= judged_) return;
     judged_ = index;
     const folder::tree before = std::exchange(tree_, after);
@@ -142,7 +154,7 @@ void provenance::applied(log_index index, const folder::command& command, const 
     const bool is_ignored = before.session(id) == after.session(id);  // repeated, out of order, or of an ended session
     if (is_ignored || folder::is_about_lock(command.what)) return;
     if (command.what == folder::operation::open_session) {
-        if (credits_.contains(id)) credits_.at(id)->revoke_torn();
+        if (credits_.contains(id)) credits_.at(id)->session_opened();
         return;
     }
 
@@ -155,9 +167,9 @@ void provenance::applied(log_index index, const folder::command& command, const 
                     kind);
     };
     if (!credits_.contains(id)) return fail("an edit", command.path);
-    audit books(*credits_.at(id), command, before, after);
+    audit books(*credits_.at(id), command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) return fail(change, command.path);
-    if (const std::string path = books.directory_with_other_mode(directories_); keeps_modes && !path.empty())
+    if (const std::string path = books.directory_with_other_mode(directories_); !has_old_formats_ && !path.empty())
         return fail("a change of a returning directory's mode", path);
     books.spend();
     if (const folder::entry* const old = before.find(command.entry); old && old->type == folder::entry_type::directory)

@@ -2,6 +2,7 @@
 // once. So a node without users proposes nothing, whatever happens to it.
 // - Bytes that a power failure has torn may only become a conflict copy or a new file.
 // - A command that changes nothing needs a call too, but does not use it up.
+// - A removal is committed before the next barrier on its node passes, or never.
 // - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
 // Source: README, "What it promises".
 #pragma once
@@ -23,7 +24,8 @@ class edit_credits;
 /// Must live until the last change of each disk.
 class provenance {
 public:
-    provenance(world& w, std::string root);
+    /// In old log formats, an edit sets both mode and mtime, and each directory returns with the mode 0755.
+    provenance(world& w, std::string root, bool has_old_formats = false);
     ~provenance();
     provenance(const provenance&) = delete;
     provenance& operator=(const provenance&) = delete;
@@ -32,13 +34,15 @@ public:
     void watch(node_id id, sim_disk& disk);
     /// Call when a node starts whose records may be lost or outdated. It may propose each of its files once more.
     void lost_records(node_id id);
-    /// Call whenever a node has applied a command. `keeps_modes` is false for log formats that give each returning
-    /// directory the mode 0755.
-    void applied(log_index index, const folder::command& command, const folder::tree& after, bool keeps_modes = true);
+    /// Call for each barrier that covers all edits from before `asked`.
+    void barrier_passed(node_id id, time_point asked);
+    /// Call whenever a node has applied a command.
+    void applied(log_index index, const folder::command& command, const folder::tree& after);
 
 private:
     world& world_;
     std::string root_;
+    bool has_old_formats_;
     std::map<node_id, std::unique_ptr<edit_credits>> credits_;
     log_index judged_;
     folder::tree tree_;                              ///< at `judged_`

@@ -1,5 +1,6 @@
 // Checks that successive edits on one node never conflict with each other, however its process was stopped in between.
 // A file that only one program saves must have no conflict copies from that node, and must end up with the last save.
+// Only the bytes that a power failure leaves in the file may become a conflict copy.
 // Source: docs/operating/replication.md, "Conflicts".
 #pragma once
 
@@ -26,16 +27,18 @@ public:
         const inode_ptr top = disk_.find(root_);
         if (!top) return;
         for (const saver* s : savers_) {
-            if (!s->is_sure() || s->saves() == 0 || excused_(s->node())) continue;
+            if (s->saves() == 0 || excused_(s->node())) continue;
             w.judged(checker_id::successive_saves);
             const std::string name = s->name();
             // Another node may legitimately make a conflict copy of data that a power failure left in its replica.
             const std::string own = ".conflict-n" + std::to_string(s->node().value) + "-";
             for (const auto& [other, inode] : top->entries)
-                if (other.starts_with(name + ".") && other.find(own) != other.npos)
+                if (other.starts_with(name + ".") && other.find(own) != other.npos &&
+                    !s->was_interrupted(inode->content))
                     w.fail(exit_class::correctness,
                            "node " + std::to_string(s->node().value) + " is in conflict with itself: " + other,
                            "in conflict with itself");
+            if (!s->is_sure()) continue;
             const auto there = top->entries.find(name);
             if (there == top->entries.end() || as_text(there->second->content) != s->last())
                 w.fail(exit_class::correctness, name + " does not contain the last save: " + s->last(),

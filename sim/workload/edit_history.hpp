@@ -22,13 +22,13 @@ public:
         std::string path;  ///< the path at which this content was first closed
         time_point at{};
         std::uint64_t bytes = 0;
-        bool synced = false;      ///< the user synced the file and the directories above it
-        bool given_up = false;    ///< a user replaced, changed or deleted the content
-        bool maybe_lost = false;  ///< a fault may have destroyed the local copy, such as a power failure before a sync
-        bool committed = false;   ///< the content is in the log, so `maybe_lost` does not excuse its loss
-        bool move_lost = false;   ///< a power failure undid a move of the file; excuses the loss even if committed
-        time_point moved_at{};    ///< when a user last moved the file
-        node_id moved_on{};       ///< the node of that user
+        bool synced = false;       ///< the user synced the file and the directories above it
+        bool given_up = false;     ///< a user replaced, changed or deleted the content
+        bool maybe_lost = false;   ///< a fault may have destroyed the local copy, such as a power failure before a sync
+        bool committed = false;    ///< the content is in the log, so `maybe_lost` does not excuse its loss
+        bool left_behind = false;  ///< it was moved on a machine that has left; excuses the loss even if committed
+        time_point moved_at{};     ///< when a user last moved the file
+        node_id moved_on{};        ///< the node of that user
     };
 
     /// A bit of a file has flipped.
@@ -104,28 +104,24 @@ public:
         const auto found = contents_.find(key(hash));
         if (found != contents_.end()) found->second.committed = true;
     }
-    /// Records a move that is not durable yet. Before the node sees the new path, the cluster may commit a removal, or
-    /// treat a new file at the old path as an edit.
-    void moved(node_id node, byte_view content, const std::string& from, time_point at) {
+    void moved(node_id node, byte_view content, time_point at) {
         const std::uint64_t k = key(content);
-        moves_[node][k].insert(from);
         ever_moved_[node].insert(k);
         if (const auto found = contents_.find(k); found != contents_.end()) {
             found->second.moved_at = at;
             found->second.moved_on = node;
         }
     }
-    /// Records a power failure on `node`. `standing` maps each surviving path to its content key. A move counts as lost
-    /// if the content is missing, or exists only at paths that it was moved from.
-    void power_lost(node_id node, const std::map<std::string, std::uint64_t>& standing) {
-        for (auto& [k, c] : contents_)
+    /// Records that a user replaced one of the hard links of a file. The others may not be durable.
+    void link_replaced(node_id node, byte_view content, time_point at) {
+        moved(node, content, at);
+        replaced_links_[node].insert(key(content));
+    }
+    void power_lost(node_id node) {
+        for (auto& [k, c] : contents_) {
             if (c.node == node && !c.synced) c.maybe_lost = true;
-        for (const auto& [k, left] : moves_[node]) {
-            const auto elsewhere = [&](const auto& file) { return file.second == k && !left.contains(file.first); };
-            const auto found = contents_.find(k);
-            if (found != contents_.end() && std::ranges::none_of(standing, elsewhere)) found->second.move_lost = true;
+            if (replaced_links_[node].contains(k)) c.given_up = true;
         }
-        moves_.erase(node);
     }
 
     /// Records that a machine is no member in the end. Its uncommitted edits stay behind, and so may the new path of a
@@ -133,7 +129,7 @@ public:
     void out_of_reach(node_id node) {
         for (auto& [k, c] : contents_) {
             c.maybe_lost = c.maybe_lost || c.node == node;
-            c.move_lost = c.move_lost || ever_moved_[node].contains(k);
+            c.left_behind = c.left_behind || ever_moved_[node].contains(k);
         }
     }
 
@@ -145,8 +141,7 @@ public:
 
 private:
     std::map<std::uint64_t, closed_content> contents_;
-    /// Source paths of the moves since the last power failure, by node and content key.
-    std::map<node_id, std::map<std::uint64_t, std::set<std::string>>> moves_;
+    std::map<node_id, std::set<std::uint64_t>> replaced_links_;
     std::map<node_id, std::set<std::uint64_t>> ever_moved_;
     std::vector<decay> decays_;
     std::set<std::uint64_t> given_up_;

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <set>
 #include <string>
 
 namespace lockstep::sim {
@@ -28,8 +29,12 @@ public:
         wake();
     }
     void stop() noexcept { goes_on_ = false; }
-    /// After a power failure, it is unknown which recent saves survived and which of them is the last.
-    void power_lost() noexcept { sure_ = false; }
+    void power_lost() {
+        sure_ = false;
+        for_each_file(*disk_.root(), [this](const disk_inode& file) {
+            if (written_.contains(file.serial)) interrupted_.emplace(as_text(file.content));
+        });
+    }
 
     node_id node() const noexcept { return node_; }
     std::string name() const { return std::string(saved_prefix) + std::to_string(node_.value); }
@@ -38,6 +43,8 @@ public:
     const std::string& last() const noexcept { return last_; }
     /// False if a power failure or a full disk may have destroyed the last save.
     bool is_sure() const noexcept { return sure_; }
+    /// Whether a power failure left these bytes in one of the saved files.
+    bool was_interrupted(byte_view content) const { return interrupted_.contains(std::string(as_text(content))); }
 
 private:
     void wake() {
@@ -65,6 +72,7 @@ private:
         const std::string at = renames ? name() + ".new" : name();
         const auto file = disk_.open_file(sim_disk::user, root, at, open_mode::create_or_open, 0644);
         if (!file) return;
+        written_.insert(disk_.inode_of(*file)->serial);
         const bool written = disk_.resize(*file, 0) && disk_.write_at(*file, 0, as_bytes(text));
         history_.stood(disk_.inode_of(*file)->content);
         disk_.close(*file);
@@ -77,6 +85,7 @@ private:
         ++saves_;
         history_.given_up(as_bytes(last_));
         history_.closed(node_, name(), as_bytes(text), world_.now(), false);
+        sure_ = true;
         last_ = text;
     }
 
@@ -89,6 +98,8 @@ private:
     std::string root_;
     random_generator random_;
     std::string last_;
+    std::set<std::uint64_t> written_;  ///< the serials of the saved files
+    std::set<std::string> interrupted_;
     std::uint64_t root_serial_ = 0;
     std::uint64_t saves_ = 0;
     bool goes_on_ = false;

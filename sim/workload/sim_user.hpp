@@ -137,7 +137,7 @@ private:
     LOCKSTEP_DECL bool misses_nothing(fd dir, const std::string& name) const;
     LOCKSTEP_DECL void sync_above(const std::string& path);
     /// Records in the history the move of a file, or of all files below a directory.
-    LOCKSTEP_DECL void tell_moved(const inode_ptr& what, const std::string& from);
+    LOCKSTEP_DECL void tell_moved(const inode_ptr& what);
     /// Calls f(descriptor of the parent directory, last path component). Returns false if the parent is missing.
     template <class F>
     bool in_directory(const std::string& path, F f);

@@ -61,6 +61,21 @@ TEST_CASE("a name that was never synced may vanish although its data was synced"
     CHECK(seen == std::set<std::string>{"(none)", "first"});
 }
 
+TEST_CASE("a power failure may keep overwritten bytes without their ctime, but not a new size") {
+    std::set<std::string> with_old_ctime;
+    for (std::uint64_t seed = 0; seed < 200; ++seed) {
+        fixture f(seed);
+        const auto file = f.make("a", "old");
+        f.disk.sync_volume_of(f.root);
+        const std::int64_t ctime_ns = f.disk.find("/a")->ctime_ns;
+        f.w.run_until(f.w.now() + std::chrono::seconds(1));
+        REQUIRE(f.disk.write_at(file, 0, as_bytes(seed % 2 == 0 ? "new" : "longer")));
+        f.lose_power();
+        if (f.disk.find("/a")->ctime_ns == ctime_ns) with_old_ctime.insert(content_of(f.disk, "/a"));
+    }
+    CHECK(with_old_ctime == std::set<std::string>{"new", "old"});
+}
+
 TEST_CASE("an unsynced overwrite is lost, kept or torn at sectors") {
     const std::string old(2048, 'o');
     const std::string fresh(2048, 'n');

@@ -139,16 +139,7 @@ LOCKSTEP_DECL void sim_user::power_lost() {
     steps_.clear();
     held_until_ = {};
     file_ = 0;
-    std::map<std::string, std::uint64_t> standing;
-    const std::function<void(const disk_inode&, const std::string&)> walk = [&](const disk_inode& at,
-                                                                                const std::string& above) {
-        for (const auto& [name, inode] : at.entries) {
-            if (inode->type == file_type::regular) standing[above + name] = edit_history::key(inode->content);
-            else if (inode->is_directory() && name != ".lockstep") walk(*inode, above + name + "/");
-        }
-    };
-    if (const inode_ptr root = disk_.find(options_.root)) walk(*root, {});
-    history_.power_lost(node_, standing);
+    history_.power_lost(node_);
 }
 
 template <class F>

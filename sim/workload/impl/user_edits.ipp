@@ -192,20 +192,19 @@ LOCKSTEP_DECL void sim_user::rename(const std::string& path, const std::string& 
                     if (mine->content != over->content || over->before_loss) give_up(*over, over->content);
                     history_.unlinked(node_, over->serial);
                 }
-                // The replaced file's other hard links may not be durable.
                 if (done && over && over->type == file_type::regular && over->links > 0)
-                    history_.moved(node_, over->content, to, world_.now());
-                if (done) tell_moved(standing_in(dir, new_name), path);
+                    history_.link_replaced(node_, over->content, world_.now());
+                if (done) tell_moved(standing_in(dir, new_name));
                 return !done.has_error();
             });
         });
     });
 }
 
-LOCKSTEP_DECL void sim_user::tell_moved(const inode_ptr& what, const std::string& from) {
+LOCKSTEP_DECL void sim_user::tell_moved(const inode_ptr& what) {
     if (!what) return;
-    if (what->type == file_type::regular) history_.moved(node_, what->content, from, world_.now());
-    for (const auto& [name, below] : what->entries) tell_moved(below, from + "/" + name);
+    if (what->type == file_type::regular) history_.moved(node_, what->content, world_.now());
+    for (const auto& [name, below] : what->entries) tell_moved(below);
 }
 
 LOCKSTEP_DECL void sim_user::make_symlink(const std::string& path, const std::string& target) {

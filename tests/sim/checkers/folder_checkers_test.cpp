@@ -1,5 +1,6 @@
 // Tests the checkers of user-visible files, each with valid and invalid sequences of events.
 #include <tests/catch.hpp>
+#include <tests/sim/checkers/disk_bench.hpp>
 
 #include <sim/checkers/absent_files.hpp>
 #include <sim/checkers/barrier_promise.hpp>
@@ -20,56 +21,6 @@ using namespace lockstep;
 using namespace lockstep::sim;
 
 namespace {
-
-/// A disk that contains /data/.lockstep, with helpers to change it as a user or as a node.
-struct disk_bench {
-    explicit disk_bench(std::uint64_t number = 1) : disk(w, number) {
-        make("/", "data");
-        make("/data", ".lockstep");
-        make("/", "elsewhere");
-    }
-    std::string verdict() const { return w.failed() ? w.failed()->text : std::string(); }
-    std::string failed_checker() const { return w.failed() ? w.failed()->checker : std::string(); }
-
-    void make(const std::string& in, const std::string& name) {
-        in_directory(in, [&](auto dir) { REQUIRE(disk.make_directory(dir, name, 0755)); });
-    }
-    void write(const std::string& in, const std::string& name, std::string_view text, bool at_end = false) {
-        in_directory(in, [&](auto dir) {
-            const auto file = disk.open_file(sim_disk::user, dir, name, open_mode::create_or_open, 0644).value();
-            REQUIRE(disk.write_at(file, at_end ? disk.status(file)->size : 0, as_bytes(text)));
-            disk.close(file);
-        });
-    }
-    void rename(const std::string& in, const std::string& name, const std::string& to, const std::string& new_name,
-                rename_mode how = rename_mode::replace) {
-        in_directory(in, [&](auto from) {
-            in_directory(to, [&](auto dir) { REQUIRE(disk.rename(from, name, dir, new_name, how)); });
-        });
-    }
-    void link(const std::string& in, const std::string& name, const std::string& new_name) {
-        in_directory(in, [&](auto dir) { REQUIRE(disk.make_hard_link(dir, name, dir, new_name)); });
-    }
-    void remove(const std::string& in, const std::string& name) {
-        in_directory(in, [&](auto dir) { REQUIRE(disk.remove_file(dir, name)); });
-    }
-    template <class F>
-    void as_node(F f) {
-        const auto acting = disk.act_as(7);
-        f();
-    }
-
-    world w{1};
-    sim_disk disk;
-
-private:
-    template <class F>
-    void in_directory(const std::string& path, F f) {
-        const auto dir = disk.open_directory(sim_disk::user, path).value();
-        f(dir);
-        disk.close(dir);
-    }
-};
 
 struct visible_bench : disk_bench {
     edit_history history;
@@ -379,6 +330,12 @@ TEST_CASE("a file that one program saves must end with the last save, and withou
         b.write("/data", "save-1.conflict-n1-8", "save 0");
         expected = "node 1 is in conflict with itself: save-1.conflict-n1-8";
     }
+    SECTION("a conflict copy that no power failure explains") {
+        program.power_lost();
+        b.write("/data", "save-1.conflict-n1-8", program.last());
+        b.write("/data", "save-1.conflict-n1-9", "save 0");
+        expected = "node 1 is in conflict with itself: save-1.conflict-n1-9";
+    }
     excused = true;
     checker.at_end(b.w);
     CHECK(b.verdict().empty());
@@ -500,14 +457,14 @@ TEST_CASE("a passed barrier does not wait for another node's rename onto an exis
     std::size_t entries = 2;
     barrier_promise promise(here.w, "/data", history, [&](std::uint64_t) { return entries; });
     history.closed(node_id(1), "f", as_bytes("text"), {}, false);
-    history.moved(node_id(2), as_bytes("text"), "f", {});
+    history.moved(node_id(2), as_bytes("text"), {});
     there.write("/data", "g", "text");
     const auto passes = [&] {
         promise.passed(node_id(1), {time_point(std::chrono::seconds(1)), {}}, here.disk, {&here.disk, &there.disk});
         return !here.w.failed();
     };
     CHECK(passes());
-    SECTION("the rename is of the barrier's node") { history.moved(node_id(1), as_bytes("text"), "f", {}); }
+    SECTION("the rename is of the barrier's node") { history.moved(node_id(1), as_bytes("text"), {}); }
     SECTION("the rename wrote no second entry") { entries = 1; }
     SECTION("no disk has the content") { there.remove("/data", "g"); }
     CHECK_FALSE(passes());

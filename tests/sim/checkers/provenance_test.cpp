@@ -1,0 +1,223 @@
+// Tests which commands the calls on a disk justify.
+#include <tests/catch.hpp>
+#include <tests/sim/checkers/disk_bench.hpp>
+
+#include <sim/checkers/provenance.hpp>
+
+#include <lockstep/folder/apply.hpp>
+#include <lockstep/folder/path.hpp>
+
+using namespace lockstep;
+using namespace lockstep::sim;
+
+namespace {
+
+using folder::operation;
+
+/// Node 1 with its disk, and the committed tree. Both begin with the file `a`, whose credits are spent.
+struct audited_node : disk_bench {
+    explicit audited_node(std::uint64_t number = 1) : disk_bench(number) {
+        checker.watch(session.node, disk);
+        restart();
+        write("/data", "a", "old");
+        commit(file(operation::create, "a", "old"));
+        disk.sync_volume_of(disk.open_directory(sim_disk::user, "/").value());
+    }
+
+    void restart() {
+        ++session.number;
+        sequence = 0;
+        commit({});
+    }
+    folder::command about(operation what, const std::string& path) const {
+        const auto [above, name] = folder::split_last(path);
+        folder::command c;
+        c.what = what;
+        c.path = path;
+        c.where = {tree.resolve(above).value(), std::string(name)};
+        c.mode = 0644;
+        c.sets_mode = what != operation::write;
+        c.sets_mtime = what != operation::set_attributes;
+        if (const folder::entry* const e = tree.find(tree.resolve(path).value_or(root_entry))) {
+            c.entry = e->id;
+            c.type = e->type;
+            c.content_base = e->content_version;
+            c.placement_base = e->placement_version;
+        }
+        return c;
+    }
+    folder::command file(operation what, const std::string& path, std::string_view text) const {
+        folder::command c = about(what, path);
+        c.content = shared_bytes::copy_of(text);
+        c.hash = sha256(c.content.view());
+        c.size = text.size();
+        return c;
+    }
+    folder::command directory(const std::string& path, std::uint32_t mode) const {
+        folder::command c = about(operation::create, path);
+        c.type = folder::entry_type::directory;
+        c.mode = mode;
+        return c;
+    }
+    folder::command move(const std::string& from, const std::string& to) const {
+        folder::command c = about(operation::move, from);
+        c.path = c.where.name = to;
+        return c;
+    }
+    folder::command mode(const std::string& path, std::uint32_t bits) const {
+        folder::command c = about(operation::set_attributes, path);
+        c.mode = bits;
+        return c;
+    }
+
+    /// All earlier commands must have passed.
+    void commit(folder::command c) {
+        REQUIRE(verdict().empty());
+        c.session = session;
+        c.sequence = sequence++;
+        if (c.what == operation::create) c.entry = {session, c.sequence};
+        REQUIRE(folder::apply(tree, ++index, c).kind != folder::outcome_kind::invalid);
+        checker.applied(index, c, tree);
+    }
+    bool accepts(const folder::command& c) {
+        commit(c);
+        return !w.failed();
+    }
+
+    provenance checker{w, "/data"};
+    folder::tree tree;
+    session_id session{node_id(1), 0};
+    std::uint64_t sequence = 0;
+    log_index index;
+};
+
+}  // namespace
+
+TEST_CASE("a node may propose its user's calls, but not its own", "[provenance]") {
+    for (const bool by_user : {true, false}) {
+        const auto check = [by_user](const auto& change) {
+            audited_node n;
+            const auto acting = n.disk.act_as(by_user ? sim_disk::user : 7);
+            n.commit(change(n));
+            CHECK(n.failed_checker() == (by_user ? "" : "provenance"));
+        };
+        check([](audited_node& n) {
+            n.write("/data", "b", "");
+            return n.file(operation::create, "b", "");
+        });
+        check([](audited_node& n) {
+            n.write("/data", "a", "new");
+            return n.file(operation::write, "a", "new");
+        });
+        check([](audited_node& n) {
+            n.make("/data", "d");
+            return n.directory("d", 0755);
+        });
+        check([](audited_node& n) {
+            n.rename("/data", "a", "/data", "b");
+            return n.move("a", "b");
+        });
+        check([](audited_node& n) {
+            n.chmod("/data", "a", 0600);
+            return n.mode("a", 0600);
+        });
+        check([](audited_node& n) {
+            n.remove("/data", "a");
+            return n.about(operation::remove, "a");
+        });
+    }
+}
+
+TEST_CASE("a write justifies its bytes in its file, once", "[provenance]") {
+    audited_node n;
+    n.write("/data", "a", "one");
+    n.write("/data", "a", "two");
+    SECTION("a mixture") { n.commit(n.file(operation::write, "a", "twe")); }
+    SECTION("another name") { n.commit(n.file(operation::create, "b", "two")); }
+    SECTION("a mode") { n.commit(n.mode("a", 0666)); }
+    SECTION("twice") {
+        for (const auto* text : {"one", "two", "two"}) n.commit(n.file(operation::write, "a", text));
+    }
+    SECTION("after a later write") {
+        for (const auto* text : {"two", "one"}) n.commit(n.file(operation::write, "a", text));
+    }
+    CHECK(n.failed_checker() == "provenance");
+}
+
+TEST_CASE("a rename justifies a move, or else a write and a removal", "[provenance]") {
+    audited_node n;
+    n.write("/data", "b", "other");
+    n.commit(n.file(operation::create, "b", "other"));
+    n.rename("/data", "a", "/data", "b");
+    SECTION("a write") {
+        n.commit(n.file(operation::write, "b", "old"));
+        CHECK(n.accepts(n.about(operation::remove, "a")));
+    }
+    SECTION("a move, past a temporary name") {
+        n.commit(n.move("b", ".b.lockstep-1-1-3"));
+        n.commit(n.move("a", "b"));
+        CHECK_FALSE(n.accepts(n.file(operation::create, "a", "old")));
+    }
+}
+
+TEST_CASE("a write counts once for each hard link", "[provenance]") {
+    audited_node n;
+    n.link("/data", "a", "b");
+    n.commit(n.file(operation::create, "b", "old"));
+    n.write("/data", "a", "new");
+    for (const auto* name : {"a", "b"}) n.commit(n.file(operation::write, name, "new"));
+    CHECK_FALSE(n.accepts(n.file(operation::write, "a", "new")));
+}
+
+TEST_CASE("a refused removal may be repeated, but not after a barrier", "[provenance]") {
+    audited_node n;
+    n.remove("/data", "a");
+    folder::command outdated = n.about(operation::remove, "a");
+    outdated.content_base = {};
+    n.commit(outdated);
+    SECTION("without a barrier") { CHECK(n.accepts(n.about(operation::remove, "a"))); }
+    SECTION("with one") {
+        n.checker.barrier_passed(node_id(1), n.w.now() + duration(1));
+        CHECK_FALSE(n.accepts(n.about(operation::remove, "a")));
+    }
+}
+
+TEST_CASE("a node that has lost its records may propose each file once more", "[provenance]") {
+    audited_node n;
+    n.checker.lost_records(node_id(1));
+    n.commit(n.file(operation::create, "a", "old"));
+    CHECK_FALSE(n.accepts(n.file(operation::create, "a", "old")));
+}
+
+TEST_CASE("a save that a power failure has emptied may only become a conflict copy", "[provenance]") {
+    int emptied = 0;
+    for (std::uint64_t number = 1; number <= 20; ++number) {
+        audited_node n(number);
+        n.write("/data", "a.new", "new");
+        n.rename("/data", "a.new", "/data", "a");
+        n.disk.lose_power();
+        if (!n.disk.find("/data/a")->content.empty()) continue;
+        n.restart();
+        folder::command edit = n.file(operation::write, "a", "");
+        const bool is_copy = ++emptied % 2 == 0;
+        if (is_copy) edit.content_base = {};
+        CHECK(n.accepts(edit) == is_copy);
+    }
+    CHECK(emptied >= 2);
+}
+
+TEST_CASE("a directory must not return with a mode that it had long ago", "[provenance]") {
+    for (const std::uint32_t mode : {0755u, 0700u}) {
+        audited_node n;
+        n.make("/data", "d");
+        n.commit(n.directory("d", 0755));
+        n.chmod("/data", "d", mode);
+        n.commit(n.mode("d", mode));
+        n.rename("/data", "d", "/elsewhere", "d");
+        n.rename("/elsewhere", "d", "/data", "d");
+        n.write("/data/d", "f", "text");
+        const folder::command edit = n.file(operation::create, "d/f", "text");
+        n.commit(n.about(operation::remove, "d"));
+        CHECK(n.accepts(edit) == (mode == 0755));
+    }
+}
