@@ -54,7 +54,7 @@ private:
             applied(id, e, tree.digest());
             if (e.kind != raft::entry_kind::command) return;
             if (const auto command = decode_command(e.data))
-                provenance_.applied(e.index, *command, tree, /*keeps_modes=*/true);
+                provenance_.applied(e.index, *command, tree);
         };
         p->node.on_installed = [this, id](log_position at, const folder::tree& tree) {
             ++installed_;
