@@ -306,6 +306,7 @@ private:
 
     std::shared_ptr<folder_program> make_program(machine& m, node_system& s) override {
         const node_id id = m.id();
+        if (what_.keys && !members().has_joined(id) && may_write_newest_format()) upgrade_newcomer(id);
         node_options o = options_of(id);
         const bool is_mistaken = mistakes_.spoil(m, o);
         standings_.forget(id);
@@ -354,6 +355,17 @@ private:
 
     /// An earlier release refuses to join a cluster that has raised its log format. The operator then upgrades it.
     bool upgrade_newcomer(node_id id) { return what_.keys && !members().has_joined(id) && upgrades_.upgrade_now(id); }
+
+    /// An earlier release that joined now could stop at an entry, so the operator installs this one.
+    bool may_write_newest_format() {
+        std::size_t upgraded = 0;
+        for (node_id id(1); id.value <= what_.nodes; ++id) {
+            if (!members().committed().members.contains(id)) continue;
+            if (upgrades_.log_format_of(id) != newest_log_format) return false;
+            ++upgraded;
+        }
+        return upgraded > 1;
+    }
 
     bool is_meant_to_stop(machine& m, const std::string& why) override {
         const bool lacks_content = why.find(error_code(errc::no_content).message()) != why.npos;
