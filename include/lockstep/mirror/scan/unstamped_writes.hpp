@@ -43,9 +43,7 @@ public:
 
     /// Whether a mapping, and not damage, is the likely cause if the file differs despite equal timestamps.
     bool explains(const finding& found) const {
-        const mapped_writes writes = writes_at(found.path);
-        return writes == mapped_writes::unstamped || closes_.contains(found.path) ||
-               (writes == mapped_writes::unknown && found.has_writer);
+        return writes_at(found.path) == mapped_writes::unstamped || closes_.contains(found.path);
     }
 
     /// Queues the reads. Call between two pieces of disk work. A close waits while `is_read(path)`, since that read may
