@@ -98,7 +98,7 @@ public:
 
     /// Call after a command was applied. Returns what it means for this session.
     command_standing applied(const folder::command& command, folder::outcome_kind outcome) {
-        log_has_revivals_ = log_has_revivals_ || folder::detail::keeps_directory_modes(command);
+        format_in_log_ = std::max(format_in_log_, format_shown_by(command));
         if (command.what == folder::operation::purge) return command_standing::foreign;
         const bool opens = command.what == folder::operation::open_session;
         if (command.session != id_) {
@@ -175,10 +175,16 @@ private:
         submit(std::move(command));
     }
 
-    /// Revivals need no raised configuration. Once the log has one, each member must read them anyway.
+    /// Counts only the fields whose loss would give a file or a directory a wrong mode.
+    static std::uint8_t format_shown_by(const folder::command& command) {
+        constexpr std::uint8_t separate_attributes_format = 3;
+        if (folder::detail::keeps_directory_modes(command)) return revival_log_format;
+        return command.sets_mode && command.sets_mtime ? first_log_format : separate_attributes_format;
+    }
+    /// Revivals need no raised configuration. Each member must read what the log already has, even one that is away.
     std::uint8_t usable_format() const {
-        if (log_has_revivals_ || member_.members().all_read_revivals(options_.log_format)) return revival_log_format;
-        return member_.members().log_format(options_.log_format);
+        if (member_.members().all_read_revivals(options_.log_format)) return revival_log_format;
+        return std::max(format_in_log_, member_.members().log_format(options_.log_format));
     }
 
     /// Proposes commands, re-encoding any that are too new for some member to read. The format is checked on each send,
@@ -205,7 +211,7 @@ private:
     time_point begin_again_at_ = never;
     std::uint64_t last_sent_ = 0;        ///< a sequence number
     std::deque<folder::command> ahead_;  ///< commands that wait for an edit with a lower number
-    bool log_has_revivals_ = false;
+    std::uint8_t format_in_log_ = first_log_format;
     outbox outbox_;
     commit_timer timer_;
     lifetime alive_;
