@@ -353,8 +353,9 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
     // If find_new() created the directory under a temporary name, the files in it are still to be scanned.
     const bool incomplete = found.incomplete || is_name_of_command(old.where.name, old.id);
     sometimes(probe::directory_move_delayed, is_directory && incomplete);
-    if (is_directory) delayed_.add(old.id, old.where, generation, incomplete);
-    else propose(std::move(command), generation);
+    if (is_directory) return delayed_.add(old.id, old.where, generation, incomplete);
+    delayed_.erase(old.id);  // clear_the_place() may have meant to move the file out of a directory's way
+    propose(std::move(command), generation);
 }
 
 /// inotify reports a change only for the hard link that it was made through. So the other links are scanned too.
