@@ -563,7 +563,7 @@ private:
         if (!read.staged.empty()) {
             if (!displaced_.was_read(std::move(read.found), read.staged)) return;
             collect();
-        } else if (tracker_.local().find_path(read.found.path) == read.before) {
+        } else if (!read.is_overtaken && tracker_.local().find_path(read.found.path) == read.before) {
             collect_findings(reader_.found_large(std::move(read.found), read.generation));
         } else {
             // The local record has changed during the read, so the path may belong to another file by now.

@@ -31,6 +31,7 @@ struct large_read {
     std::uint64_t generation = 0;
     std::string staged;         ///< the name in staging of a displaced file, otherwise empty
     sync::known_record before;  ///< the local record of the path from when reading began
+    bool is_overtaken = false;  ///< see large_file_reader::overtake()
 };
 
 /// `Context` is a mirror_context. Runs on the event loop.
@@ -81,6 +82,11 @@ public:
         ++read_entries_[r.entry];
         waiting_.push_back(k);
         start_waiting();
+    }
+    /// Call when a scan has proposed an edit of `path` by itself. A running read of that path is then out of date, even
+    /// if the path has no local record again at its end.
+    void overtake(const std::string& path) {
+        if (const auto at = readings_.find({{}, path}); at != readings_.end()) at->second.is_overtaken = true;
     }
     /// Call when there may be room for proposals again.
     void resume() { start_waiting(); }
@@ -146,6 +152,7 @@ private:
         /// Set if read() was called again meanwhile: the barrier generation of the next scan.
         std::optional<std::uint64_t> again;
         bool again_grace_over = false;
+        bool is_overtaken = false;
         /// Stat result from the latest repeated read(); it may be of a new file at the same path.
         file_status again_disk;
         std::optional<sync::local_record> known;
@@ -428,7 +435,7 @@ private:
         if (r.again && k.first.empty())
             context_.scans.add({.path = k.second, .grace_over = r.again_grace_over}, *r.again);
         if (r.is_lent) context_.node.thin->end_lending(k.second);
-        done_({std::move(found), r.generation, k.first, r.known});
+        done_({std::move(found), r.generation, k.first, r.known, r.is_overtaken});
         start_waiting();
     }
 

@@ -380,6 +380,7 @@ private:
             learned = has_new_stat_result(found) || learned;
             const std::uint64_t proposed = tracker_.last_proposed();
             tell_tracker(found, own_generation);
+            if (tracker_.last_proposed() != proposed) large_.overtake(found.path);
             if (tracker_.last_proposed() != proposed && sync::is_save(found, std::nullopt))
                 saves_.sent(found.path, found.size, found.what == sync::finding::kind::appeared, context_.now());
         }
