@@ -192,6 +192,7 @@ protected:
         for (const auto& m : machines_) consensus_.watch(*m, state);
     }
     const raft_record& record() const noexcept { return consensus_.record(); }
+    bool has_reached(probe place) const { return probes_.counts()[static_cast<std::size_t>(place)] != 0; }
     census& members() noexcept { return census_; }
     const census& members() const noexcept { return census_; }
     /// `w` must outlive the run.
@@ -423,7 +424,7 @@ private:
             if (e.kind == expectation::what::events && w_.events_executed() > e.number)
                 missed(e, "; it took " + std::to_string(w_.events_executed()));
             if (!e.of_probe()) continue;
-            const bool reached = probes_.counts()[static_cast<std::size_t>(e.place)] != 0;
+            const bool reached = has_reached(e.place);
             if (reached != (e.kind == expectation::what::reached)) missed(e, {});
         }
         if (const auto& first = unexpected_ ? unexpected_ : unfulfilled_)

@@ -423,6 +423,7 @@ private:
     }
 
     void command_applied(log_index index, const folder::command& command, const folder::tree& tree) {
+        if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
         provenance_.applied(index, command, tree);
         if (command.what == folder::operation::purge) past_.purge_applied(index);
         if (may_have_old_files(command.session.node)) {
@@ -502,7 +503,7 @@ private:
 
     upgrade_plan upgrades_{w_, what_};
     edit_history history_;
-    provenance provenance_{w_, root_path, /*has_old_formats=*/what_.tuned.upgraded_max != duration::zero()};
+    provenance provenance_{w_, root_path};
     contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};
     folder_checkers<node_type> folders_;
     std::unique_ptr<trees_equal> trees_;

@@ -134,6 +134,7 @@ private:
 
     void names_changed(std::span<const name_edit> edits) override {
         ++calls_;
+        if (edits.size() == 2 && edits[1].after->is_directory()) paths_.directory_moved(edits[0], edits[1]);
         for (const name_edit& e : edits) {
             if (e.after) paths_.add(*e.directory, e.name, *e.after);
             if (e.after) note_mode(*e.after);

@@ -35,7 +35,10 @@ public:
         nothing_lost(whole, root_, history_).at_end(w);
         users_modes(whole, root_, history_).at_end(w);
         successive_saves saves(whole, root_, [this](node_id id) {
-            return !members_.is_present(id) || atlas_.is_damaged(id) || disk_of(id).refused_for_room() != 0;
+            // Only the timestamps tell a node whether a save came after a boot.
+            const bool hides_boot = disk_of(id).power_losses() != 0 && machines_[id.value - 1]->clock_was_set_back();
+            return hides_boot || !members_.is_present(id) || atlas_.is_damaged(id) ||
+                   disk_of(id).refused_for_room() != 0;
         });
         for (const auto& u : users_)
             if (u->saves) saves.add(*u->saves);

@@ -33,6 +33,11 @@ public:
         inodes_[at].insert(inode.serial);
         return at;
     }
+    /// After `rm -r d; mkdir d; mv d e`, a node may miss the files of the first directory in `e`.
+    void directory_moved(const name_edit& from, const name_edit& to) {
+        serials former = inodes_[{from.directory->serial, plain(from.name)}];
+        inodes_[{to.directory->serial, plain(to.name)}].merge(former);
+    }
     /// The root of a volume gets its name by a mount, which no observer hears of.
     void add_directory(const disk_inode& directory) {
         if (const inode_ptr above = directory.parent.lock()) add(*above, directory.name, directory);

@@ -130,8 +130,7 @@ private:
 
 }  // namespace
 
-provenance::provenance(world& w, std::string root, bool has_old_formats)
-    : world_(w), root_(std::move(root)), has_old_formats_(has_old_formats) {}
+provenance::provenance(world& w, std::string root) : world_(w), root_(std::move(root)) {}
 provenance::~provenance() = default;
 
 void provenance::watch(node_id id, sim_disk& disk) {

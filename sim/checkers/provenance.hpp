@@ -24,8 +24,7 @@ class edit_credits;
 /// Must live until the last change of each disk.
 class provenance {
 public:
-    /// In old log formats, an edit sets both mode and mtime, and each directory returns with the mode 0755.
-    provenance(world& w, std::string root, bool has_old_formats = false);
+    provenance(world& w, std::string root);
     ~provenance();
     provenance(const provenance&) = delete;
     provenance& operator=(const provenance&) = delete;
@@ -34,6 +33,9 @@ public:
     void watch(node_id id, sim_disk& disk);
     /// Call when a node starts whose records may be lost or outdated. It may propose each of its files once more.
     void lost_records(node_id id);
+    /// Call once a node has had to send a command in an old log format. In those, an edit sets both mode and mtime, and
+    /// each directory returns with the mode 0755.
+    void allow_old_formats() noexcept { has_old_formats_ = true; }
     /// Call for each barrier that covers all edits from before `asked`.
     void barrier_passed(node_id id, time_point asked);
     /// Call whenever a node has applied a command.
@@ -42,7 +44,7 @@ public:
 private:
     world& world_;
     std::string root_;
-    bool has_old_formats_;
+    bool has_old_formats_ = false;
     std::map<node_id, std::unique_ptr<edit_credits>> credits_;
     log_index judged_;
     folder::tree tree_;                              ///< at `judged_`

@@ -53,8 +53,8 @@ private:
             standings_.forget(id);
             applied(id, e, tree.digest());
             if (e.kind != raft::entry_kind::command) return;
-            if (const auto command = decode_command(e.data))
-                provenance_.applied(e.index, *command, tree);
+            if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
+            if (const auto command = decode_command(e.data)) provenance_.applied(e.index, *command, tree);
         };
         p->node.on_installed = [this, id](log_position at, const folder::tree& tree) {
             ++installed_;
