@@ -53,22 +53,19 @@ public:
     /// Returns the exit code.
     int run(const std::vector<std::uint64_t>& numbers) {
         isolated_runs runs(request_.jobs);
-        progress_line line;
         for (std::size_t begun = 0; all_.runs < numbers.size();) {
             while (begun < numbers.size() && runs.has_room())
                 runs.start(scenario_at(numbers[begun++]), /*twice=*/false);
             if (auto done = runs.wait(story_poll_ms)) add(numbers[done->number], std::move(done->result));
-            line.show({all_.runs, numbers.size(), all_.failures(), seconds(), -1});
+            line_.show({all_.runs, numbers.size(), all_.failures(), seconds(), -1});
         }
-        line.clear();
-        for (const auto& [kind, failures] : failed_) tell(kind, failures);
+        line_.clear();
+        for (const auto& [kind, count] : failed_) std::printf("%" PRIu64 " failed: %s\n", count, kind.c_str());
         std::printf("%zu of %" PRIu64 " stories: %s", numbers.size(), size(), lines_of(all_, seconds()).c_str());
         return all_.worst();
     }
 
 private:
-    using failures_by_number = std::map<std::uint64_t, failure>;
-
     double seconds() const { return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin_).count(); }
     scenario scenario_at(std::uint64_t number) const {
         if (short_.empty()) return turns::draw_story(request_.seed + number);
@@ -88,27 +85,28 @@ private:
         if (f.what == exit_class::passed && !short_.empty() && short_[number].by_snapshot != (result.installed != 0))
             f = {exit_class::liveness, "the node did not return as the story intends", {}, "wrong way back"};
         all_.add(number, result);
-        if (f.what != exit_class::passed)
-            failed_[(f.kind.empty() ? name_of(f.what) + (" " + f.checker) : f.kind) + circumstances_of(number)]
-                   [number] = f;
+        if (f.what == exit_class::passed) return;
+        const std::string kind = f.kind.empty() ? text_of({f.what, "other", f.checker}) : f.kind;
+        if (++failed_[kind + circumstances_of(number)] == 1) save(number, text_of(f));
     }
 
-    /// Saves the first story of a kind.
-    void tell(const std::string& kind, const failures_by_number& failures) const {
-        const std::uint64_t number = failures.begin()->first;
-        const std::string text = text_of(failures.begin()->second);
+    /// Prints at once, so that an interrupted command leaves its findings.
+    void save(std::uint64_t number, const std::string& text) {
         const std::string path = request_.directory + "/story-" + std::to_string(number) + ".scenario";
-        std::printf("%zu failed: %s\n  %s\n", failures.size(), kind.c_str(), text.c_str());
+        line_.clear();
+        std::printf("story %" PRIu64 ": %s\n", number, text.c_str());
         const auto write = [&](std::ostream& out) { out << "# " << text << "\n" << to_text(scenario_at(number)); };
         if (const std::string trouble = write_file(path, write); !trouble.empty()) complain(trouble);
         else std::printf("  lockstep-sim --scenario %s\n", shell_word(path).c_str());
+        std::fflush(stdout);
     }
 
     const stories_request& request_;
     std::chrono::steady_clock::time_point begin_ = std::chrono::steady_clock::now();
     std::vector<turns::short_story> short_;  ///< empty with --long
+    progress_line line_;
     totals all_;
-    std::map<std::string, failures_by_number> failed_;  ///< by kind
+    std::map<std::string, std::uint64_t> failed_;  ///< by kind
 };
 
 }  // namespace

@@ -7,7 +7,10 @@
 
 #include <string>
 
-namespace lockstep::sim::turns {
+using namespace lockstep;
+using namespace lockstep::sim;
+using namespace lockstep::sim::turns;
+
 namespace {
 
 constexpr node_id author(1), other(2);
@@ -142,5 +145,3 @@ TEST_CASE_METHOD(model_bench, "concurrent edits merge as the manual's table says
     CHECK(race(after("remove-tree d"), filled) == with(filled, "d/a", {}));
     CHECK(!merged(old, written, after("move a b"), ".copy"));
 }
-
-}  // namespace lockstep::sim::turns

@@ -7,7 +7,10 @@
 
 #include <string>
 
-namespace lockstep::sim::turns {
+using namespace lockstep;
+using namespace lockstep::sim;
+using namespace lockstep::sim::turns;
+
 namespace {
 
 parsed_scenario story_from(const std::string& steps) {
@@ -71,5 +74,3 @@ TEST_CASE("an edit out of turn is made after the story") {
     CHECK(r.outcome.text.empty());
     CHECK(r.edits == 2);
 }
-
-}  // namespace lockstep::sim::turns
