@@ -121,6 +121,7 @@ private:
         std::set<std::uint64_t> closed;  ///< the contents with which users have closed the file
         bool may_tear = false;           ///< a node must sync its own files before users see them
         bool is_torn = false;
+        bool is_linked = false;  ///< a user has given it a second name
         std::optional<std::uint32_t> mode;
         std::map<std::uint32_t, std::uint64_t> modes_until;  ///< for each former mode, the call that ended it
     };
@@ -148,7 +149,9 @@ private:
         ++calls_;
         note_mode(inode);
         if (how == inode_change::torn) return tore(inode);
-        if (disk_.actor() != sim_disk::user) return;
+        // The attributes that a node gives to one of a user's hard links are a change of the others.
+        const bool is_shared = how != inode_change::content && inode.links > 1 && account_of(inode.serial).is_linked;
+        if (disk_.actor() != sim_disk::user && !is_shared) return;
         account& a = accounts_[inode.serial];
         if (how == inode_change::content) a.may_tear = true;
         // A node cannot tell a user who touches a torn file from one who has written it.
@@ -173,6 +176,7 @@ private:
         add(inode, aspect::mode, inode.mode & 0777, at);
         for (const auto& [inner, below] : inode.entries) arrived(inode, inner, *below);
         if (inode.is_directory()) return;
+        if (inode.links > 1) accounts_[inode.serial].is_linked = true;
         add(inode, aspect::content, edit_history::key(inode.content), at);
         add(inode, aspect::mtime, static_cast<std::uint64_t>(inode.mtime_ns), at);
     }
