@@ -43,6 +43,9 @@ bool turn_model::is_turn_of(node_id author, const edit_order& edit, const plain_
             if ((id != author || edits.is_in_doubt()) && overlap(edits.paths(), touched)) return false;
     for (const std::string& path : ranges::views::concat(tree_, disk) | ranges::views::keys)
         if (item_at(tree_, path) != item_at(disk, path) && overlap({path}, touched)) return false;
+    // docs/operating/crashes.md: no disk reveals whether a user or the power failure has removed a new file.
+    const bool removes = edit.verb == edit_verb::remove || edit.verb == edit_verb::remove_tree;
+    if (removes && overlap(users_.at(author).maybe_lost, touched)) return false;
     return !overlap(users_.at(author).unseen, touched);
 }
 
@@ -58,6 +61,9 @@ void turn_model::edit(node_id author, const edit_order& edit, plain_tree after) 
         joined.add({draft}, tree_, {{draft, after.at(edit.path)}});
     joined.add(touched, tree_, after);
     open.push_back(std::move(joined));
+    for (const std::string& path : touched)
+        if (after.contains(path) && (!tree_.contains(path) || edit.verb == edit_verb::save))
+            users_.at(author).made.insert(path);
     tree_ = std::move(after);
 }
 
@@ -72,6 +78,7 @@ void turn_model::had_time_to_read(node_id author) {
 
 void turn_model::lost_power(node_id author, const plain_tree& disk, bool was_stopped) {
     for (open_edits& edits : users_.at(author).open) edits.lost_power(disk, was_stopped);
+    users_.at(author).maybe_lost = users_.at(author).made;
 }
 
 void turn_model::adopt(const open_edits& edits, const plain_tree& found) {
@@ -103,7 +110,7 @@ plain_tree turn_model::without_open_paths(plain_tree tree) const {
 
 std::optional<mismatch> turn_model::barrier_passed(node_id asker, const listings& reached) {
     const plain_tree& found = reached.at(asker);
-    for (const open_edits& edits : std::exchange(users_.at(asker).open, {})) {
+    for (const open_edits& edits : std::exchange(users_.at(asker), {}).open) {
         if (const auto wrong = edits.judge(found)) return on_node(asker, *wrong);
         if (edits.is_in_doubt()) adopt(edits, found);
         close(asker, edits);

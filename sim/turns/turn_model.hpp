@@ -37,6 +37,8 @@ private:
     struct user {
         std::vector<open_edits> open;  ///< their paths do not overlap
         path_set unseen;               ///< changed by others since a barrier last reached this node
+        path_set made;                 ///< new, or saved anew, since this node's last barrier
+        path_set maybe_lost;           ///< those of them that a power failure has met
     };
 
     path_set touched_by(const edit_order& edit, const plain_tree& after) const;
