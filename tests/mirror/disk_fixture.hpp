@@ -149,7 +149,22 @@ public:
         journal_.emplace(fs(), fs().open_directory("/s").value(), "synced", "synced");
         const auto opened = journal_->open();
         REQUIRE_FALSE(opened.error.code);
-        return sync::run_recovery(fs(), root_, test::replay_journal(opened.records).value(), {});
+        sync::journal_state state = test::replay_journal(opened.records).value();
+        state.rebooted = std::exchange(boot_, fs().boot_id()) != fs().boot_id();
+        folder::tree committed;  // the cluster has not removed or written any recorded entry
+        state.synced.for_each([&](const sync::local_record& r) {
+            committed.put({r.id,
+                           {root_entry, sync::parked_name(r.id)},
+                           r.type,
+                           r.mode,
+                           r.mtime_ns,
+                           r.hash,
+                           r.size,
+                           {},
+                           r.content_version,
+                           {}});
+        });
+        return sync::run_recovery(fs(), root_, std::move(state), {committed});
     }
 
     sync::disk_result materialise(std::vector<sync::disk_action> actions) {
@@ -246,6 +261,7 @@ private:
     sim::sim_network network_;
     sim::machine box_;
     sync::root_location root_{"/r", "m"};
+    std::string boot_ = "0";  ///< of the last start
     std::optional<journal_type> journal_;
     std::uint64_t nonce_ = 0;
 };

@@ -60,7 +60,7 @@ struct mirror_context {
     /// The paths to which the latest batch of writes renames files, until the watcher reports them.
     std::set<std::string> own_renames{};
     mirror_reports reports{root.native_path, node};
-    proposal_log<Runtime, Journal> proposals{rt, journal, node, reports};
+    proposal_log<Runtime, FileSystem, Journal> proposals{rt, fs, root, journal, node, reports};
 
     time_point now() const { return rt.now(); }
     bool may_be_thin(std::uint64_t size) const { return node.thin && node.thin->concerns(size); }

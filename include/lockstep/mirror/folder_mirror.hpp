@@ -439,6 +439,10 @@ private:
         LOCKSTEP_ASSERT(!proposed || !context_.options.is_reader);
         for (const folder::command& command : commands) writer_.proposed(tracker_.proposals().at(command.sequence));
         for (const folder::command& command : commands) ignore_.proposed(command);
+        const bool is_alone = commands.size() == 1 && large_reader_.idle();
+        for (const folder::command& command : commands)
+            if (may_be_half_a_rename(tracker_.proposals().at(command.sequence), is_alone))
+                context_.proposals.sync_departure(command.path);
         for (const std::string& path : tracker_.take_torn()) context_.reports.torn(path);
         context_.proposals.add(tracker_.take_notes(), std::move(commands));
         context_.collect_scans();

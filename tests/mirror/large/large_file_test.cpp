@@ -1,5 +1,6 @@
 // Files that are cut and built a piece at a time.
 #include <tests/mirror/disk_fixture.hpp>
+#include <tests/mirror/memory_journal.hpp>
 
 #include <lockstep/mirror/context.hpp>
 #include <lockstep/mirror/large/file_builder.hpp>
@@ -187,7 +188,7 @@ TEST_CASE("a very large file that was just written is read once, when its timest
     options.large_files_at_once = options.proposals_max = options.proposal_bytes_max = 1;
     const folder::tree committed;
     unused no_watcher;
-    mirror_context<sim::sim_runtime, files, unused, unused, no_exchange> context{
+    mirror_context<sim::sim_runtime, files, unused, memory_journal, no_exchange> context{
         exchange.rt, w.fs(), no_watcher, nullptr, exchange, w.root(), options, committed, {}};
     context.node.progress = [] {};
     large_file_reader reader(context, [&](const large_read& read) { trusted = read.found.stamps_trusted; });

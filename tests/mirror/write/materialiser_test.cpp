@@ -125,22 +125,12 @@ void check_old_or_new(batch_world& w) {
     CHECK((now.contains("m") != now.contains("d/m")));
 }
 
-/// Checks the findings of the next run. Records may lag behind the disk, but are never ahead of it. So each difference
-/// must be a step of the batch, and proposing it only repeats a committed change.
+/// Checks that the next run takes no step of the batch for an edit.
 void check_findings(batch_world& w, const sync::local_tree& local) {
-    using kind = sync::finding::kind;
-    const auto now = w.picture();
     w.wait(200ms);
     for (const auto& f : w.scan_all(local)) {
-        INFO(f.path << ", finding " << static_cast<int>(f.what));
-        if (f.what == kind::refreshed) continue;
-        const bool removed = f.path == "gone" || f.path == "e" || (f.path == "m" && now.contains("d/m"));
-        const bool moved = f.path == "d/m";
-        const bool attributes = f.path == "d/b" && !f.content_changed;
-        CHECK((removed || moved || attributes));
-        if (removed) CHECK(f.what == kind::vanished);
-        if (moved) CHECK(f.what == kind::moved);
-        if (attributes) CHECK(now.at("d/b") == w.after.at("d/b"));
+        INFO(f.path);
+        CHECK(f.what == sync::finding::kind::refreshed);
     }
 }
 
@@ -458,7 +448,8 @@ TEST_CASE("a temporary mode is no edit if a user moves its directory after a cra
         (void)w.materialise({action});
         was_open = w.picture().at("locked") == "directory 0755 ";
         w.rename("locked", "moved");
-        if (was_open) CHECK(w.restart().state.synced.find(id(10))->disk.mode == 0755);
+        CHECK(w.restart().state.synced.find(id(10))->disk.mode == 0555);
+        CHECK(w.picture().at("moved") == "directory 0555 ");
     }
 }
 

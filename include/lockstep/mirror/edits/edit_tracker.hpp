@@ -53,7 +53,17 @@ struct undecided {
     std::uint64_t scanned_in = 0;  ///< for an edit of a known file: as in its finding
     /// For an edit of a displaced file (see displaced_item): the file's name in staging. Otherwise empty.
     std::string staged;
+    bool has_new_inode = false;   ///< for a write: the old file has left the path
+    bool was_moved_over = false;  ///< for a write: the new file is a known one from another path
 };
+
+/// Whether the file that the edit takes from its path may have a new name that is not proposed yet. A save by rename
+/// does not count if no other edit is under way (`is_alone`), which spares it an fsync.
+inline bool may_be_half_a_rename(const undecided& edit, bool is_alone) noexcept {
+    const folder::operation what = edit.command.what;
+    return what == folder::operation::remove || what == folder::operation::replace || edit.was_moved_over ||
+           (edit.has_new_inode && !is_alone);
+}
 
 /// A file or directory that is missing on this node without evidence that a user removed it. The other nodes keep it.
 struct held_entry {
@@ -162,7 +172,12 @@ public:
         unseen_.erase(entry);
     }
     /// Call when the disk holds the committed state of the entry. See local_tree::share().
-    void share(entry_id entry, const folder::tree& committed) { local_.share(entry, committed); }
+    void share(entry_id entry, const folder::tree& committed) {
+        local_.share(entry, committed);
+        if (committed.find(entry)) closed_modes_.erase(entry);
+    }
+    /// The modes of the directories above `path`, without the permissions that this node has added for its steps.
+    LOCKSTEP_DECL folder::detail::parent_modes modes_above(entry_id parent, const std::string& path) const;
     /// Stores the volume number (volume_identity.hpp) in the local record of the volume's top directory.
     void identified(entry_id mount, std::uint64_t volume, bool subvolume) {
         const known_record known = local_.find(mount);
@@ -452,6 +467,7 @@ private:
     std::map<std::string, skip_reason> skipped_;  // by path
     std::set<entry_id> with_ignored_;
     opened_directories opened_;
+    std::map<entry_id, std::uint32_t> closed_modes_;  // of directories, before a step gave their owner access
     gone_versions gone_;
     detail::torn_files torn_;
 

@@ -6,25 +6,32 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/mirror/edits/mirror_reports.hpp>
 #include <lockstep/mirror/local/callbacks.hpp>
+#include <lockstep/mirror/local/directory_sync.hpp>
 #include <lockstep/mirror/local/journal_records.hpp>
+#include <lockstep/mirror/local/root.hpp>
 
 #include <cstddef>
 #include <memory>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
 namespace lockstep {
 
 /// Runs on the event loop. Lifetime: the arguments that are passed by reference must outlive this object.
-template <runtime Runtime, class Journal>
+template <runtime Runtime, file_system FileSystem, class Journal>
 class proposal_log {
 public:
-    proposal_log(Runtime& rt, std::shared_ptr<Journal> journal, const folder_mirror_callbacks& node,
-                 const mirror_reports& reports)
-        : rt_(rt), journal_(std::move(journal)), node_(node), reports_(reports) {}
+    proposal_log(Runtime& rt, FileSystem& fs, const sync::root_location& root, std::shared_ptr<Journal> journal,
+                 const folder_mirror_callbacks& node, const mirror_reports& reports)
+        : rt_(rt), fs_(fs), root_(root), journal_(std::move(journal)), node_(node), reports_(reports) {}
     proposal_log(const proposal_log&) = delete;
     proposal_log& operator=(const proposal_log&) = delete;
+
+    /// Has the directory of `path` fsynced before the next commands leave. Call if a file has left that path. A rename
+    /// may take two commands. If only the first is committed, and a power failure undoes the rename, the file is lost.
+    void sync_departure(const std::string& path) { directories_.insert(sync::split_path(path).parent); }
 
     /// Stores the edit tracker's notes, and then submits the commands in order. Calls during a write share the next one.
     void add(const std::vector<sync::journal_record>& notes, std::vector<folder::command> commands = {}) {
@@ -51,10 +58,15 @@ public:
         ++writes_;
         offload(
             rt_, lane::files,
-            [journal = journal_, records = std::exchange(records_, {}), sync = std::exchange(needs_sync_, false)] {
-                return journal->append(records, sync);
+            [&fs = fs_, root = root_, directories = std::exchange(directories_, {}), journal = journal_,
+             records = std::exchange(records_, {}), is_synced = std::exchange(needs_sync_, false)] {
+                const result<> names = sync_names(fs, root, directories);
+                return std::pair(names, names ? journal->append(records, is_synced) : result<>());
             },
-            alive_.guard([this, commands = std::exchange(commands_, {})](const result<>& written) {
+            alive_.guard([this, commands = std::exchange(commands_, {})](const std::pair<result<>, result<>>& results) {
+                const auto& [names, written] = results;
+                if (names.error() == errc::halted) return;
+                if (!names) return reports_.write_failed("a directory", names.error());
                 // Commands leave a full disk unrecorded, since only their removals can make room.
                 if (!reports_.journal_goes_on(written)) return;
                 for (const folder::command& command : commands) node_.submit(command);
@@ -63,13 +75,29 @@ public:
     }
 
 private:
+    /// Fails only if an fsync may have failed. Scans deal with a missing root, and with a lack of descriptors.
+    static result<> sync_names(FileSystem& fs, const sync::root_location& where, std::set<std::string> directories) {
+        if (directories.empty()) return {};
+        auto root = sync::open_root(fs, where);
+        if (!root) return {};
+        sync::add_ancestors(directories);
+        for (const std::string& path : directories) {
+            const result<> synced = sync::sync_directory_at(fs, root->root, path);
+            if (!synced && synced.error() != errc::too_many_open_files) return synced;
+        }
+        return {};
+    }
+
     Runtime& rt_;
+    FileSystem& fs_;
+    const sync::root_location& root_;
     std::shared_ptr<Journal> journal_;
     const folder_mirror_callbacks& node_;
     const mirror_reports& reports_;
     std::set<entry_id> open_;                ///< entries whose last word in the journal is a proposal
     std::vector<byte_buffer> records_;       ///< for the next write
     std::vector<folder::command> commands_;  ///< wait for `records_`
+    std::set<std::string> directories_;      ///< to fsync before the next write
     bool needs_sync_ = false;
     std::size_t writes_ = 0;  ///< in progress
     lifetime alive_;

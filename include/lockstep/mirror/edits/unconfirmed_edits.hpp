@@ -3,7 +3,6 @@
 #pragma once
 
 #include <lockstep/base/time.hpp>
-#include <lockstep/folder/path.hpp>
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/mirror/local/disk_types.hpp>
 
@@ -17,8 +16,6 @@ namespace lockstep {
 class unconfirmed_edits {
 public:
     void add(entry_id id) { ids_.insert(id); }
-    /// Call when the removal of an entry is proposed. The local tree then no longer knows its place.
-    void removed_from(entry_id id, const folder::placement& where) { removed_[id] = where; }
     /// Call when a step failed or was postponed. If the step came from take_step(), its edit is listed again.
     void add_again(const sync::disk_action& action) {
         using kind = sync::disk_action::kind;
@@ -39,7 +36,6 @@ public:
         step.entry = id;
         if (!record && !entry) {
             step.what = sync::disk_action::kind::forget;
-            step.path = removed_path(id, local);
             return step;
         }
         if (!path || !entry) return std::nullopt;
@@ -55,22 +51,9 @@ public:
     time_point missed(entry_id id, time_point now) { return missed_.try_emplace(id, now).first->second; }
     bool was_missed(entry_id id) const { return missed_.contains(id); }
     /// Resets the time that missed() returns. Call when the file was fsynced, or no longer needs to be.
-    void done(entry_id id) {
-        missed_.erase(id);
-        removed_.erase(id);
-    }
+    void done(entry_id id) { missed_.erase(id); }
 
 private:
-    /// The former path of a removed entry, or of the highest directory that was removed with it. Empty if unknown.
-    std::string removed_path(entry_id id, const sync::local_tree& local) const {
-        for (std::size_t depth = 0; depth < folder::depth_max && removed_.contains(id); ++depth) {
-            if (auto path = local.path_of(removed_.at(id))) return std::move(*path);
-            id = removed_.at(id).parent;
-        }
-        return {};
-    }
-
-    std::map<entry_id, folder::placement> removed_;
     std::set<entry_id> ids_;
     std::map<entry_id, time_point> missed_;
 };

@@ -24,7 +24,7 @@ struct disk_action {
         remove_file,  ///< also removes a symlink
         remove_directory,
         confirm,  ///< a user's edit at `path` was committed: fsync it, then write it to the journal
-        forget,   ///< a user's removal of `path` was committed: fsync its directory, then write it to the journal
+        forget,   ///< a user's removal was committed: write it to the journal
     };
     kind what = kind::write;
     entry_id entry;

@@ -66,6 +66,8 @@ private:
     void correct_records() {
         journal_state& state = disk_.out.state;
         auto edited = take_own_edits(state, changes_);
+        std::erase_if(state.read,
+                      [&](const auto& each) { return !records_.contains(each.first) && !edited.contains(each.first); });
         const std::vector<intent_record> intents = take_intents();
         finder_type finder(disk_);
         for (const auto& [id, states] : edited)
@@ -90,7 +92,6 @@ private:
         for (const auto& [path, loosened] : by_path) restore_mode(loosened, finder);
         unrecorded_changes(disk_, finder, changes_).run();
         drop_orphans();
-        std::erase_if(state.read, [this](const auto& each) { return !records_.contains(each.first); });
     }
 
     /// In the order of their steps, whose numbers end the names.

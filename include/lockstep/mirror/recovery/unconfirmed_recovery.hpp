@@ -62,8 +62,14 @@ private:
 
     void find_remains(const std::map<entry_id, entry_states>& edited) {
         for (const auto& [id, states] : edited) records_.erase(id);
-        for (const auto& [id, states] : edited)
-            if (const known_record found = under_known_name(states)) claim(*found);
+        for (const auto& [id, states] : edited) {
+            // A file that has left its name may have another one by now.
+            if (const known_record& old = states.front();
+                old && !(states.back() && same_inode(old->disk, states.back()->disk)))
+                disk_.out.state.read.try_emplace(id, whole_record{id, old->disk.inode, old->hash});
+            // A removal was durable before it was proposed.
+            if (const known_record found = states.back() ? under_known_name(states) : std::nullopt) claim(*found);
+        }
         for (const auto& [id, states] : edited)
             if (states.back()) find_last(states);
     }

@@ -71,8 +71,6 @@ public:
     /// The entry cannot leave the backlog while such saves go on, but no barrier needs to wait for it.
     void proposed(const sync::undecided& proposal) {
         const folder::command& edit = proposal.command;
-        if (edit.what == folder::operation::remove || edit.what == folder::operation::replace)
-            context_.unconfirmed.removed_from(edit.entry, edit.where);
         if (edit.what != folder::operation::write || !proposal.staged.empty()) return;
         const folder::entry* const now = committed_.find(edit.entry);
         if (now && now->content_version == edit.content_base && now->where == edit.where && now->mode == edit.mode)
@@ -442,8 +440,7 @@ private:
         for (auto& action : actions)
             if (action.expected &&
                 (action.what == sync::disk_action::kind::write || action.what == sync::disk_action::kind::remove_file))
-                action.parent_modes =
-                    folder::detail::modes_above(tracker_.local(), action.expected->where.parent, action.path);
+                action.parent_modes = tracker_.modes_above(action.expected->where.parent, action.path);
         sync::disk_request request{context_.root, std::move(actions), nonce_++, volume_};
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
         if (const auto top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;

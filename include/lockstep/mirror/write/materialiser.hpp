@@ -233,7 +233,7 @@ private:
             if (step.action.what != kind::write) batch_.plain_parent.reset();
             perform(step);
             if (step.is_done() && builds(step.action)) batch_.carried.arrived(step.action.entry);
-            if (step.is_done() && (step.action.sync_content || changes_nothing(step.action)))
+            if (step.is_done() && (step.action.sync_content || step.action.what == kind::confirm))
                 sync_users_edit(step.action);
             if (step.placed) latest_[step.action.entry] = *step.placed;
         }

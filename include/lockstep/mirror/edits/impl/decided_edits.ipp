@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/folder/parent_modes.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
 
 #include <algorithm>
@@ -180,8 +181,25 @@ LOCKSTEP_DECL void edit_tracker::placed(const local_record& record) {
     const known_record old = local_.find(record.id);
     local_record now = record;
     now.listed_ns = old ? old->listed_ns : 0;  // `record.listed_ns` dates from planning and may be outdated
+    if (old && old->type == folder::entry_type::directory && old->mode != now.mode) {
+        if ((now.mode & ~loosened_bits) == (old->mode & ~loosened_bits) && now.mode > old->mode)
+            closed_modes_[now.id] = old->mode;
+        else closed_modes_.erase(now.id);
+    }
     put(now);
     made_up_.erase(record.id);
+}
+
+LOCKSTEP_DECL folder::detail::parent_modes edit_tracker::modes_above(entry_id parent, const std::string& path) const {
+    struct users_view {
+        const edit_tracker& tracker;
+        known_record find(entry_id id) const {
+            known_record record = tracker.local_.find(id);
+            if (record && tracker.closed_modes_.contains(id)) record->mode = tracker.closed_modes_.at(id);
+            return record;
+        }
+    };
+    return folder::detail::modes_above(users_view{*this}, parent, path);
 }
 
 LOCKSTEP_DECL void edit_tracker::adopted(const local_record& record) {

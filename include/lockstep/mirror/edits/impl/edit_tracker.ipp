@@ -257,6 +257,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     if (is_file && found.disk.mode == old.disk.mode) command.mode = old.mode;
     if (is_file && found.content_changed) command.mtime_ns = mtime_of_edit(found.disk, old.disk, old.mtime_ns);
     else if (is_file && has_known_mtime(found.disk, old.disk, old.mtime_ns)) command.mtime_ns = old.mtime_ns;
+    const bool was_moved_over = found.content_changed && is_another(found.disk, old, local_);
     const flaw why = flaw_of(found, old);
     sometimes(probe::torn_file_kept_beside, why == flaw::torn);
     if (why == flaw::torn) torn_paths_.push_back(found.path);
@@ -280,10 +281,14 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
         record.size = found.size;
     }
     unseen_.erase(record.id);
+    closed_modes_.erase(record.id);
     put(record);
     scan_once_trusted(found, generation);
     propose(std::move(command), generation);
-    undecided_.rbegin()->second.scanned_in = found.scanned_in;
+    undecided& proposal = undecided_.rbegin()->second;
+    proposal.scanned_in = found.scanned_in;
+    proposal.has_new_inode = found.content_changed && !same_inode(old.disk, found.disk);
+    proposal.was_moved_over = was_moved_over;
 }
 
 LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local_record& old,
@@ -469,7 +474,7 @@ LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t 
         command.what == operation::set_attributes && command.type == folder::entry_type::directory;
     // A displaced file may have outlived its directory, and then brings the modes itself.
     if (folder::detail::has_place(command.what) && local_.find(command.where.parent))
-        command.parent_modes = folder::detail::modes_above(local_, command.where.parent, command.path);
+        command.parent_modes = modes_above(command.where.parent, command.path);
     // The record of a file whose version is gone cannot follow the cluster, so its placement may be outdated too.
     const folder::entry* const gone = gone_.find(command.entry);
     if (gone && gone->where == command.where && gone->content_version == command.content_base)
@@ -575,6 +580,7 @@ LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     held_.erase(entry);
     missing_.erase(entry);
     made_up_.erase(entry);
+    closed_modes_.erase(entry);
     if (delayed_.erase(entry) && !by_entry_.contains(entry)) release_scans(entry);
 }
 
