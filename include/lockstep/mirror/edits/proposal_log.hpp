@@ -10,6 +10,7 @@
 #include <lockstep/mirror/local/journal_records.hpp>
 #include <lockstep/mirror/local/root.hpp>
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <set>
@@ -56,25 +57,57 @@ public:
     void flush() {
         if (records_.empty()) return;
         ++writes_;
+        const auto records = std::make_shared<const std::vector<byte_buffer>>(std::exchange(records_, {}));
         offload(
             rt_, lane::files,
-            [&fs = fs_, root = root_, directories = std::exchange(directories_, {}), journal = journal_,
-             records = std::exchange(records_, {}), is_synced = std::exchange(needs_sync_, false)] {
+            [&fs = fs_, root = root_, directories = std::exchange(directories_, {}), journal = journal_, records,
+             is_synced = std::exchange(needs_sync_, false)] {
                 const result<> names = sync_names(fs, root, directories);
-                return std::pair(names, names ? journal->append(records, is_synced) : result<>());
+                return std::pair(names, names ? append(*journal, *records, is_synced) : result<>());
             },
-            alive_.guard([this, commands = std::exchange(commands_, {})](const std::pair<result<>, result<>>& results) {
-                const auto& [names, written] = results;
-                if (names.error() == errc::halted) return;
-                if (!names) return reports_.write_failed("a directory", names.error());
-                // Commands leave a full disk unrecorded, since only their removals can make room.
-                if (!reports_.journal_goes_on(written)) return;
-                for (const folder::command& command : commands) node_.submit(command);
-                if (--writes_ == 0) flush();
-            }));
+            alive_.guard(
+                [this, records, commands = std::exchange(commands_, {})](const std::pair<result<>, result<>>& results) {
+                    const auto& [names, written] = results;
+                    if (names.error() == errc::halted) return;
+                    if (!names) return reports_.write_failed("a directory", names.error());
+                    if (!reports_.journal_goes_on(written)) return;
+                    if (!written || !held_commands_.empty()) hold(*records, commands);
+                    else
+                        for (const folder::command& command : commands) node_.submit(command);
+                    if (--writes_ == 0) flush();
+                }));
     }
 
 private:
+    static constexpr duration full_disk_pause = std::chrono::milliseconds(200);
+
+    /// Proposals draw on the node's reserve, since a removal among them may be the way to make room.
+    static result<> append(Journal& journal, const std::vector<byte_buffer>& records, bool is_synced) {
+        const auto write = [&] { return journal.append(records, is_synced); };
+        if constexpr (requires { journal.drawing(write); })
+            if (is_synced) return journal.drawing(write);
+        return write();
+    }
+
+    /// Keeps commands and their proposals until the disk has room. Other notes could be outdated by then.
+    void hold(const std::vector<byte_buffer>& records, const std::vector<folder::command>& commands) {
+        if (commands.empty()) return;
+        if (held_commands_.empty()) retry_later();
+        held_commands_.insert(held_commands_.end(), commands.begin(), commands.end());
+        for (const byte_buffer& bytes : records) {
+            const sync::journal_record note = *sync::decode_record(bytes);
+            const auto* const edit = std::get_if<sync::proposed_edit>(&note);
+            if (edit && edit->sequence >= held_commands_.front().sequence) held_records_.push_back(bytes);
+        }
+    }
+    void retry_later() {
+        rt_.schedule(rt_.now() + full_disk_pause, alive_.guard([this] {
+            if (writes_ != 0) return retry_later();
+            records_ = std::exchange(held_records_, {});
+            add({}, std::exchange(held_commands_, {}));
+        }));
+    }
+
     /// Fails only if an fsync may have failed. Scans deal with a missing root, and with a lack of descriptors.
     static result<> sync_names(FileSystem& fs, const sync::root_location& where, std::set<std::string> directories) {
         if (directories.empty()) return {};
@@ -98,6 +131,8 @@ private:
     std::vector<byte_buffer> records_;       ///< for the next write
     std::vector<folder::command> commands_;  ///< wait for `records_`
     std::set<std::string> directories_;      ///< to fsync before the next write
+    std::vector<byte_buffer> held_records_;
+    std::vector<folder::command> held_commands_;
     bool needs_sync_ = false;
     std::size_t writes_ = 0;  ///< in progress
     lifetime alive_;

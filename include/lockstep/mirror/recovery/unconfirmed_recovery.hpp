@@ -130,7 +130,11 @@ private:
     local_record as_found(local_record record, const sighting& found, const entry_states& states) {
         const file_status& now = found.disk;
         if (record.type == folder::entry_type::symlink) return record;
-        const bool is_untouched = now.ctime_ns <= record.disk.ctime_ns;
+        // Within one tick of the clock, a loss is the likelier cause only if the node had not stopped cleanly.
+        const boot_times& boot = disk_.out.state.boot;
+        const bool was_cut = boot.cut_ns >= record.disk.ctime_ns;
+        const bool is_untouched =
+            now.ctime_ns < record.disk.ctime_ns || (now.ctime_ns == record.disk.ctime_ns && was_cut);
         const bool is_new = !states.front() || !same_inode(states.front()->disk, now);
         const bool had_mode = any_state(states, [&](const local_record& s) { return s.disk.mode == now.mode; });
         if (now.mode != record.disk.mode && (is_untouched || had_mode || (is_new && is_wider(now, record)))) {
@@ -141,7 +145,9 @@ private:
         if (record.type != folder::entry_type::file) return record;
         const bool had_mtime =
             any_state(states, [&](const local_record& s) { return s.disk.mtime_ns == now.mtime_ns; });
-        if (!is_untouched && !had_mtime) return record;
+        const bool has_mtime_of_save =
+            is_new && now.birth_ns != 0 && now.birth_ns <= now.mtime_ns && now.mtime_ns <= record.disk.mtime_ns;
+        if (!is_untouched && !had_mtime && !has_mtime_of_save) return record;
         if (now.mtime_ns != record.disk.mtime_ns) record.mtime_ns = record.disk.mtime_ns = now.mtime_ns;
         record.disk.ctime_ns = std::min(record.disk.ctime_ns, now.ctime_ns);
         if (is_new || any_state(states, [&](const local_record& s) { return s.hash != record.hash; }))
@@ -151,7 +157,7 @@ private:
 
     /// The mode with which a file was created is unknown. So a wider one from before the boot counts as that mode.
     bool is_wider(const file_status& now, const local_record& record) const {
-        return (now.mode & ~record.disk.mode) != 0 && now.ctime_ns <= disk_.out.state.boot.boot_ns;
+        return (now.mode & ~record.disk.mode & 0077) != 0 && now.ctime_ns <= disk_.out.state.boot.boot_ns;
     }
 
     /// Lets the writer replace bytes that are an old version, or a part of the committed one. Other bytes may be a later
