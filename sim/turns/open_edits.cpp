@@ -61,12 +61,14 @@ void open_edits::add(const path_set& paths, const plain_tree& before, const plai
 
 void open_edits::join(open_edits other) { paths_.merge(other.paths_); }
 
-void open_edits::lost_power(const plain_tree& disk, bool was_stopped) {
+void open_edits::lost_power(const plain_tree& disk, bool was_stopped, const path_set& made) {
     if (is_in_doubt()) return;
     remains_ = covered_part(disk);
     was_stopped_ = was_stopped;
     const auto is_suspect = [&](const item& file) { return !was_stopped || looks_torn(file); };
-    if (remains_ != last_tree()) doubt_ = doubt::lost;
+    // No disk reveals whether a user or the power failure has removed a new file.
+    const auto is_gone = [&](const std::string& path) { return paths_.contains(path) && !disk.contains(path); };
+    if (remains_ != last_tree() || (!is_read_ && ranges::any_of(made, is_gone))) doubt_ = doubt::lost;
     else if (!is_read_ && ranges::any_of(new_files(), is_suspect)) doubt_ = doubt::unproven;
 }
 

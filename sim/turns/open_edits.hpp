@@ -27,7 +27,7 @@ public:
     /// The node has had the time to read them.
     void were_read() { is_read_ = true; }
     /// `disk` is what the power failure has left. `was_stopped`: the node had stopped cleanly.
-    void lost_power(const plain_tree& disk, bool was_stopped);
+    void lost_power(const plain_tree& disk, bool was_stopped, const path_set& made);
     /// `cluster` is the tree of the other nodes. No path may go back behind it.
     void committed(const plain_tree& cluster);
 

@@ -77,7 +77,7 @@ void turn_model::had_time_to_read(node_id author) {
 }
 
 void turn_model::lost_power(node_id author, const plain_tree& disk, bool was_stopped) {
-    for (open_edits& edits : users_.at(author).open) edits.lost_power(disk, was_stopped);
+    for (open_edits& edits : users_.at(author).open) edits.lost_power(disk, was_stopped, users_.at(author).made);
     users_.at(author).maybe_lost = users_.at(author).made;
 }
 
