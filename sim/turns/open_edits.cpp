@@ -136,6 +136,12 @@ bool open_edits::allows(const std::string& path, const item& found) const {
     const past of = paths_.contains(path) ? paths_.at(path) : past{{item{}}};
     if (of.has(found)) return true;
     if (!is_whole) return has_remained && (of.has(item{}) || (was_stopped_ && !looks_torn(found)));
+    // A file was written and moved. The move counts, and the unproven bytes are a conflict copy.
+    const auto was_moved_here = [&](const past& from) {
+        return from.states[0] == found && from.states[0].id == of.states.back().id;
+    };
+    if (is_file && ranges::any_of(paths_ | ranges::views::values, was_moved_here) && !of.has_given_up(found))
+        return true;
     // The disk has kept some calls and lost others, such as a move without the chmod before it.
     return found == item_at(remains_, path) && !of.has_given_up(found);
 }
