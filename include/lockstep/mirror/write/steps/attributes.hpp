@@ -22,17 +22,23 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     if (!action.expected || !same_state(*before, action.expected->disk)) return step.retry();
     const std::uint32_t mode = file_mode(action.record.mode, before->mode);
     if (auto set = fs.set_mode(*file, mode); !set) return step.fail(set.error());
+    // A scan would take half a step for a user's edit.
+    const auto undo = [&](error_code why) {
+        (void)fs.set_mode(*file, before->mode);
+        if (auto synced = fs.sync_file(*file); !synced) batch.stop(synced.error(), action.path);
+        step.fail(why);
+    };
     // Set the mtime only if the committed one has changed. Replicated times are clamped to the years 1677 to 2262, so
     // setting it again could alter a file's real mtime.
     const bool is_timed = action.record.mtime_ns != action.expected->mtime_ns;
-    if (auto set = is_timed ? fs.set_mtime(*file, action.record.mtime_ns) : result<>(); !set)
-        return step.fail(set.error());
+    if (auto set = is_timed ? fs.set_mtime(*file, action.record.mtime_ns) : result<>(); !set) return undo(set.error());
     if (auto synced = fs.sync_file(*file); !synced) {
         batch.stop(synced.error(), action.path);
         return step.fail(synced.error());
     }
     auto now = fs.status(*file);
-    if (!now) return step.fail(now.error());
+    if (!now && is_timed) (void)fs.set_mtime(*file, before->mtime_ns);
+    if (!now) return undo(now.error());
     // A user may have run chmod just after set_mode(). Put our mode in the local record, so that the next scan sees the
     // difference. If the mode did not change at all, the file system cannot store it, and the record keeps the old
     // mode.
