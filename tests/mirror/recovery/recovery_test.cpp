@@ -243,8 +243,8 @@ TEST_CASE("recovery records no cycle when a directory and its parent have change
         const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), {committed});
         const local_tree& known = recovered.state.synced;
         known.for_each([&](const local_record& r) { CHECK(known.is_rooted(r.id)); });
-        CHECK(known.path_of(a) == (another ? std::nullopt : std::optional<std::string>("b/a")));
-        CHECK(known.path_of(f) == (another ? std::nullopt : std::optional<std::string>("b/a/f")));
+        CHECK(known.path_of(a) == (another ? "a" : "b/a"));
+        CHECK(known.path_of(f) == (another ? "a/f" : "b/a/f"));
     }
 }
 
