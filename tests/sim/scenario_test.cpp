@@ -193,6 +193,8 @@ TEST_CASE("drawn runs vary every tunable, up to production sizes") {
         if (t.commit_within != first.commit_within) varied.emplace("commit-within");
         if (t.preferred_leader != 0) varied.emplace("preferred-leader");
         if (t.rival_leader != 0) varied.emplace("rival-leader");
+        if (t.unstamped_disks != 0) varied.emplace("unstamped-disks");
+        if (t.upgraded_from != first.upgraded_from) varied.emplace("upgraded-from");
     }
     for (const auto& [name, value] : usual) {
         INFO(name);
