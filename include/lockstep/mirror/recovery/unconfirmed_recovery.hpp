@@ -147,11 +147,11 @@ private:
             any_state(states, [&](const local_record& s) { return s.disk.mtime_ns == now.mtime_ns; });
         const bool has_mtime_of_save =
             is_new && now.birth_ns != 0 && now.birth_ns <= now.mtime_ns && now.mtime_ns <= record.disk.mtime_ns;
-        if (!is_untouched && !had_mtime && !has_mtime_of_save) return record;
-        if (now.mtime_ns != record.disk.mtime_ns) record.mtime_ns = record.disk.mtime_ns = now.mtime_ns;
+        const bool is_unwritten = is_untouched || had_mtime || has_mtime_of_save;
+        if (is_unwritten && now.mtime_ns != record.disk.mtime_ns) record.mtime_ns = record.disk.mtime_ns = now.mtime_ns;
         record.disk.ctime_ns = std::min(record.disk.ctime_ns, now.ctime_ns);
         if (is_new || any_state(states, [&](const local_record& s) { return s.hash != record.hash; }))
-            take_torn_bytes(record, found, states);
+            take_torn_bytes(record, found, states, is_unwritten);
         return record;
     }
 
@@ -162,7 +162,7 @@ private:
 
     /// Lets the writer replace bytes that are an old version, or a part of the committed one. Other bytes may be a later
     /// write whose timestamps were lost, and become a conflict copy.
-    void take_torn_bytes(local_record& record, const sighting& found, const entry_states& states) {
+    void take_torn_bytes(local_record& record, const sighting& found, const entry_states& states, bool is_unwritten) {
         FileSystem& fs = disk_.fs;
         const file_status& now = found.disk;
         const split_path at(found.path);
@@ -172,6 +172,7 @@ private:
         const auto hash = hash_of(fs, *parent, at.name, now);
         if (!file || !hash || *hash == record.hash) return;
         const bool is_old = any_state(states, [&](const local_record& s) { return s.hash == *hash; });
+        if (!is_old && !is_unwritten) return;  // an old version stays one after a `touch`
         const bool had_size = any_state(states, [&](const local_record& s) { return s.size == now.size; });
         const std::uint64_t durable_size = states.front() ? states.front()->size : 0;
         const bool is_part = now.size == record.size ? looks_torn(fs, *file, now.size, durable_size)
