@@ -36,8 +36,11 @@ public:
         const folder::entry* e = after_.find(after_.find(own_id()) ? own_id() : command_.entry);
         for (; e; e = after_.find(e->where.parent)) {
             const auto is_same = [&](const auto& old) {
+                const bool is_named_parent =
+                    old.first == command_.where.parent && path.size() == command_.path.rfind('/');
                 return old.second.mode == e->mode &&
-                       lasting_name(old.second.where.name) == lasting_name(path.substr(path.rfind('/') + 1));
+                       (is_named_parent ||
+                        lasting_name(old.second.where.name) == lasting_name(path.substr(path.rfind('/') + 1)));
             };
             const bool is_new = e->type == folder::entry_type::directory && !before_.find(e->id);
             if (is_new && !credits_.had_mode(path, e->mode, first_call()) && std::ranges::none_of(former, is_same))
