@@ -32,7 +32,8 @@ moved_headers(mirror mirror/scan folder_reader incomplete_moves scan_records wai
 moved_headers(mirror mirror/write cross_volume_steps disk_steps folder_writer step_scans taken_names
     unwritable write_obstacles)
 moved_headers(sync mirror/displaced check_kept displaced_files examine_displaced kept_files)
-moved_headers(sync mirror/edits delayed_moves edit_tracker proposed_edits)
+moved_headers(sync mirror/edits delayed_moves edit_tracker)
+merged_headers(mirror/recovery/own_edits sync/proposed_edits mirror/edits/proposed_edits)
 moved_headers(sync mirror/large large_file)
 moved_headers(sync mirror/local directory_sync disk_types file_system_probe journal_records keep link_goal link_targets
     local_attributes local_source local_tree mounts own_watch path_statuses root scan_types skip_reason sparse staging

@@ -73,7 +73,7 @@ completes promote lockstep -C run member pro
 completes --force lockstep member remove 3 --f
 completes --preferred-leader lockstep run --pref
 completes "" lockstep run --election-timeout --l
-completes "play all demo consensus machine rendezvous groups explore view check-history" lockstep-sim ''
+completes "play all demo consensus machine rendezvous groups explore stories view check-history" lockstep-sim ''
 completes "" lockstep-sim --replay --s
 completes --nodes lockstep-sim explore --witness --nod
 exit $status
