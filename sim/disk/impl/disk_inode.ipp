@@ -131,6 +131,7 @@ LOCKSTEP_DECL byte_buffer disk_inode::durable_content() {
 LOCKSTEP_DECL void disk_inode::drop_unsynced() {
     if (!unsynced.empty()) durable = durable_content();
     unsynced.clear();
+    if (mode != durable_mode && !is_directory()) ctime_ns = durable_ctime_ns;
     mode = durable_mode;
     if (!is_directory()) mtime_ns = durable_mtime_ns;
 }
@@ -160,10 +161,13 @@ LOCKSTEP_DECL bool disk_inode::lose_power(random_generator& random, unsynced_cou
     const bool loses_mode = random.one_in(2);
     // A directory's mtime is persisted with its entries: see sim_disk::lose_names().
     const bool loses_mtime = random.one_in(2) && !is_directory();
-    if (loses_mode) mode = durable_mode;
     if (loses_mtime) mtime_ns = durable_mtime_ns;
     // The ctime reaches the disk with any other field of the inode. Overwritten bytes can reach it without them.
-    if (loses_mode && loses_mtime && content.size() == stamped_size) ctime_ns = durable_ctime_ns;
+    // A file's mode is never older than the ctime, since one block holds both.
+    if (loses_mode && (is_directory() || (loses_mtime && content.size() == stamped_size))) {
+        mode = durable_mode;
+        if (!is_directory()) ctime_ns = durable_ctime_ns;
+    }
     sync(/*attributes=*/true);
     open = writers = 0;
     locked = told_gone = false;

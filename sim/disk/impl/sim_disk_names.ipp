@@ -30,6 +30,8 @@ LOCKSTEP_DECL void sim_disk::commit(name_change change) {
         edit.directory->mtime_ns = edit.directory->ctime_ns = now;
         if (edit.before) edit.before->ctime_ns = edit.before->durable_ctime_ns = now;
         if (edit.after) edit.after->ctime_ns = edit.after->durable_ctime_ns = now;
+        for (const inode_ptr& file : {edit.before, edit.after})  // see disk_inode::lose_power()
+            if (file && !file->is_directory() && actor() == user) file->durable_mode = file->mode;
     }
     for (disk_observer* o : observers_) o->names_changed(change.edits);
     unsynced_names_.push_back(std::move(change));
