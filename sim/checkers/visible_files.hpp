@@ -48,6 +48,7 @@ public:
 
 private:
     void altering(const disk_inode& file, alteration how) override {
+        if (disk_.actor() == sim_disk::user && how == alteration::overwrite) overwritten_.insert(file.serial);
         if (disk_.actor() == sim_disk::user || how == alteration::unlink || file.open < 2) return;
         if (disk_.is_open_by_user(file))
             world_.fail(exit_class::correctness,
@@ -131,6 +132,7 @@ private:
         const byte_view content = inode.content;
         if (content.empty() || history_.find(content) || decided_.whole(edit_history::key(content))) return;
         if (history_.is_decayed(edit_history::key(content))) return;  // a node moves a file without reading it
+        if (overwritten_.contains(inode.serial)) return;
         world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " shows " + path + " with " +
                                                  std::to_string(content.size()) +
                                                  " bytes that match no closed or committed version");
@@ -153,9 +155,10 @@ private:
     std::string root_;
     const edit_history& history_;
     decisions decided_;
-    std::set<std::uint64_t> of_users_;  ///< serials of files that users made or wrote to
-    files seen_;                        ///< files that the node placed, by path
-    files carried_;                     ///< files of the directory being moved, by relative path
+    std::set<std::uint64_t> of_users_;     ///< serials of files that users made or wrote to
+    std::set<std::uint64_t> overwritten_;  ///< by users; a write to a mapping causes no event
+    files seen_;                           ///< files that the node placed, by path
+    files carried_;                        ///< files of the directory being moved, by relative path
     std::uint64_t looks_ = 0;
 };
 
