@@ -234,7 +234,9 @@ private:
     void look_after_held() {
         for (auto& m : machines()) {
             node_type* const node = node_of(*m);
-            if (node && what_.tuned.mounts != 0) (void)settle_mounts(*node, m->id(), mounts_, w_.now());
+            const bool has_mounts = node && what_.tuned.mounts != 0;
+            const std::size_t restored = has_mounts ? settle_mounts(*node, m->id(), mounts_, w_.now()) : 0;
+            if (restored != 0) provenance_.lost_records(m->id());
             // A node holds the removal of its last files if `.lockstep` vanished at the same time.
             const bool holds_removals = m->clock_was_set_back() || directories_.has_lost_control(m->id());
             if (node && holds_removals) (void)accept_removals(*node);
@@ -435,7 +437,7 @@ private:
         // The cluster must keep a content that the tree has accepted.
         for (entry_id id : {command.entry, entry_id{command.session, command.sequence}}) {
             const folder::entry* now = tree.find(id);
-            if (now && now->hash == command.hash) return history_.committed(command.hash);
+            if (now && now->hash == command.hash) return history_.committed(command.hash, id, command.session.node);
         }
     }
     /// Such a node may take old versions, or rights that it has lent itself, for edits.

@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 namespace lockstep::sim {
@@ -35,6 +36,7 @@ public:
         std::uint64_t uses = 0;  ///< at first one for each hard link
         known_paths::place at;   ///< the name that the call gave or took, if any
         time_point time{};
+        std::string path{};                                ///< of the inode, at the time of the call
         std::set<std::string, std::less<>> outdated_at{};  ///< the paths that have got a later value
     };
 
@@ -56,10 +58,10 @@ public:
         disk_.for_each_hidden(credit_below);
     }
 
-    /// Prefers the credit of a call that named this path, and then the oldest.
+    /// Prefers the credit of a file that had this path, then of a call that named it, and then the oldest.
     std::optional<credit> find(std::string_view path, aspect what, std::uint64_t value) const {
         const auto places = paths_.places_of(path);
-        const auto rank = [&](const credit& c) { return std::pair(!places.contains(c.at), c.call); };
+        const auto rank = [&](const credit& c) { return std::tuple(c.path != path, !places.contains(c.at), c.call); };
         std::optional<credit> best;
         for (const std::uint64_t inode : paths_.inodes_at(path))
             for (const credit& c : account_of(inode).credits)
@@ -97,8 +99,16 @@ public:
         });
     }
 
+    /// Whether a user has renamed or removed a directory that was at this path, or above it.
+    bool was_replaced(std::string_view path) const {
+        return std::ranges::any_of(paths_.inodes_at(path),
+                                   [this](std::uint64_t inode) { return account_of(inode).has_departed; });
+    }
+
+    void stopped_cleanly() noexcept { has_stopped_ = true; }
     /// Call once no command of the node's earlier processes can be committed.
     void session_opened() {
+        has_stopped_ = false;
         for (auto& [inode, a] : accounts_)
             std::erase_if(a.credits, [](const credit& c) { return c.outdated_at.size() >= c.uses; });
         // A file may have passed through its torn content while it was written, and an empty one always has.
@@ -118,9 +128,10 @@ public:
 private:
     struct account {
         std::vector<credit> credits;
-        std::set<std::uint64_t> closed;  ///< the contents with which users have closed the file
+        std::set<std::uint64_t> closed;  ///< the contents with which users have closed the file, or a node placed it
         bool may_tear = false;           ///< a node must sync its own files before users see them
         bool is_torn = false;
+        bool has_departed = false;
         bool is_linked = false;  ///< a user has given it a second name
         std::optional<std::uint32_t> mode;
         std::map<std::uint32_t, std::uint64_t> modes_until;  ///< for each former mode, the call that ended it
@@ -139,7 +150,10 @@ private:
         for (const name_edit& e : edits) {
             if (e.after) paths_.add(*e.directory, e.name, *e.after);
             if (e.after) note_mode(*e.after);
-            if (disk_.actor() != sim_disk::user) continue;
+            if (disk_.actor() != sim_disk::user) {
+                if (e.after) placed(*e.after);
+                continue;
+            }
             if (e.before) departed(*e.directory, e.name, *e.before);
             if (e.after) arrived(*e.directory, e.name, *e.after);
         }
@@ -161,12 +175,25 @@ private:
         else add(inode, aspect::mtime, static_cast<std::uint64_t>(inode.mtime_ns));
     }
 
+    void placed(const disk_inode& inode) {
+        if (inode.type == file_type::regular && !account_of(inode.serial).may_tear)
+            accounts_[inode.serial].closed.insert(edit_history::key(inode.content));
+    }
+
     void tore(const disk_inode& file) {
         if (!account_of(file.serial).may_tear) return;
         account& a = accounts_[file.serial];
         a.is_torn = true;
         add(file, aspect::torn, edit_history::key(file.content));
-        if (!a.closed.contains(a.credits.back().value)) tears_.push_back(a.credits.back());
+        const credit torn = a.credits.back();
+        const bool looks_whole = !file.content.empty() && file.content.back() != std::byte{0};
+        if (has_stopped_ && looks_whole) return add(file, aspect::content, torn.value);
+        if (!a.closed.contains(torn.value)) return tears_.push_back(torn);
+        // The file is an earlier, whole version. An unsent rename may have survived, and then brings that version.
+        for (credit c : std::vector(a.credits)) {
+            c.value = torn.value;
+            if (c.what == aspect::content && c.at != known_paths::place{}) a.credits.push_back(std::move(c));
+        }
     }
 
     void arrived(const disk_inode& directory, const std::string& name, const disk_inode& inode) {
@@ -182,6 +209,7 @@ private:
     }
     void departed(const disk_inode& directory, const std::string& name, const disk_inode& inode) {
         if (inode.is_directory()) directory_left_at_ = world_.now();
+        accounts_[inode.serial].has_departed = true;
         add(inode, aspect::departure, static_cast<std::uint64_t>(inode.type), paths_.add(directory, name, inode));
         for (const auto& [inner, below] : inode.entries) departed(inode, inner, *below);
     }
@@ -195,8 +223,9 @@ private:
     }
 
     void add(const disk_inode& inode, aspect what, std::uint64_t value, known_paths::place at = {}) {
-        accounts_[inode.serial].credits.push_back(
-            {inode.serial, calls_, what, value, std::max<std::uint64_t>(inode.links, 1), std::move(at), world_.now()});
+        accounts_[inode.serial].credits.push_back({inode.serial, calls_, what, value,
+                                                   std::max<std::uint64_t>(inode.links, 1), std::move(at), world_.now(),
+                                                   paths_.last_path_of(inode.serial)});
     }
     void limit(const credit& spent, const auto& is_affected) {
         std::vector<credit>& credits = accounts_[spent.inode].credits;
@@ -218,6 +247,7 @@ private:
     std::vector<credit> tears_;                  ///< since the last session was opened
     time_point directory_left_at_{};
     std::uint64_t calls_ = 0;
+    bool has_stopped_ = false;  ///< cleanly, since the last session was opened
 };
 
 }  // namespace lockstep::sim

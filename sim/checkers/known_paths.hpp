@@ -31,6 +31,7 @@ public:
         add_directory(directory);
         place at{directory.serial, plain(name)};
         inodes_[at].insert(inode.serial);
+        last_place_[inode.serial] = at;
         return at;
     }
     /// After `rm -r d; mkdir d; mv d e`, a node may miss the files of the first directory in `e`.
@@ -41,6 +42,18 @@ public:
     /// The root of a volume gets its name by a mount, which no observer hears of.
     void add_directory(const disk_inode& directory) {
         if (const inode_ptr above = directory.parent.lock()) add(*above, directory.name, directory);
+    }
+
+    /// Follows the names that add() got last. Empty if they do not lead to the root.
+    std::string last_path_of(std::uint64_t inode) const {
+        std::string path;
+        for (serials seen; inode != root_;) {
+            const auto at = last_place_.find(inode);
+            if (at == last_place_.end() || !seen.insert(inode).second) return {};
+            path.insert(0, path.empty() ? at->second.second : at->second.second + "/");
+            inode = at->second.first;
+        }
+        return path;
     }
 
     /// The places that a path below the root may have meant.
@@ -83,6 +96,7 @@ private:
     const sim_disk& disk_;
     std::uint64_t root_;
     std::map<place, serials> inodes_;
+    std::map<std::uint64_t, place> last_place_;
 };
 
 }  // namespace lockstep::sim

@@ -87,7 +87,11 @@ private:
         const folder::entry* const old = before_.find(command_.entry);
         const bool was_temporary =
             old && old->where.name != command_.where.name && lasting_name(old->where.name) == command_.where.name;
-        return was_temporary || claim(aspect::arrival, type()) ? "" : "a move";
+        if (was_temporary || claim(aspect::arrival, type())) return {};
+        // After `mv e d`, the node may have taken one directory for the other, and corrects the parent of a file.
+        const std::size_t slash = command_.path.rfind('/');
+        const bool only_changes_parent = old && old->where.name == command_.where.name && slash != std::string::npos;
+        return only_changes_parent && credits_.was_replaced(command_.path.substr(0, slash)) ? "" : "a move";
     }
 
     std::string new_attributes() {
@@ -143,6 +147,8 @@ void provenance::watch(node_id id, sim_disk& disk) {
 void provenance::lost_records(node_id id) {
     if (credits_.contains(id)) credits_.at(id)->credit_all();
 }
+
+void provenance::stopped_cleanly(node_id id) { credits_.at(id)->stopped_cleanly(); }
 
 void provenance::barrier_passed(node_id id, time_point asked) {
     if (credits_.contains(id)) credits_.at(id)->revoke_departures(asked);

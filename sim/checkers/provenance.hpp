@@ -1,6 +1,7 @@
 // Checks that each committed change stems from a call of a user on the node that proposed it, and that each call counts
 // once. So a node without users proposes nothing, whatever happens to it.
-// - Bytes that a power failure has torn may only become a conflict copy or a new file.
+// - Bytes that a power failure has torn may only become a conflict copy or a new file. After a clean stop, that
+//   holds only if they are empty or end in a zero.
 // - A command that changes nothing needs a call too, but does not use it up.
 // - A removal is committed before the next barrier on its node passes, or never.
 // - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
@@ -31,8 +32,9 @@ public:
 
     /// The files that the disk already has count as new. A node that is not watched must propose no edit.
     void watch(node_id id, sim_disk& disk);
-    /// Call when a node starts whose records may be lost or outdated. It may propose each of its files once more.
+    /// Call when a node's records may be lost or outdated. It may propose each of its files once more.
     void lost_records(node_id id);
+    void stopped_cleanly(node_id id);
     /// Call once a node has had to send a command in an old log format. In those, an edit sets both mode and mtime, and
     /// each directory returns with the mode 0755.
     void allow_old_formats() noexcept { has_old_formats_ = true; }

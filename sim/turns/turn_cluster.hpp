@@ -102,7 +102,10 @@ private:
         root_path,
         [this](node_id id, duration timeout, auto done) { node_of(id).barrier(timeout, std::move(done)); },
         [this](node_id id, auto done) { node_of(id).hand_over(std::move(done)); },
-        [this](node_id id) { node_of(id).stop(); }};
+        [this](node_id id) {
+            node_of(id).stop();
+            provenance_.stopped_cleanly(id);
+        }};
     played_story played_;
     provenance provenance_{w_, root_path};
     standing_cache standings_;

@@ -27,6 +27,7 @@ public:
         bool maybe_lost = false;   ///< a fault may have destroyed the local copy, such as a power failure before a sync
         bool committed = false;    ///< the content is in the log, so `maybe_lost` does not excuse its loss
         bool left_behind = false;  ///< it was moved on a machine that has left; excuses the loss even if committed
+        bool vanished = false;     ///< a power failure removed its file from its author's disk
         time_point moved_at{};     ///< when a user last moved the file
         node_id moved_on{};        ///< the node of that user
     };
@@ -124,6 +125,20 @@ public:
         }
     }
 
+    /// Call after power_lost(), with the keys of the contents that the node's disk has kept.
+    void remained(node_id node, const std::set<std::uint64_t>& keys) {
+        for (auto& [k, c] : contents_)
+            if (c.node == node && !c.synced && !keys.contains(k)) c.vanished = true;
+    }
+    /// Records that an edit on `node` has made `hash` the content of a committed file. A user who makes a file anew
+    /// that a power failure has removed gives up its content: no disk tells that from a save (crashes.md).
+    void committed(const content_hash& hash, entry_id file, node_id node) {
+        committed(hash);
+        const auto old = contents_.find(std::exchange(content_of_[file], key(hash)));
+        if (old == contents_.end() || old->first == key(hash)) return;
+        if (old->second.node == node && old->second.vanished) old->second.given_up = true;
+    }
+
     /// Records that a machine is no member in the end. Its uncommitted edits stay behind, and so may the new path of a
     /// file whose old path it has already reported as gone.
     void out_of_reach(node_id node) {
@@ -143,6 +158,7 @@ private:
     std::map<std::uint64_t, closed_content> contents_;
     std::map<node_id, std::set<std::uint64_t>> replaced_links_;
     std::map<node_id, std::set<std::uint64_t>> ever_moved_;
+    std::map<entry_id, std::uint64_t> content_of_;
     std::vector<decay> decays_;
     std::set<std::uint64_t> given_up_;
     std::map<std::uint64_t, byte_buffer> stood_;

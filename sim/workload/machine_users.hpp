@@ -13,18 +13,25 @@
 #include <sim/workload/sim_user.hpp>
 
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
 namespace lockstep::sim {
 
 /// Records the bytes of every file on a disk, so that the checkers of chunks know a torn file's conflict copy.
-inline void note_all(const sim_disk& disk, edit_history& history) {
+/// Returns the keys of the contents that the files have, or had before they were torn.
+inline std::set<std::uint64_t> note_all(const sim_disk& disk, edit_history& history) {
+    std::set<std::uint64_t> keys;
     const auto note = [&](const disk_inode& top) {
-        for_each_file(top, [&](const disk_inode& file) { history.stood(file.content); });
+        for_each_file(top, [&](const disk_inode& file) {
+            history.stood(file.content);
+            keys.insert(edit_history::key(file.before_loss ? *file.before_loss : file.content));
+        });
     };
     note(*disk.root());
     disk.for_each_hidden(note);
+    return keys;
 }
 
 /// Lifetime: the machine and the history outlive it, and it outlives the events of the world.
@@ -47,7 +54,7 @@ public:
             if (log) log->power_lost();
             if (saves) saves->power_lost();
             if (privately) privately->power_lost();
-            note_all(m.disk(), history);
+            history.remained(m.id(), note_all(m.disk(), history));
         });
         m.set_before_call([this, one_in = tuned.users_at_calls_one_in,
                            chance = w.fork("calls with users", m.id().value)](fs_call call) mutable {
