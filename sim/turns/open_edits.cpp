@@ -2,6 +2,7 @@
 
 #include <range/v3/algorithm/any_of.hpp>
 #include <range/v3/algorithm/contains.hpp>
+#include <range/v3/algorithm/count.hpp>
 #include <range/v3/range/conversion.hpp>
 #include <range/v3/view/concat.hpp>
 #include <range/v3/view/map.hpp>
@@ -65,14 +66,20 @@ void open_edits::lost_power(const plain_tree& disk, bool was_stopped, const path
     if (is_in_doubt()) return;
     remains_ = covered_part(disk);
     was_stopped_ = was_stopped;
-    const auto is_suspect = [&](const item& file) { return !was_stopped || looks_torn(file); };
+    const auto is_suspect = [&](const item& file) {
+        return (!is_read_ || was_edited_and_moved(file)) && (!was_stopped || looks_torn(file));
+    };
     // No disk reveals whether a user or the power failure has removed a new file.
     const auto is_gone = [&](const std::string& path) { return paths_.contains(path) && !disk.contains(path); };
-    if (remains_ != last_tree() || (!is_read_ && ranges::any_of(made, is_gone))) doubt_ = doubt::lost;
-    else if (!is_read_ && ranges::any_of(new_files(), is_suspect)) doubt_ = doubt::unproven;
+    const bool looks_lost = !is_read_ && (ranges::any_of(made, is_gone) || has_late_attributes(made));
+    if (remains_ != last_tree() || looks_lost) doubt_ = doubt::lost;
+    else if (ranges::any_of(new_files(), is_suspect)) doubt_ = doubt::unproven;
 }
 
 void open_edits::committed(const plain_tree& cluster) {
+    has_temporary_name_ = ranges::any_of(cluster | ranges::views::keys, [this](const std::string& path) {
+        return without_temporary_name(path) != path && covers(path);
+    });
     for (auto& [path, of] : paths_) {
         const item& state = item_at(cluster, path);
         while (of.has(state) && of.states[of.committed] != state) ++of.committed;
@@ -88,7 +95,31 @@ bool open_edits::covers(const std::string& path) const {
     });
 }
 
+/// Whether the disk has gone back to bytes between two quick writes. The node may take those for a later write.
+bool open_edits::has_unseen_remains() const {
+    return ranges::any_of(paths_, [this](const auto& entry) {
+        const auto& states = entry.second.states;
+        const std::string& left = item_at(remains_, entry.first).bytes;
+        return states.size() > 2 && !left.empty() && left != states.front().bytes && left != states.back().bytes;
+    });
+}
+
+/// Whether a chmod or touch follows another edit of its file. To the node, it may look like a loss within that edit.
+bool open_edits::has_late_attributes(const path_set& made) const {
+    const std::vector<item> states = all_states();
+    return ranges::any_of(last_tree(), [&](const auto& entry) {
+        const item& last = entry.second;
+        const auto had_other_attributes = [&](const item& it) {
+            return it.id == last.id &&
+                   (it.mode != last.mode || (it.bytes == last.bytes && it.mtime_ns != last.mtime_ns));
+        };
+        return ranges::any_of(states, had_other_attributes) &&
+               (made.contains(entry.first) || ranges::count(states, last.id, &item::id) > 2);
+    });
+}
+
 bool open_edits::is_committed() const {
+    if (has_temporary_name_ || has_unseen_remains()) return false;
     return std::ranges::all_of(paths_, [&](const auto& entry) {
         const auto& [path, of] = entry;
         const auto is_its_draft = [&](const auto& saved) { return draft_of(saved.first) == entry.first; };
@@ -126,6 +157,14 @@ std::vector<item> open_edits::new_files() const {
     return files;
 }
 
+/// The node looks at the new path of such a file only after the first edit is decided.
+bool open_edits::was_edited_and_moved(const item& file) const {
+    std::ptrdiff_t states_elsewhere = 0;
+    for (const past& of : paths_ | ranges::views::values)
+        if (of.states.back().id != file.id) states_elsewhere += ranges::count(of.states, file.id, &item::id);
+    return states_elsewhere > 1;
+}
+
 bool open_edits::is_copy(const std::string& path) const { return !paths_.contains(path) && original_of(path) != path; }
 
 bool open_edits::allows(const std::string& path, const item& found) const {
@@ -136,28 +175,49 @@ bool open_edits::allows(const std::string& path, const item& found) const {
     const past of = paths_.contains(path) ? paths_.at(path) : past{{item{}}};
     if (of.has(found)) return true;
     if (!is_whole) return has_remained && (of.has(item{}) || (was_stopped_ && !looks_torn(found)));
-    // A file was written and moved. The move counts, and the unproven bytes are a conflict copy.
-    const auto was_moved_here = [&](const past& from) {
-        return from.states[0] == found && from.states[0].id == of.states.back().id;
+    // A file was written and moved, maybe with its directory. The move counts, and the unproven bytes are a conflict copy.
+    const auto was_moved_here = [&](const auto& from) {
+        const item& old = from.second.states[0];
+        return old == found && (old.id == of.states.back().id || name_of(from.first) == name_of(path));
     };
-    if (is_file && ranges::any_of(paths_ | ranges::views::values, was_moved_here) && !of.has_given_up(found))
-        return true;
+    if (is_file && ranges::any_of(paths_, was_moved_here) && !of.has_given_up(found)) return true;
     // The disk has kept some calls and lost others, such as a move without the chmod before it.
-    return found == item_at(remains_, path) && !of.has_given_up(found);
+    const auto is_its_remainder = [&](const auto& left) {
+        return left.second == found && ranges::any_of(of.states, [&](const item& state) {
+                   return state.exists() && paths_.contains(left.first) &&
+                          paths_.at(left.first).states[0].id == state.id;
+               });
+    };
+    return (found == item_at(remains_, path) || ranges::any_of(remains_, is_its_remainder)) && !of.has_given_up(found);
+}
+
+/// Such a file shares neither its name nor its inode with the old version, so it is a new one.
+bool open_edits::was_saved_and_moved(const std::string& path, const item& file) const {
+    return ranges::any_of(paths_ | ranges::views::keys, [&](const std::string& saved) {
+        const auto draft = paths_.find(draft_of(saved));
+        return paths_.at(path).states[0].id != file.id && draft != paths_.end() &&
+               ranges::contains(draft->second.states, file.id, &item::id);
+    });
 }
 
 /// A file that the user has kept must keep a name. If the disk has lost nothing, it must also keep its last bytes.
 std::optional<mismatch> open_edits::find_lost_file(const plain_tree& found) const {
     for (const auto& entry : last_tree()) {
         const item& last = entry.second;
-        const bool is_old = ranges::any_of(paths_, [&](const auto& p) { return p.second.states[0].id == last.id; });
+        const bool is_old = ranges::any_of(paths_, [&](const auto& p) { return p.second.states[0].id == last.id; }) &&
+                            !was_saved_and_moved(entry.first, last);
         if (last.type == item_type::directory || (doubt_ == doubt::lost && !is_old)) continue;
         std::vector<item> versions = doubt_ == doubt::lost ? all_states() : std::vector{last};
         std::erase_if(versions, [&](const item& it) { return it.id != last.id; });
         const auto stands_for_it = [&](const item& it) {
             return has_bytes_of(versions, it) || (was_stopped_ && !looks_torn(it) && !has_bytes_of(all_states(), it));
         };
-        if (!ranges::any_of(found | ranges::views::values, stands_for_it))
+        // A file that was written, torn and moved over another lives on as the conflict copy of that one.
+        const auto is_its_copy = [&](const auto& other) {
+            return doubt_ == doubt::lost && paths_.at(entry.first).states[0].id != last.id && is_copy(other.first) &&
+                   original_of(other.first) == entry.first;
+        };
+        if (!ranges::any_of(found | ranges::views::values, stands_for_it) && !ranges::any_of(found, is_its_copy))
             return mismatch{"lost file", entry.first + ": expected " + to_text(last) + ", found it under no name"};
     }
     return std::nullopt;

@@ -57,13 +57,18 @@ private:
     plain_tree last_tree() const;
     std::vector<item> all_states() const;
     std::vector<item> new_files() const;
+    bool has_unseen_remains() const;
+    bool has_late_attributes(const path_set& made) const;
+    bool was_edited_and_moved(const item& file) const;
     bool is_copy(const std::string& path) const;
     bool allows(const std::string& path, const item& found) const;
+    bool was_saved_and_moved(const std::string& path, const item& file) const;
     std::optional<mismatch> find_lost_file(const plain_tree& found) const;
 
     std::map<std::string, past> paths_;
     plain_tree remains_;  ///< the covered paths after the power failure that raised the doubt
     doubt doubt_ = doubt::none;
+    bool has_temporary_name_ = false;  ///< in the cluster, until the last command of a rename
     bool is_read_ = false;
     bool was_stopped_ = false;
 };

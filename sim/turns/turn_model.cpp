@@ -46,6 +46,10 @@ bool turn_model::is_turn_of(node_id author, const edit_order& edit, const plain_
     // docs/operating/crashes.md: no disk reveals whether a user or the power failure has removed a new file.
     const bool removes = edit.verb == edit_verb::remove || edit.verb == edit_verb::remove_tree;
     if (removes && overlap(users_.at(author).maybe_lost, touched)) return false;
+    // Nor whether a user or the power failure has given a file its former mode or name.
+    const path_set& maybe_undone = users_.at(author).maybe_undone;
+    if (edit.verb == edit_verb::chmod && maybe_undone.contains(edit.path)) return false;
+    if (edit.verb == edit_verb::move && maybe_undone.contains(edit.to)) return false;
     return !overlap(users_.at(author).unseen, touched);
 }
 
@@ -62,8 +66,13 @@ void turn_model::edit(node_id author, const edit_order& edit, plain_tree after) 
     joined.add(touched, tree_, after);
     open.push_back(std::move(joined));
     for (const std::string& path : touched)
-        if (after.contains(path) && (!tree_.contains(path) || edit.verb == edit_verb::save))
+        if (after.contains(path) &&
+            (!tree_.contains(path) || edit.verb == edit_verb::save || edit.verb == edit_verb::move))
             users_.at(author).made.insert(path);
+    if (edit.verb == edit_verb::chmod || (edit.verb == edit_verb::move && !tree_.contains(edit.to)))
+        users_.at(author).reversible.insert(edit.path);
+    if (path_set& lost = users_.at(author).maybe_lost; edit.verb == edit_verb::move && overlap(lost, {edit.path}))
+        lost.insert(edit.to);
     tree_ = std::move(after);
 }
 
@@ -79,6 +88,7 @@ void turn_model::had_time_to_read(node_id author) {
 void turn_model::lost_power(node_id author, const plain_tree& disk, bool was_stopped) {
     for (open_edits& edits : users_.at(author).open) edits.lost_power(disk, was_stopped, users_.at(author).made);
     users_.at(author).maybe_lost = users_.at(author).made;
+    users_.at(author).maybe_undone = users_.at(author).reversible;
 }
 
 void turn_model::adopt(const open_edits& edits, const plain_tree& found) {
