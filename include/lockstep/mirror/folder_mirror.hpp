@@ -11,6 +11,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/policies.hpp>
+#include <lockstep/mirror/barrier/fleeting_names.hpp>
 #include <lockstep/mirror/context.hpp>
 #include <lockstep/mirror/displaced/displaced_edits.hpp>
 #include <lockstep/mirror/edits/doubtful_edits.hpp>
@@ -78,6 +79,7 @@ public:
 
     /// Queues scans of the paths that the watcher reported.
     void hinted(const std::vector<hint>& hints) {
+        for (const hint& h : hints) fleeting_.hinted(h);
         reader_.hinted(hints);
         turn();
     }
@@ -165,15 +167,16 @@ public:
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
     /// is never called. `*until` may move to an earlier time; null means no deadline.
     void flush(unique_function<void()> done, std::shared_ptr<const time_point> until = {}) {
-        context_.watcher.flush(
-            alive_.guard([this, until = std::move(until), done = std::move(done)](error_code) mutable {
-                const bool small = tracker_.local().size() <= context_.options.barrier_files_max;
-                if (!small || context_.watcher.counters().polling)
-                    return begin_flush(std::move(done), std::move(until));
-                reader_.find_unseen_changes([this, until = std::move(until), done = std::move(done)]() mutable {
-                    begin_flush(std::move(done), std::move(until));
-                });
-            }));
+        auto scan = [this, until = std::move(until), done = std::move(done)]() mutable {
+            begin_flush(std::move(done), std::move(until));
+        };
+        auto look = [this, then = std::move(scan)]() mutable {
+            const bool small = tracker_.local().size() <= context_.options.barrier_files_max;
+            if (!small || context_.watcher.counters().polling) then();
+            else reader_.find_unseen_changes(std::move(then));
+        };
+        context_.watcher.flush(alive_.guard(
+            [this, then = std::move(look)](error_code) mutable { fleeting_.make_durable(std::move(then)); }));
     }
 
     /// Whether saves of some file wait, because it is saved all the time. flush() sends them.
@@ -589,6 +592,7 @@ private:
 
     ignore_keeper ignore_{committed_, tracker_, context_.node, context_.options.is_reader};
     temporary_names names_;
+    detail::fleeting_names<context_type> fleeting_{context_};
     doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_, context_.node.thin};
     large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};
     displaced_edits<context_type> displaced_{context_, large_reader_};

@@ -59,7 +59,8 @@ struct undecided {
 
 /// Whether the file that the edit takes from its path may have a new name that is not proposed yet. A save by rename
 /// does not count if no other edit is under way (`is_alone`), which spares it an fsync.
-inline bool may_be_half_a_rename(const undecided& edit, bool is_alone) noexcept {
+inline bool may_be_half_a_rename(const undecided& edit, bool is_alone) {
+    if (name_before_temporary(edit.command.where.name)) return true;
     const folder::operation what = edit.command.what;
     return what == folder::operation::remove || what == folder::operation::replace || edit.was_moved_over ||
            (edit.has_new_inode && !is_alone);
@@ -137,7 +138,8 @@ public:
                    options_.open_file_interval, generation);
     }
     /// Call for a file that was read, and whose edit must wait. A power failure then does not make it a conflict copy.
-    LOCKSTEP_DECL void note_read(const finding& found);
+    /// `committed_there` is the entry that has the path in the cluster.
+    LOCKSTEP_DECL void note_read(const finding& found, std::optional<entry_id> committed_there = {});
     /// Call for a finding that is not passed to find(). Earlier scans that missed the entry then no longer count.
     void found_at_its_path(entry_id entry) { missing_.erase(entry); }
     /// Proposes a user's edit of a file that this node has replaced or removed, and that is still in staging. Returns

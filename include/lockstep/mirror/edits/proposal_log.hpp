@@ -62,7 +62,7 @@ public:
             rt_, lane::files,
             [&fs = fs_, root = root_, directories = std::exchange(directories_, {}), journal = journal_, records,
              is_synced = std::exchange(needs_sync_, false)] {
-                const result<> names = sync_names(fs, root, directories);
+                const result<> names = sync::sync_names(fs, root, directories);
                 return std::pair(names, names ? append(*journal, *records, is_synced) : result<>());
             },
             alive_.guard(
@@ -106,19 +106,6 @@ private:
             records_ = std::exchange(held_records_, {});
             add({}, std::exchange(held_commands_, {}));
         }));
-    }
-
-    /// Fails only if an fsync may have failed. Scans deal with a missing root, and with a lack of descriptors.
-    static result<> sync_names(FileSystem& fs, const sync::root_location& where, std::set<std::string> directories) {
-        if (directories.empty()) return {};
-        auto root = sync::open_root(fs, where);
-        if (!root) return {};
-        sync::add_ancestors(directories);
-        for (const std::string& path : directories) {
-            const result<> synced = sync::sync_directory_at(fs, root->root, path);
-            if (!synced && synced.error() != errc::too_many_open_files) return synced;
-        }
-        return {};
     }
 
     Runtime& rt_;

@@ -88,6 +88,11 @@ public:
     void overtake(const std::string& path) {
         if (const auto at = readings_.find({{}, path}); at != readings_.end()) at->second.is_overtaken = true;
     }
+    /// Call when a name was removed. If its file is being read, and is new, no scan can miss it before that read ends.
+    void scan_after_read(const std::string& path, std::uint64_t generation) {
+        const auto at = readings_.find({{}, path});
+        if (at != readings_.end() && !at->second.again) at->second.again = generation;
+    }
     /// Call when there may be room for proposals again.
     void resume() { start_waiting(); }
 
@@ -335,7 +340,7 @@ private:
         const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !is_change(found));
         if (seen_before) return finish(k, std::move(found));
         if (k.first.empty()) {  // without a leader, the file may wait here for long
-            context_.tracker.note_read(found);
+            context_.tracker.note_read(found, context_.committed.resolve(found.path));
             context_.proposals.add(context_.tracker.take_notes());
         }
         auto built = content::build_manifest(r.chunks, options_.cuts.listed_max);

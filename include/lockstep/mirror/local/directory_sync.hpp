@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
+#include <lockstep/mirror/local/root.hpp>
 #include <lockstep/mirror/local/staging.hpp>
 
 #include <set>
@@ -28,6 +29,21 @@ result<> sync_directory_at(FileSystem& fs, typename FileSystem::directory& root,
     const bool changed_by_user = why == errc::not_found || why == errc::not_a_directory ||
                                  why == errc::symlink_in_path || why == errc::permission_denied;
     return changed_by_user ? result<>() : result<>(why);
+}
+
+/// Fsyncs directories and all above them.
+/// Fails only if an fsync may have failed. Scans deal with a missing root, and with a lack of descriptors.
+template <file_system FileSystem>
+result<> sync_names(FileSystem& fs, const root_location& where, std::set<std::string> directories) {
+    if (directories.empty()) return {};
+    auto root = open_root(fs, where);
+    if (!root) return {};
+    add_ancestors(directories);
+    for (const std::string& path : directories) {
+        const result<> synced = sync_directory_at(fs, root->root, path);
+        if (!synced && synced.error() != errc::too_many_open_files) return synced;
+    }
+    return {};
 }
 
 }  // namespace lockstep::sync

@@ -70,6 +70,7 @@ public:
                 sync::scan_target target{
                     .path = h.path, .removal_seen = h.removed, .moved_here = h.moved_here, .by_other_name = h.by_file};
                 if (h.closed_write) unstamped_.closed(h.path, context_.generation);
+                if (h.removed) large_.scan_after_read(h.path, context_.generation);
                 if (h.open_for_write) target.written = sync::open_file::between_writes;
                 if (h.open_for_write)
                     context_.scan_after(options_.open_file_interval, std::move(target), context_.generation);

@@ -24,8 +24,11 @@ LOCKSTEP_DECL void edit_tracker::note_state(entry_id entry) {
     note_proposal(decided, entry);
 }
 
-LOCKSTEP_DECL void edit_tracker::note_read(const finding& found) {
+LOCKSTEP_DECL void edit_tracker::note_read(const finding& found, std::optional<entry_id> committed_there) {
     const known_record known = local_.find_path(found.path);
+    // If the move or removal that freed the path is lost in a crash, the new file becomes an edit of the old one.
+    if (!known && committed_there && has_edit(*committed_there))
+        notes_.emplace_back(whole_record{*committed_there, found.disk.inode, found.hash});
     if (!known || found.disk.type != file_type::regular || found.hash == known->hash) return;
     finding changed = found;
     compare_with(changed, *known, /*content_changed=*/true);

@@ -1,0 +1,62 @@
+// Makes the removal of files durable that no scan has seen. A program may fsync a file and remove it at once. Nothing is
+// proposed then, but a power failure after the next barrier must not bring the file back.
+#pragma once
+
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/concepts/runtime.hpp>
+#include <lockstep/concepts/watcher.hpp>
+#include <lockstep/mirror/local/directory_sync.hpp>
+
+#include <cstddef>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::detail {
+
+/// `Context` is a mirror_context. Runs on the event loop.
+template <class Context>
+class fleeting_names {
+public:
+    /// Only the latest directories are kept. The kernel writes the others back by itself.
+    static constexpr std::size_t directories_max = 64;
+
+    explicit fleeting_names(Context& context) : context_(context) {}
+    fleeting_names(const fleeting_names&) = delete;
+    fleeting_names& operator=(const fleeting_names&) = delete;
+
+    void hinted(const hint& h) {
+        if (!h.removed || context_.tracker.local().resolve(h.path)) return;
+        std::string directory = sync::split_path(h.path).parent;
+        std::erase(directories_, directory);
+        if (directories_.size() == directories_max) directories_.erase(directories_.begin());
+        directories_.push_back(std::move(directory));
+    }
+
+    /// May call `done` before it returns. A failed fsync stops the node instead.
+    void make_durable(unique_function<void()> done) {
+        if (directories_.empty() && syncs_ == 0) return done();
+        std::set paths(directories_.begin(), directories_.end());
+        directories_.clear();
+        ++syncs_;
+        offload(
+            context_.rt, lane::files,
+            [&fs = context_.fs, root = context_.root, paths = std::move(paths)] {
+                return sync::sync_names(fs, root, paths);
+            },
+            alive_.guard([this, done = std::move(done)](const result<>& synced) mutable {
+                --syncs_;
+                if (synced) done();
+                else if (synced.error() != errc::halted) context_.reports.write_failed("a directory", synced.error());
+            }));
+    }
+
+private:
+    Context& context_;
+    std::vector<std::string> directories_;  ///< the latest is last
+    std::size_t syncs_ = 0;                 ///< in progress
+    lifetime alive_;
+};
+
+}  // namespace lockstep::detail
