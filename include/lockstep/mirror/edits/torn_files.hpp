@@ -18,7 +18,7 @@ public:
         for (const auto& [entry, read] : state.read) whole_.emplace(read.inode, read.hash);
     }
 
-    /// Call before a record is given to another inode. A scan may still find the old one under another name.
+    /// Call before a record is erased, or gets another inode. A scan may still find the old one elsewhere.
     void replaced(const local_record& old) {
         if (old.doubted && old.content_version != log_index{}) whole_.emplace(old.disk.inode, old.hash);
     }
@@ -31,7 +31,7 @@ public:
                moved->content_version != log_index{};
     }
 
-    /// For new bytes that are not known to be whole, at the path of the doubted record `old`.
+    /// For new bytes that are not known to be whole, at the path of `old`: a doubted file, or a link.
     bool may_be_torn(const finding& found, const local_record& old) const {
         const file_status& disk = found.disk;
         if (found.stamped_ahead) return found.looks_torn || boot_.cut_ns != 0;

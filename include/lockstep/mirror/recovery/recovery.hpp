@@ -66,8 +66,6 @@ private:
     void correct_records() {
         journal_state& state = disk_.out.state;
         auto edited = take_own_edits(state, changes_);
-        std::erase_if(state.read,
-                      [&](const auto& each) { return !records_.contains(each.first) && !edited.contains(each.first); });
         const std::vector<intent_record> intents = take_intents();
         finder_type finder(disk_);
         for (const auto& [id, states] : edited)

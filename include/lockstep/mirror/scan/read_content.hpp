@@ -75,7 +75,8 @@ private:
         // a write is found when the file is closed, or by the next full scan.
         if (found.has_writer && target_.written == open_file::wait)
             return known && same_state(known->disk, *before) ? read_outcome::unchanged : read_outcome::changing;
-        if (known && known->doubted && !same_state(known->disk, *before)) {
+        const bool may_be_torn = known && (known->doubted || known->type == folder::entry_type::symlink);
+        if (may_be_torn && !same_state(known->disk, *before)) {
             found.looks_torn = detail::looks_torn(fs_, *file, before->size, known->size);
             found.stamped_ahead = before->ctime_ns > fs_.clock_ns() + coarse_step_ns;
         }

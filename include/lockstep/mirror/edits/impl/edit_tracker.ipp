@@ -302,7 +302,11 @@ LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local
     folder::command command = describe(found, operation::replace);
     command.entry = old.id;
     command.where = old.where;
-    command.content_base = version_seen(old);
+    const bool is_torn = old.type == folder::entry_type::symlink && found.disk.type == file_type::regular &&
+                         !torn_.is_whole(found, old, local_) && torn_.may_be_torn(found, old);
+    sometimes(probe::torn_file_kept_beside, is_torn);
+    if (is_torn) torn_paths_.push_back(found.path);
+    command.content_base = is_torn ? log_index{} : version_seen(old);  // base 0 makes a conflict copy
     command.placement_base = old.placement_version;
     const entry_id fresh = next_id();
     drop(old.id);
@@ -343,7 +347,8 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
     } else {
         // rename() updates the ctime. If an earlier edit preserved size and mtime, only the hash can reveal that edit.
         const bool same = same_state_but_ctime(old.disk, found.disk);
-        if (same) record.disk = found.disk;  // otherwise the next scan notices the difference
+        if (same) record.disk = found.disk;
+        else scan_again({.path = found.path}, {}, generation);  // for note_read(), since the move may wait for long
         record.stamps_trusted = false;
         scan_target there{.path = found.path, .grace_over = true};
         // If the file was moved by link() and unlink(), a program may have it open under its old name.
@@ -573,6 +578,7 @@ LOCKSTEP_DECL void edit_tracker::forget(entry_id entry) {
 /// Removes all knowledge of an entry that is no longer on this disk.
 LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     set_holds_ignored(entry, false);
+    if (const known_record old = local_.find(entry)) torn_.replaced(*old);
     local_.erase(entry);
     drifted_.erase(entry);
     unseen_.erase(entry);

@@ -196,7 +196,8 @@ LOCKSTEP_DECL record_list compact_journal(journal_state state) {
         if (!state.taken.empty()) pass(taken_record{state.taken});
         for (const auto& [entry, edits] : state.proposed) std::ranges::for_each(edits, pass);
         for (const auto& [name, edit] : state.displaced_edits) pass(edit);
-        for (const auto& [entry, read] : state.read) pass(read);
+        for (const auto& [entry, read] : state.read)  // no later record would end the others
+            if (state.synced.contains(entry) || state.proposed.contains(entry)) pass(read);
         return all;
     });
 }

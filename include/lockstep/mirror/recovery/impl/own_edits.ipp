@@ -45,6 +45,12 @@ private:
     static bool makes_new(const proposed_edit& edit) noexcept {
         return edit.what == operation::create || edit.what == operation::replace;
     }
+    /// A flawed content is proposed without a base.
+    static bool has_whole_content(const proposed_edit& edit) noexcept {
+        const bool has_base = edit.content_base != log_index{};
+        const bool overwrites = edit.what == operation::write || edit.what == operation::replace;
+        return edit.record && (edit.what == operation::create || (overwrites && has_base));
+    }
     static bool has_content(const folder::entry& e, const local_record& r) noexcept {
         return e.type == r.type && e.hash == r.hash && e.size == r.size;
     }
@@ -56,7 +62,7 @@ private:
                 const entry_id id = record ? record->id : edit.entry;
                 if (id != edit.entry) add_state(edit.entry, std::nullopt);
                 add_state(id, std::move(record));
-            } else if (edit.what == operation::write && edit.record && edit.content_base != log_index{}) {
+            } else if (has_whole_content(edit)) {
                 state_.read.try_emplace(edit.entry,
                                         whole_record{edit.entry, edit.record->disk.inode, edit.record->hash});
             }
