@@ -107,3 +107,17 @@ TEST_CASE("an author that has only its proposals proposes nothing again, whateve
         w.expect_harmless_return(s.meanwhile);
     }
 }
+
+TEST_CASE("a file that was moved over another and then removed stays removed after a power failure") {
+    two_nodes w;
+    moves({{"a", "d/a"}})(w.path(2, ""));
+    const std::size_t commands = w.log().size();
+    w.look(2);
+    REQUIRE(w.log().size() == commands + 1);  // the write of d/a; the removal of a waits for its grace period
+    w[2].sync.reset();
+    removes("d/a")(w.path(2, ""));
+    w[2].boot = {w.disk().clock_ns(), w.disk().clock_ns()};
+    w.restart(2);
+    w.settle();
+    CHECK_FALSE(native::exists(w.path(1, "d/a")));
+}

@@ -99,12 +99,34 @@ private:
         const known_record known = records_.find(last.id);
         if (known && same_inode(known->disk, last.disk)) return;
         const auto found = finder_.search(last.disk);
-        if (found && has_earlier_name(last, *found)) return record_earlier_name(as_found(last, *found, states), *found);
-        if (known || !is_free(last.where)) return;
+        if (found && may_have_lost_rename(states) && has_earlier_name(last, *found))
+            return record_earlier_name(as_found(last, *found, states), *found);
+        if (known || !is_free(last.where) || (found && is_about_to_be_replaced(*found))) return;
         // Only a user can have removed a durable file. Without a record, any other file is written again.
-        const bool was_durable = states.front() && same_inode(states.front()->disk, last.disk);
         if (found) disk_.put(as_found(last, *found, states));
-        else if (was_durable || finder_.occupant(last)) disk_.put(last);
+        else if (finder_.was_recorded(last) || was_replaced(last)) disk_.put(last);
+    }
+
+    /// Whether one of the edits gave its inode a name that a power failure can undo. A move over a file cannot be undone,
+    /// since it was durable before it was proposed.
+    bool may_have_lost_rename(const entry_states& states) const {
+        const local_record& last = *states.back();
+        if (!states.front()) return true;
+        if (!same_inode(states.front()->disk, last.disk)) return !finder_.was_recorded(last);
+        return any_state(states, [&](const local_record& state) { return state.where != last.where; });
+    }
+
+    /// Whether the file counts as an old version of another entry. A move to that path would lose its content.
+    bool is_about_to_be_replaced(const sighting& found) const {
+        const known_record there = records_.find_path(found.path);
+        const folder::entry* const wanted = there ? committed_.find(there->id) : nullptr;
+        return wanted && wanted->hash != there->hash && same_inode(there->disk, found.disk);
+    }
+
+    /// A file in place of a file is a save. Anything else from after the boot may have found the name free.
+    bool was_replaced(const local_record& last) {
+        const auto now = finder_.occupant(last);
+        return now && (now->disk.type == last.disk.type || now->disk.ctime_ns <= disk_.out.state.boot.boot_ns);
     }
 
     /// A later rename would have advanced the ctime. A name that was made up for a command was never on the disk.
@@ -137,7 +159,8 @@ private:
             now.ctime_ns < record.disk.ctime_ns || (now.ctime_ns == record.disk.ctime_ns && was_cut);
         const bool is_new = !states.front() || !same_inode(states.front()->disk, now);
         const bool had_mode = any_state(states, [&](const local_record& s) { return s.disk.mode == now.mode; });
-        if (now.mode != record.disk.mode && (is_untouched || had_mode || (is_new && is_wider(now, record)))) {
+        const bool may_be_old_mode = is_untouched || had_mode || (is_new && is_wider(now, record));
+        if (now.mode != record.disk.mode && may_be_old_mode && !has_newer_inode(now, record, states)) {
             record.mode = now.mode & 0777;
             record.disk.mode = now.mode;
         }
@@ -153,6 +176,13 @@ private:
         if (is_new || any_state(states, [&](const local_record& s) { return s.hash != record.hash; }))
             take_torn_bytes(record, found, states, is_unwritten);
         return record;
+    }
+
+    /// Whether the disk has kept a later change than `record`. A file's mode reaches the disk with its ctime and size.
+    bool has_newer_inode(const file_status& now, const local_record& record, const entry_states& states) const {
+        if (record.type != folder::entry_type::file || now.ctime_ns > disk_.out.state.boot.boot_ns) return false;
+        if (now.ctime_ns != record.disk.ctime_ns) return now.ctime_ns > record.disk.ctime_ns;
+        return !any_state(states, [&](const local_record& state) { return state.size >= now.size; });
     }
 
     /// The mode with which a file was created is unknown. So a wider one from before the boot counts as that mode.
