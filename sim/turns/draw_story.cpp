@@ -23,6 +23,7 @@ public:
         const node_id first = any_node();
         for (const char* name : {"a", "b", "c"}) edit(first, {edit_verb::write, name, {}, some_size()});
         edit(first, {edit_verb::mkdir, "d", {}});
+        edit(first, {edit_verb::symlink, "l", "a"});
         out_.barrier(first);
         for (std::uint64_t left = random_.between(episodes_min, episodes_max); left != 0; --left) episode();
         return std::move(out_.what);
@@ -96,11 +97,15 @@ private:
     std::vector<edit_order> batch() {
         using enum edit_verb;
         const std::uint64_t size = some_size();
-        switch (random_.below(6)) {
+        switch (random_.below(10)) {
             case 0: return {{move, "a", "t"}, {move, "b", "a"}, {move, "t", "b"}};
             case 1: return {{move, "d", "t"}, {move, "e", "d"}, {move, "t", "e"}};
             case 2: return {{save, "a", {}, size}, {save, "b", {}, size}, {write, "d/a", {}, size}};
             case 3: return {{move, "a", "d/a"}, {move, "b", "d/b"}, {write, "a", {}, size}, {write, "b", {}, size}};
+            case 4: return {{move, "a", "c"}, {remove, "c", {}}};
+            case 5: return {{move, "b", "t"}, {write, "t", {}, size}};
+            case 6: return {{write, "t", {}, size}, {move, "t", "l"}};
+            case 7: return {{save, "c", {}, size}, {chmod, "c", {}, 0755}, {append, "c", {}, 40}};
             default:
                 return {{remove, "f.txt", {}},
                         {move, "c", "f.txt"},
@@ -152,6 +157,31 @@ private:
         out_.crash(node, random_.one_in(2) ? outage::keeping_all : any_outage());
     }
 
+    /// After the boot, the disk is as if it had lost a change that has passed a barrier.
+    void undo_after_boot(node_id node) {
+        using enum edit_verb;
+        const bool moves = random_.one_in(2);
+        const std::string file = one_of(random_, files);
+        const node_id author = any_node();
+        edit(author, moves ? edit_order{move, file, "u"} : edit_order{write, "u", {}, some_size()});
+        out_.barrier(author);
+        out_.crash(node, any_outage());
+        edit(node, moves ? edit_order{move, "u", file} : edit_order{remove, "u", {}});
+    }
+
+    /// A file that is removed before the cluster has it: at once, or while the node is cut off.
+    void fleeting_file(node_id node) {
+        const bool is_cut_off = random_.one_in(2);
+        const std::string file = one_of(random_, std::array{"v", "d/v", "e/v"});
+        if (is_cut_off) out_.add(story_verb::cut, node);
+        edit(node, {.verb = edit_verb::write, .path = file, .to = {}, .number = some_size(), .synced = true});
+        if (is_cut_off) out_.wait(200ms);
+        edit(node, {edit_verb::remove, file, {}});
+        out_.add(story_verb::mend, node);
+        out_.barrier(node);
+        out_.crash(node, any_outage());
+    }
+
     void move_on_without(node_id node) {
         const node_id author = other_than(node);
         out_.barrier(author);
@@ -178,10 +208,12 @@ private:
 
     void episode() {
         const node_id node = any_node();
-        switch (random_.below(10)) {
+        switch (random_.below(12)) {
             case 0: return race(node);
             case 1: edit_offline(node); break;
             case 2: stop_and_reboot(node); break;
+            case 3: undo_after_boot(node); break;
+            case 4: fleeting_file(node); break;
             default: crash_in_turn(node);
         }
         if (!random_.one_in(6)) move_on_without(node);
