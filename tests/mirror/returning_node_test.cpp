@@ -3,7 +3,9 @@
 
 #include <tests/catch.hpp>
 
+#include <chrono>
 #include <functional>
+#include <thread>
 
 using namespace sync_test;
 using namespace lockstep;
@@ -120,4 +122,19 @@ TEST_CASE("a file that was moved over another and then removed stays removed aft
     w.restart(2);
     w.settle();
     CHECK_FALSE(native::exists(w.path(1, "d/a")));
+}
+
+TEST_CASE("a user who goes back to the recorded state after the boot loses neither bytes nor a narrow mode") {
+    two_nodes w;
+    w.edit(2, writes("a"));
+    w.edit(2, sets_mode("d", 0777));
+    w[2].sync.reset();
+    w[2].boot = {w.disk().clock_ns(), w.disk().clock_ns()};
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));  // beyond one tick of the files' clock
+    w.write(2, "a", "a");
+    sets_mode("d", 0750)(w.path(2, ""));
+    w.restart(2);
+    w.settle();
+    CHECK(w.picture(1).find("a.conflict-n2-") != std::string::npos);
+    CHECK(native::status(w.path(1, "d")).permissions() == static_cast<native::perms>(0750));
 }

@@ -17,7 +17,8 @@ local_record recorded_page() {
     page.where = {root_entry, "page"};
     page.hash = sha256(as_bytes("old"));
     page.content_version = log_index(3);
-    page.disk = {.type = file_type::regular, .inode = 7, .mtime_ns = recorded, .ctime_ns = recorded};
+    page.disk = {
+        .type = file_type::regular, .inode = 7, .mtime_ns = recorded, .ctime_ns = recorded, .birth_ns = recorded};
     page.doubted = true;
     return page;
 }
@@ -36,7 +37,9 @@ TEST_CASE("an unread change may be torn only if its bytes are from before the bo
     const change c =
         GENERATE(change{"written before the boot", recorded, before_boot, before_boot, torn::if_empty, torn::always},
                  change{"unpacked before the boot", before_boot, long_ago, before_boot, torn::if_empty, torn::always},
-                 change{"written before the boot, chown after it", before_boot, before_boot, after_boot, torn::never,
+                 change{"written before the boot, chown after it", before_boot, before_boot, after_boot, torn::if_empty,
+                        torn::if_empty},
+                 change{"unpacked before the boot, chown after it", before_boot, long_ago, after_boot, torn::if_empty,
                         torn::if_empty},
                  change{"written after the boot", recorded, after_boot, after_boot, torn::never, torn::never},
                  change{"cp -p after the boot", recorded, long_ago, after_boot, torn::never, torn::never},
@@ -47,11 +50,24 @@ TEST_CASE("an unread change may be torn only if its bytes are from before the bo
     journal_state state;
     state.boot = {boot, was_cut ? boot : 0};
     finding found;
-    found.disk = {.mtime_ns = c.mtime_ns, .ctime_ns = c.ctime_ns, .birth_ns = c.birth_ns};
+    found.disk = {
+        .type = file_type::regular, .inode = 7, .mtime_ns = c.mtime_ns, .ctime_ns = c.ctime_ns, .birth_ns = c.birth_ns};
     found.looks_torn = is_empty;
     const torn wanted = was_cut ? c.after_cut : c.after_clean_stop;
     CHECK(sync::detail::torn_files(state).may_be_torn(found, recorded_page()) ==
           (wanted == torn::always || (wanted == torn::if_empty && is_empty)));
+}
+
+TEST_CASE("cp -p of a recent archive after the boot is an edit, although the archive ends in zeros") {
+    journal_state state;
+    state.boot = {boot, boot};
+    finding found;
+    found.disk = recorded_page().disk;
+    found.disk.size = 10240;
+    found.disk.mtime_ns = before_boot;
+    found.disk.ctime_ns = after_boot;
+    found.looks_torn = true;
+    CHECK_FALSE(sync::detail::torn_files(state).may_be_torn(found, recorded_page()));
 }
 
 TEST_CASE("bytes are whole if the node has read them from the same inode") {

@@ -37,14 +37,20 @@ public:
         if (found.stamped_ahead) return found.looks_torn || boot_.cut_ns != 0;
         if (disk.ctime_ns <= boot_.cut_ns) return true;
         if (disk.ctime_ns <= boot_.boot_ns) return found.looks_torn;
-        // A chmod or a chown after the boot does not make a file whole. `cp -p` sets an old mtime too, but seldom one
-        // between the last known state and the cut.
-        const bool was_written_before_cut = disk.birth_ns <= boot_.cut_ns && disk.mtime_ns <= boot_.cut_ns &&
-                                            (disk.mtime_ns >= old.disk.ctime_ns || disk.mtime_ns == old.disk.mtime_ns);
-        return boot_.cut_ns != 0 && found.looks_torn && was_written_before_cut;
+        return found.looks_torn && has_bytes_from_before_boot(disk, old.disk);
     }
 
 private:
+    /// For a ctime after the boot. A chmod, a chown or a rename does not make a file whole, but `cp -p` does, and leaves
+    /// an old mtime too. Where both are possible, an empty file is torn, and one that only ends in zeros is whole.
+    bool has_bytes_from_before_boot(const file_status& now, const file_status& old) const {
+        if (now.birth_ns > boot_.boot_ns || now.mtime_ns > boot_.boot_ns) return false;
+        if (now.mtime_ns == old.mtime_ns) return true;
+        const bool was_made_before_boot = now.birth_ns != 0 && !same_inode(now, old);
+        const bool is_newer = now.mtime_ns >= old.ctime_ns;
+        return now.size == 0 ? was_made_before_boot || is_newer : was_made_before_boot && is_newer && boot_.cut_ns != 0;
+    }
+
     boot_times boot_;
     std::set<std::pair<std::uint64_t, content_hash>> whole_;  ///< inode numbers and their contents
 };

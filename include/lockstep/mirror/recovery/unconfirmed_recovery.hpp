@@ -160,7 +160,8 @@ private:
         const bool is_new = !states.front() || !same_inode(states.front()->disk, now);
         const bool had_mode = any_state(states, [&](const local_record& s) { return s.disk.mode == now.mode; });
         const bool may_be_old_mode = is_untouched || had_mode || (is_new && is_wider(now, record));
-        if (now.mode != record.disk.mode && may_be_old_mode && !has_newer_inode(now, record, states)) {
+        if (now.mode != record.disk.mode && may_be_old_mode && !was_narrowed(now, record) &&
+            !has_newer_inode(now, record, states)) {
             record.mode = now.mode & 0777;
             record.disk.mode = now.mode;
         }
@@ -185,6 +186,12 @@ private:
         return !any_state(states, [&](const local_record& state) { return state.size >= now.size; });
     }
 
+    /// Whether a chmod after the boot may have taken rights away. In doubt, the narrower mode wins.
+    bool was_narrowed(const file_status& now, const local_record& record) const {
+        const std::int64_t boot_ns = disk_.out.state.boot.boot_ns;
+        return (now.mode & ~record.disk.mode) == 0 && now.ctime_ns > boot_ns && now.mtime_ns <= boot_ns;
+    }
+
     /// The mode with which a file was created is unknown. So a wider one from before the boot counts as that mode.
     bool is_wider(const file_status& now, const local_record& record) const {
         return (now.mode & ~record.disk.mode & 0077) != 0 && now.ctime_ns <= disk_.out.state.boot.boot_ns;
@@ -202,7 +209,12 @@ private:
         const auto hash = hash_of(fs, *parent, at.name, now);
         if (!file || !hash || *hash == record.hash) return;
         const bool is_old = any_state(states, [&](const local_record& s) { return s.hash == *hash; });
-        if (!is_old && !is_unwritten) return;  // an old version stays one after a `touch`
+        if (is_old && now.ctime_ns > disk_.out.state.boot.boot_ns) {
+            // A user has saved the old version again, or has only touched it. A conflict copy is safe for both.
+            record.content_version = {};
+            return;
+        }
+        if (!is_old && !is_unwritten) return;
         const bool had_size = any_state(states, [&](const local_record& s) { return s.size == now.size; });
         const std::uint64_t durable_size = states.front() ? states.front()->size : 0;
         const bool is_part = now.size == record.size ? looks_torn(fs, *file, now.size, durable_size)
