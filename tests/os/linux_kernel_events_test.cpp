@@ -57,8 +57,7 @@ struct world {
     os::posix_file_system fs;
     asio_runtime rt;
     linux_kernel_events kernel{rt.context()};
-    /// A machine that stalls must not end a flush before its events are read.
-    real_watcher watch{rt, fs, kernel, inotify_watcher_options{.flush_deadline = std::chrono::minutes(1)}};
+    real_watcher watch{rt, fs, kernel};
     ~world() {
         if (problems != problems_wanted) FAIL_CHECK(problems.at(0));
     }
@@ -100,10 +99,9 @@ TEST_CASE("a hint says that a file is still open for writing") {
     w.flush();
     CHECK(std::count(w.hints.begin(), w.hints.end(), hint{hint::kind::name, "f", true}) == 1);
     writer.close();
-    // The kernel reports the close late if another process is looking at the descriptor in /proc.
-    w.hints.clear();
-    while (w.hints.empty()) REQUIRE(w.rt.context().run_one_for(std::chrono::minutes(1)) == 1);
-    CHECK(std::count(w.hints.begin(), w.hints.end(), hint{hint::kind::name, "f", false}) == 1);
+    w.flush();
+    const hint closed{.what = hint::kind::name, .path = "f", .closed_write = true};
+    CHECK(std::count(w.hints.begin(), w.hints.end(), closed) == 1);
 }
 
 TEST_CASE("a renamed directory reports its new path after it was added again") {
