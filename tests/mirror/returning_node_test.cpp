@@ -68,6 +68,22 @@ struct two_nodes : world {
         what(path(node, ""));
         for (int looks = 0; looks < 8; ++looks) look(node);
     }
+    void boot() {
+        constexpr std::chrono::milliseconds beyond_a_tick(20);  // of the files' clock
+        std::this_thread::sleep_for(beyond_a_tick);
+        (*this)[2].boot = {disk().clock_ns(), disk().clock_ns()};
+        std::this_thread::sleep_for(beyond_a_tick);
+    }
+    /// A power failure leaves an earlier ctime than the proposal's. The calls that imitate it cannot.
+    void date_proposals_at_boot() {
+        for (byte_buffer& bytes : (*this)[2].journal->records) {
+            auto record = sync::decode_record(bytes).value();
+            auto* const edit = std::get_if<sync::proposed_edit>(&record);
+            if (!edit || !edit->record) continue;
+            edit->record->disk.ctime_ns = disk().clock_ns();
+            bytes = sync::encode_record(record);
+        }
+    }
     void expect_harmless_return(const job& meanwhile) {
         deliver(1);
         edit(1, meanwhile);
@@ -105,7 +121,8 @@ TEST_CASE("an author that has only its proposals proposes nothing again, whateve
         w.edit(2, s.first);
         w[2].sync.reset();
         if (is_undone) s.undone(w.path(2, ""));
-        w[2].boot = {w.disk().clock_ns(), w.disk().clock_ns()};
+        w.boot();
+        if (is_undone) w.date_proposals_at_boot();
         w.expect_harmless_return(s.meanwhile);
     }
 }
@@ -118,7 +135,7 @@ TEST_CASE("a file that was moved over another and then removed stays removed aft
     REQUIRE(w.log().size() == commands + 1);  // the write of d/a; the removal of a waits for its grace period
     w[2].sync.reset();
     removes("d/a")(w.path(2, ""));
-    w[2].boot = {w.disk().clock_ns(), w.disk().clock_ns()};
+    w.boot();
     w.restart(2);
     w.settle();
     CHECK_FALSE(native::exists(w.path(1, "d/a")));
@@ -129,8 +146,7 @@ TEST_CASE("a user who goes back to the recorded state after the boot loses neith
     w.edit(2, writes("a"));
     w.edit(2, sets_mode("d", 0777));
     w[2].sync.reset();
-    w[2].boot = {w.disk().clock_ns(), w.disk().clock_ns()};
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));  // beyond one tick of the files' clock
+    w.boot();
     w.write(2, "a", "a");
     sets_mode("d", 0750)(w.path(2, ""));
     w.restart(2);

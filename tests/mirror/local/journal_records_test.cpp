@@ -244,7 +244,12 @@ TEST_CASE("a shortened journal of random records replays to the same state") {
         const auto all = encoded(records);
         const auto shorter = test::shorten_journal(all).value();
         CHECK(said(test::replay_journal(shorter).value()) == said(test::replay_journal(all).value()));
-        CHECK(shorter.size() == said(test::replay_journal(all).value()).size());
+        // Only a start drops what was read of an entry that has neither a record nor a proposal.
+        const sync::journal_state state = test::replay_journal(all).value();
+        const auto strays = std::ranges::count_if(state.read, [&](const auto& read) {
+            return !state.synced.contains(read.first) && !state.proposed.contains(read.first);
+        });
+        CHECK(std::ssize(shorter) == std::ssize(said(state)) + strays);
     }
 }
 
