@@ -58,7 +58,7 @@ struct undecided {
 };
 
 /// Whether the file that the edit takes from its path may have a new name that is not proposed yet. A save by rename
-/// does not count if no other edit is under way (`is_alone`), which spares it an fsync.
+/// does not count if no other edit is under way (`is_alone`), which spares it an fsync. A temporary name always counts.
 inline bool may_be_half_a_rename(const undecided& edit, bool is_alone) {
     if (name_before_temporary(edit.command.where.name)) return true;
     const folder::operation what = edit.command.what;

@@ -88,7 +88,7 @@ public:
     void overtake(const std::string& path) {
         if (const auto at = readings_.find({{}, path}); at != readings_.end()) at->second.is_overtaken = true;
     }
-    /// Call when a name was removed. If its file is being read, and is new, no scan can miss it before that read ends.
+    /// Call when a name was removed. A new file has no record during its read, so only a later scan finds the removal.
     void scan_after_read(const std::string& path, std::uint64_t generation) {
         const auto at = readings_.find({{}, path});
         if (at != readings_.end() && !at->second.again) at->second.again = generation;

@@ -96,7 +96,7 @@ public:
             send(std::move(ahead_.front()));
     }
 
-    /// Call after a command was applied. Returns what it means for this session.
+    /// Call after a command was applied. Returns the command's standing in this session.
     command_standing applied(const folder::command& command, folder::outcome_kind outcome) {
         format_in_log_ = std::max(format_in_log_, format_shown_by(command));
         if (command.what == folder::operation::purge) return command_standing::foreign;

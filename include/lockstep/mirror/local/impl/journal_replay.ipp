@@ -196,7 +196,8 @@ LOCKSTEP_DECL record_list compact_journal(journal_state state) {
         if (!state.taken.empty()) pass(taken_record{state.taken});
         for (const auto& [entry, edits] : state.proposed) std::ranges::for_each(edits, pass);
         for (const auto& [name, edit] : state.displaced_edits) pass(edit);
-        for (const auto& [entry, read] : state.read)  // no later record would end the others
+        // A whole_record of an unknown entry would stay in the journal forever.
+        for (const auto& [entry, read] : state.read)
             if (state.synced.contains(entry) || state.proposed.contains(entry)) pass(read);
         return all;
     });
