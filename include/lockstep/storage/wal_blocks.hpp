@@ -26,8 +26,18 @@ public:
         if (offset % block_bytes == 0) tail_.clear();
         const bool can_join = tail_.size() == offset % block_bytes && bytes.size() <= append_bytes_max;
         const byte_view blocks = can_join ? join(bytes) : byte_view();
-        keep_tail(offset, bytes);
+        skip(offset, bytes);
         return blocks;
+    }
+
+    /// Like append(), for bytes that are written in another way. Copies only those of the last block.
+    void skip(std::uint64_t offset, byte_view bytes) {
+        const auto in_last_block = static_cast<std::size_t>((offset + bytes.size()) % block_bytes);
+        if (in_last_block <= bytes.size()) {
+            tail_.clear();
+            bytes = bytes.last(in_last_block);
+        }
+        tail_.insert(tail_.end(), bytes.begin(), bytes.end());
     }
 
 private:
@@ -42,15 +52,6 @@ private:
         const auto middle = std::copy(tail_.begin(), tail_.end(), all.begin());
         std::fill(std::copy(bytes.begin(), bytes.end(), middle), all.end(), std::byte{0});
         return all;
-    }
-
-    void keep_tail(std::uint64_t offset, byte_view bytes) {
-        const auto in_last_block = static_cast<std::size_t>((offset + bytes.size()) % block_bytes);
-        if (in_last_block <= bytes.size()) {
-            tail_.clear();
-            bytes = bytes.last(in_last_block);
-        }
-        tail_.insert(tail_.end(), bytes.begin(), bytes.end());
     }
 
     std::vector<block> blocks_;

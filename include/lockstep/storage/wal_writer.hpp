@@ -244,9 +244,12 @@ private:
         return {};
     }
     storage_error write_synchronously(const std::string& name) {
-        const byte_view blocks = blocks_.append(offset_, buffer_);
         // Direct writes save a busy log nothing, and lengthen its slowest commits.
-        if (usual_write_bytes_ >= large_write_bytes) return write_and_sync(name);
+        if (usual_write_bytes_ >= large_write_bytes) {
+            blocks_.skip(offset_, buffer_);
+            return write_and_sync(name);
+        }
+        const byte_view blocks = blocks_.append(offset_, buffer_);
         const std::uint64_t at = offset_ - offset_ % direct_write_alignment;
         if (!is_synced_ || blocks.empty() || at + blocks.size() > current().size) return write_and_sync(name);
         const result<> written = fs_.write_at(*synchronous_, at, blocks);
