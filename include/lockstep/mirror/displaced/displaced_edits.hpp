@@ -230,7 +230,10 @@ private:
         } else if (result.what == state::kept) {
             kept_.add(std::move(result.item), asked_again ? std::optional(began) : std::nullopt, context_.now());
             files_.erase(staged);
-        } else if (options_.is_reader && result.what != state::open) {
+        } else if (result.what == state::open) {
+            if (const auto pause = result.found.has_writer ? file.closing.next() : std::nullopt)
+                file.check_at = std::min(file.check_at, context_.now() + *pause);
+        } else if (options_.is_reader) {
             aside_.add(file.item, context_.committed_index);
             files_.erase(staged);
         } else if (result.what == state::changing) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/time.hpp>
+#include <lockstep/mirror/local/closing_pauses.hpp>
 #include <lockstep/mirror/local/disk_types.hpp>
 
 #include <algorithm>
@@ -26,6 +27,7 @@ struct displaced_file {
     bool closed = false;                    ///< no program can have it open any more, whatever the kernel reports
     bool maybe_open = false;                ///< the kernel could not say whether the file was open when it was read
     unsigned changing = 0;                  ///< number of checks in a row that found it freshly written
+    detail::closing_pauses closing;         ///< between its first checks, since no event reports a close in staging
     std::optional<local_record> returning;  ///< while the file is moved back out of staging: its new local record
 };
 

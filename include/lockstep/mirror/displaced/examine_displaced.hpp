@@ -56,7 +56,11 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
 
     const auto state = request.safe ? displaced_state::expected
                                     : check_displaced(fs, *staging, item.staged, item.expected, request.closed);
-    if (state == displaced_state::written) return {.what = displaced_result::state::open};
+    if (state == displaced_state::written) {
+        out.what = displaced_result::state::open;
+        out.found.has_writer = true;
+        return out;
+    }
     if (state == displaced_state::unknown) return out;
     if (state == displaced_state::maybe_open) {
         out.item = keep_unchanged(fs, *staging, item);

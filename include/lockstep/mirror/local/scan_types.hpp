@@ -215,6 +215,7 @@ struct scan_result {
     /// Whether a directory holds ignored names, by path. Only for directories that the committed tree lacks.
     std::map<std::string, bool> holds_ignored;
     std::vector<std::string> moved_to_ignored;  ///< old paths of directories that were renamed to an ignored name
+    std::vector<std::string> left_open;         ///< files that have a writer, and were not read
     std::uint64_t names_seen = 0;
     std::uint64_t files_read = 0;  ///< number of files that were read and hashed
 };

@@ -11,6 +11,7 @@
 #include <lockstep/mirror/large/large_file_reader.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
+#include <lockstep/mirror/scan/closing_files.hpp>
 #include <lockstep/mirror/scan/ignore_keeper.hpp>
 #include <lockstep/mirror/scan/incomplete_moves.hpp>
 #include <lockstep/mirror/scan/later_findings.hpp>
@@ -77,6 +78,7 @@ public:
                 else if (is_own_rename(h)) context_.scan_after(options_.racy, std::move(target), context_.generation);
                 else queue_.add_changed(std::move(target), context_.generation);
                 if (h.moved_here && queue_.is_ready(h.path)) links_.expect_change(h.path);
+                if (h.closed_write) closing_.closed(h.path);
             }
         }
     }
@@ -117,6 +119,7 @@ public:
         if (context_.watcher.counters().polling) unstamped_.closes_missed(context_.generation);
         for (auto& target : barrier_scans_.targets()) request_scan(std::move(target));
         for (const auto& [entry, held] : tracker_.held()) request_scan({.path = held.path});
+        scan_closing_files(never);
     }
 
     /// Whether a file in the directory at `path` is being read, or will be scanned because of a change.
@@ -162,10 +165,12 @@ public:
             listing.names_only = !tracker_.with_ignored().contains(*id);  // its last ignored file may be gone
             queue_.add(std::move(listing), sync::scan_queue::background);
         }
+        scan_closing_files(context_.now());
         queue_.turn(context_.now(), context_.flushes.hurry());
     }
     time_point next_due() const {
-        return std::min({queue_.next_due(), listings_.next_due(), ignore_.next_due(), context_.set_back.next_due()});
+        return std::min({queue_.next_due(), listings_.next_due(), closing_.next_due(), ignore_.next_due(),
+                         context_.set_back.next_due()});
     }
 
     /// Starts a scan, and calls `done(scan_done)` later. Returns false instead if none is queued, or if less than a
@@ -302,6 +307,10 @@ private:
     /// Queues a scan of the current generation: barriers that have begun do not wait for it.
     void request_scan(sync::scan_target target) { queue_.add(std::move(target), context_.generation); }
 
+    void scan_closing_files(time_point due_by) {
+        for (std::string& path : closing_.take_due(due_by)) request_scan({.path = std::move(path)});
+    }
+
     /// Whether the local tree has none of the names that this scan looks at.
     bool is_new(const sync::scan_target& target) const {
         const auto id = tracker_.local().resolve(target.path);
@@ -362,6 +371,8 @@ private:
         for (const auto& target : result.rest) told.insert(target.path);
         for (auto& target : result.rest) queue_.add(std::move(target), on_the_way);
         files_read_ += result.files_read;
+        if (!in_background)
+            for (const std::string& path : result.left_open) closing_.found_open(path, context_.now());
         bool learned = false;
         for (const auto& target : targets) saves_.scanned(target.path);
         later_.scanned(result.findings);
@@ -575,6 +586,7 @@ private:
     scan_records<Context> records_{context_};
     sync::stale_listings listings_;
     sync::detail::unstamped_writes unstamped_{tracker_, queue_};
+    sync::detail::closing_files closing_;
     sync::open_file_pace open_files_{options_.open_file_rate};
     sync::save_pace saves_{{options_.open_file_interval, options_.open_file_rate, options_.settle}};
     barrier_scans barrier_scans_;

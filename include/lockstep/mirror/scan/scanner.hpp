@@ -433,6 +433,7 @@ private:
         content_reader<FileSystem> reader(fs_, handles_, request_, how);
         const read_outcome outcome = reader.read(parent, name, found, known);
         if (reader.needs_watch()) watch(found.path, name, inode);
+        if (found.has_writer && outcome != read_outcome::read) out_.left_open.push_back(found.path);
         add_content(std::move(found), known, outcome);
     }
 
