@@ -75,6 +75,7 @@ namespace lockstep::sim {
     X(past_states_kept)                                                                                                \
     X(pre_vote)                                                                                                        \
     X(probe_economy)                                                                                                   \
+    X(prompt_arrival)                                                                                                  \
     X(provenance)                                                                                                      \
     X(pull_window)                                                                                                     \
     X(purged_files)                                                                                                    \

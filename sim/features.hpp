@@ -29,6 +29,7 @@ void for_each_feature(const tunables& t, F f) {
     f("late-events", t.kernel_events.late_one_in);
     f("rename-halves-apart", t.kernel_events.apart_one_in);
     f("rename-halves-lost", t.kernel_events.halved_one_in);
+    f("early-closes", on(t.close_time_max != duration::zero()));
     f("refused-watches", t.kernel_events.refused_one_in);
     f("no-kernel-events", on(t.kernel_events.fails_to_start));
     f("polling", on(t.polling));

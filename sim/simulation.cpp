@@ -9,6 +9,7 @@
 #include <sim/checkers/log_file_checker.hpp>
 #include <sim/checkers/needless_witness.hpp>
 #include <sim/checkers/past_states.hpp>
+#include <sim/checkers/prompt_arrival.hpp>
 #include <sim/checkers/provenance.hpp>
 #include <sim/checkers/stored_contents.hpp>
 #include <sim/checkers/timely_edits.hpp>
@@ -65,6 +66,7 @@ public:
             if (members().has_data(m->id()) && what.tuned.feed && what.tuned.node.history.enabled)
                 add_feed_client(m->id(), *users_.back());
             if (has_files(m->id()) && !is_reader) provenance_.watch(m->id(), m->disk());
+            if (has_files(m->id()) && what.tuned.arrive_within != duration::zero()) arrivals_.watch(m->id(), m->disk());
             contents_.watch(*m);
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
         }
@@ -120,6 +122,7 @@ public:
         add_onlooker(roles_);
         if (what.tuned.witnesses != 0) add_onlooker(needless_);
         if (what.tuned.commit_within != duration::zero()) add_checker(timely_);
+        if (what.tuned.arrive_within != duration::zero()) add_checker(arrivals_);
         add_onlooker(contents_);
         add_checker(rollbacks_);
         add_checker(copies_);
@@ -184,7 +187,8 @@ private:
     void ask_barrier(node_id id, duration timeout, std::function<void(bool)> done) {
         folder_program* p = program_of(id);
         if (!p) return;
-        const sim_disk& disk = machines()[id.value - 1]->disk();
+        sim_disk& disk = machines()[id.value - 1]->disk();
+        disk.finish_closes();
         p->node.barrier(
             timeout, [this, id, &disk, asked = promises_.asked(disk), done = std::move(done)](const barrier_result& r) {
                 const bool promises = r.ok && told_of_edits(id, asked.at);
@@ -543,6 +547,7 @@ private:
     needless_witness needless_{w_, members(), faults_->log()};
     timely_edits timely_{what_.tuned.commit_within, history_, members(), faults_->log(),
                          [this](std::uint64_t key) { return folders_.is_committed(key); }};
+    prompt_arrival arrivals_{w_, root_path, what_.tuned.arrive_within};
     administrator admin_{site_, *faults_, what_};
     rollback_guard rollbacks_{site_, faults_->atlas(), restores_};
     started_copies copies_{site_, network_};

@@ -92,6 +92,8 @@ struct tunables {
     std::uint64_t unstamped_disks = 0;  ///< on the first N machines, a write through a mapping changes no timestamp
     std::uint64_t upgraded_from = first_log_format;  ///< the log format of an open cluster before its upgrade
     host_tunables hosts;
+    duration close_time_max{};  ///< see disk_options::close_ns_max
+    duration arrive_within{};   ///< the limit of checkers/prompt_arrival.hpp; 0: none
 };
 
 inline bool lists(std::uint64_t digits, node_id machine) {
@@ -341,6 +343,10 @@ void for_each_tunable(T& t, F f) {
     number("host-window", t.hosts.links.window_bytes, 1, 4 << 20);
     number("host-bulk-queue-bytes", t.hosts.links.bulk_queue_bytes_max, 1, 4 << 20);
     number("host-queue-frames", t.hosts.links.queue_frames_max, 16, 8192);
+
+    time("close-time", t.close_time_max, duration::zero(), milliseconds(500));
+    time("call-time", t.runtime.call_time, duration::zero(), milliseconds(10));
+    time("arrive-within", t.arrive_within, duration::zero(), seconds(60));
 }
 
 /// Disables random faults.
@@ -363,6 +369,7 @@ inline disk_options first_disk(const tunables& t, node_id node) {
     disk.exchanges = node.value > t.disks_without_exchange;
     disk.clones = node.value > t.disks_without_clones;
     disk.many_files = t.many_files;
+    disk.close_ns_max = t.close_time_max.count();
     disk.shared = node.value <= t.shared_disks;
     disk.stamps_mappings = node.value > t.unstamped_disks;
     disk.tells_case = node.value > t.disks_without_case;

@@ -1,5 +1,6 @@
 #include <sim/all/draw_any.hpp>
 
+#include <sim/all/everyday_edits.hpp>
 #include <sim/all/fault_mix.hpp>
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/slow_links.hpp>
@@ -76,6 +77,8 @@ public:
     }
 
     void story() { s_ = turns::draw_story(world_.seed()); }
+    void edits_at_rest() { s_ = draw_edits_at_rest(world_.seed()); }
+    void edits_beside_burst() { s_ = draw_edits_beside_burst(world_.seed()); }
 
     void thin_files() {
         begin_folder(one_of(random_, std::array{2u, 3u, 3u, 3u, 3u, 5u}));
@@ -186,6 +189,7 @@ public:
 
     scenario take() && {
         prefer_leader();
+        report_closes_early();
         make_legal(s_.tuned);
         std::erase_if(s_.faults, [this](const fault& f) { return f.at >= s_.faulty; });
         std::erase_if(s_.edits, [this](const planned_edit& e) { return e.at >= s_.faulty; });
@@ -221,11 +225,19 @@ private:
     /// Leaves out the runs whose checkers need a steady leader, or a sound machine.
     void prefer_leader() {
         tunables& t = s_.tuned;
-        const bool is_timed = is_only_slow(s_) || t.lock_work != 0s || t.commit_within != 0s;
+        const bool is_timed = is_only_slow(s_) || t.lock_work != 0s || t.commit_within != 0s || t.arrive_within != 0s;
         random_generator random = world_.fork("preferred leader");
         if (!can_prefer_leader(s_) || is_timed || t.machine_flaw != 0 || !random.one_in(10)) return;
         t.preferred_leader = random.between(1, s_.nodes);
         if (random.one_in(4)) t.rival_leader = t.preferred_leader % s_.nodes + 1;
+    }
+
+    /// Leaves out the users of locks, who would release a lock before their close has returned.
+    void report_closes_early() {
+        tunables& t = s_.tuned;
+        if (s_.workload != workload_kind::folder || t.lock_users != 0 || t.close_time_max != 0s) return;
+        random_generator random = world_.fork("early closes");
+        if (random.one_in(3)) t.close_time_max = draw(random, 100us, 50ms);
     }
 
     void invite_with_roles() {
@@ -330,6 +342,8 @@ auto theme_of(std::uint64_t seed) {
     // A further weight would give most seeds another theme, and the kill matrix counts seeds.
     if (seed % 12 == 2) return &themed_run::groups;
     if (seed % 60 == 29) return &themed_run::mapped_files;
+    if (seed % 60 == 17) return &themed_run::edits_at_rest;
+    if (seed % 60 == 41) return &themed_run::edits_beside_burst;
     if (seed % 4 == 3) return &themed_run::story;
     std::uint64_t ticket =
         world(seed).fork("theme").below(ranges::accumulate(themes, std::uint64_t{0}, {}, &theme::weight));

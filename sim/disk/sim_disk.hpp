@@ -114,6 +114,8 @@ public:
     LOCKSTEP_DECL void sync_volume_failing(fd dir);
     void wait_for_tick(volume& v) const noexcept { v.wait_for_tick(clock_ ? clock_->wall_ns() : world_.wall_ns()); }
     LOCKSTEP_DECL result<bool> has_writers(fd f) const;
+    /// Ends all closes that are under way (disk_options::close_ns_max), for a user who has waited for them to return.
+    void finish_closes() noexcept { closing_until_.clear(); }
     LOCKSTEP_DECL result<bool> is_open_elsewhere(fd f) const;
     LOCKSTEP_DECL bool is_open_by_user(const disk_inode& file) const;
     /// Flips a bit in the middle of a file, durably. Raises no event and changes no timestamp.
@@ -253,6 +255,8 @@ private:
     /// Returns the stored spelling of the entry that matches `name`, or `name` itself if none matches.
     static LOCKSTEP_DECL std::string stored_name(const disk_inode& directory, std::string_view name);
     LOCKSTEP_DECL fd add_descriptor(descriptor d);
+    LOCKSTEP_DECL void begin_close(const disk_inode& file);
+    LOCKSTEP_DECL bool is_closing(const disk_inode& file) const;
     LOCKSTEP_DECL inode_ptr make_inode(const std::shared_ptr<volume>& in, file_type type, std::uint32_t mode);
     std::int64_t stamp_of(const volume& v) const noexcept {
         return v.stamp(clock_ ? clock_->wall_ns() : world_.wall_ns());
@@ -299,6 +303,7 @@ private:
     std::vector<mount_id> mounted_;   ///< in mount order
     fd last_fd_ = 0;
     std::map<fd, descriptor> descriptors_;
+    std::map<std::uint64_t, time_point> closing_until_;  ///< by the serial number of the file
     std::deque<name_change> unsynced_names_;
     std::vector<disk_observer*> observers_;
     std::uint64_t actor_ = user;

@@ -26,6 +26,7 @@ struct disk_options {
     bool clones = true;                 ///< it has reflinks
     std::uint64_t many_files = 16;      ///< from this many on, files share one sync and one watch
     bool stamps_mappings = true;        ///< a write through a mapping changes the timestamps; false for tmpfs
+    std::int64_t close_ns_max = 0;      ///< how long a user may still count as a writer after the event of a close
 };
 
 struct volume {

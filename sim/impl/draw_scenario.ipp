@@ -131,6 +131,9 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "state-disk",
                                           "many-files",
                                           "commit-within",
+                                          "arrive-within",
+                                          "close-time",
+                                          "call-time",
                                           "unstamped-disks",
                                           "upgraded-from",
                                           "round-trip"};

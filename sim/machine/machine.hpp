@@ -284,6 +284,7 @@ private:
         ++calls_;
         if (before_call_) before_call_(c);
         if (!running()) return make_error_code(errc::halted);
+        system_->runtime.count_call();
         if (crash_in_ != 0 && crash_which_(c) && --crash_in_ == 0) {
             ++counts_.armed_crashes;
             crash(crash_how_);

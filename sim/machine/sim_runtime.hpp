@@ -22,6 +22,7 @@ struct runtime_options {
     std::uint64_t disk_slowness = 1;  ///< additional factor for a slow disk
     time_point disk_stalled_until{};  ///< no job completes before this time
     bool lends_loop = false;          ///< a brief job on an idle lane freezes the node, as with on_loop_policies
+    duration call_time{};             ///< each file-system call lengthens its job by this time
 };
 
 struct job_counts {
@@ -93,6 +94,9 @@ public:
         timers_.erase(t);
     }
 
+    /// Call for each file-system call.
+    void count_call() noexcept { time_of_calls_ += options_.call_time; }
+
     /// While set, new jobs take no time and draw no delays. The caller must know that their lanes are idle.
     void set_instant_jobs(bool on) noexcept { is_instant_ = on; }
 
@@ -163,6 +167,7 @@ private:
 
     void run(lane l) {
         auto& here = lanes_[static_cast<std::size_t>(l)];
+        time_of_calls_ = {};
         {
             // Take ownership, because the job may crash this incarnation. Destroy the job as soon as it has run.
             const task job = std::move(here.queue.front().job);
@@ -170,7 +175,7 @@ private:
         }
         if (!who_->alive) return;
         // The slowness factors scale the normal job time, but not a stall.
-        duration time = slowed(draw(delays_, duration(1000), options_.job_time_max)) *
+        duration time = slowed(draw(delays_, duration(1000), options_.job_time_max) + time_of_calls_) *
                         static_cast<duration::rep>(options_.disk_slowness);
         if (delays_.one_in(options_.stall_one_in)) {
             time = std::max(time, draw(delays_, options_.job_time_max, options_.stall_max));
@@ -209,6 +214,7 @@ private:
     random_generator random_;
     random_generator delays_;
     bool is_instant_ = false;
+    duration time_of_calls_{};  ///< of the running job
     timer_id last_timer_ = 0;
     std::map<timer_id, timer> timers_;
     std::array<lane_state, lane_count> lanes_;

@@ -166,7 +166,7 @@ LOCKSTEP_DECL result<bool> sim_disk::has_writers(fd f) const {
     // Like a read lease, this check is refused on a descriptor that is open for writing.
     if (d.writable) return {boost::system::in_place_error, make_error_code(errc::unsupported)};
     if (refuses_leases(*d.inode)) return {boost::system::in_place_error, make_error_code(errc::unsupported)};
-    return d.inode->writers != 0;
+    return d.inode->writers != 0 || is_closing(*d.inode);
 }
 
 /// The kernel refuses leases on files owned by another user.
@@ -179,7 +179,7 @@ LOCKSTEP_DECL result<bool> sim_disk::is_open_elsewhere(fd f) const {
     const inode_ptr file = inode_of(f);
     if (!file) return {boost::system::in_place_error, make_error_code(errc::invalid_argument)};
     if (refuses_leases(*file)) return {boost::system::in_place_error, make_error_code(errc::unsupported)};
-    return file->open > 1;
+    return file->open > 1 || is_closing(*file);
 }
 
 LOCKSTEP_DECL bool sim_disk::is_open_by_user(const disk_inode& file) const {

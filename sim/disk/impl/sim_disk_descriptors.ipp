@@ -25,11 +25,23 @@ LOCKSTEP_DECL void sim_disk::close(fd f) {
     if (d.lock) d.inode->locked = false;
     if (d.writable) {
         --d.inode->writers;
+        if (d.owner == user) begin_close(*d.inode);
         tell_of(d, event_kind::closed_write);
     }
     forget(d.inode->is_directory() ? d.inode : d.directory);
     const std::shared_ptr<volume> in = d.inode->pool;
     if (--in->descriptors == 0 && in->detached) close_volume(in);
+}
+
+/// Linux reports a close first, and refuses leases until the call is about to return.
+LOCKSTEP_DECL void sim_disk::begin_close(const disk_inode& file) {
+    const duration longest(file.pool->options.close_ns_max);
+    if (longest != duration::zero()) closing_until_[file.serial] = world_.now() + draw(random_, duration(1), longest);
+}
+
+LOCKSTEP_DECL bool sim_disk::is_closing(const disk_inode& file) const {
+    const auto until = closing_until_.find(file.serial);
+    return until != closing_until_.end() && world_.now() < until->second;
 }
 
 LOCKSTEP_DECL void sim_disk::release(std::uint64_t owner) {

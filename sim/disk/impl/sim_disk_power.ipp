@@ -144,6 +144,7 @@ LOCKSTEP_DECL void sim_disk::lose_contents(const inode_ptr& inode) {
 }
 
 LOCKSTEP_DECL void sim_disk::lose_power() {
+    finish_closes();
     ++power_losses_;
     boot_ns_ = std::max(clock_ns(), clock_ ? clock_->wall_ns() : world_.wall_ns());
     for (auto& [f, d] : descriptors_) {

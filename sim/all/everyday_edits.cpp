@@ -1,0 +1,115 @@
+#include <sim/all/everyday_edits.hpp>
+
+#include <sim/all/fault_mix.hpp>
+#include <sim/checkers/prompt_arrival.hpp>
+
+#include <array>
+#include <chrono>
+#include <deque>
+#include <string>
+#include <utility>
+
+namespace lockstep::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+class everyday_run {
+public:
+    everyday_run(std::uint64_t seed, duration limit) : random_(world(seed).fork("everyday edits")) {
+        s_.seed = seed;
+        s_.faulty = 14s;
+        make_quiet(s_.tuned);
+        s_.tuned.arrive_within = limit;
+        s_.tuned.close_time_max = draw(random_, 1ms, 20ms);
+        s_.tuned.user.step_max = 100us;
+        s_.tuned.node.inline_max = inline_max;
+    }
+
+    /// Each call of a node takes time, so the tree queues up before the scanner and the writers.
+    void add_burst() {
+        s_.tuned.runtime.call_time = 100us;
+        s_.tuned.kernel_events.queue_max = 4096;
+        s_.tuned.kernel_events.read_max = 256;
+        const node_id node = any_node();
+        const std::string top(bulk_directory);
+        const std::uint64_t files = random_.between(800, 1200);
+        const std::uint64_t files_each = random_.between(20, 400);
+        const duration at = first_edit_at + 2s;
+        add(at, node, {edit_verb::mkdir, top, {}});
+        for (std::uint64_t file = 0; file < files; ++file) {
+            const std::string directory = top + "/" + std::to_string(file / files_each);
+            if (file % files_each == 0) add(at, node, {edit_verb::mkdir, directory, {}});
+            add(at, node, {edit_verb::write, directory + "/" + std::to_string(file), {}, 20});
+        }
+        add(at + 5s, any_node(), {edit_verb::remove_tree, top, {}});
+    }
+
+    scenario take() && {
+        add(first_edit_at - 1s, any_node(), {edit_verb::mkdir, "notes", {}});
+        for (duration at = first_edit_at; at < s_.faulty; at += draw(random_, 1ms, 300ms)) {
+            // A file is edited again only after it has arrived, so there are no conflicts.
+            const bool has_arrived = !files_.empty() && files_.front().edited_at + s_.tuned.arrive_within + 1s < at;
+            if (has_arrived && !random_.one_in(4)) change_oldest_file(at);
+            else create_file(at);
+        }
+        order_by_time(s_.edits);
+        return std::move(s_);
+    }
+
+private:
+    static constexpr duration first_edit_at = 5s;  ///< there is a leader by then
+    static constexpr std::uint64_t inline_max = 1000;
+
+    struct note {
+        std::string path;
+        duration edited_at{};
+    };
+
+    node_id any_node() { return node_id(random_.between(1, s_.nodes)); }
+    std::uint64_t any_size() { return random_.between(20, inline_max * 3 / 2); }
+    std::string new_path() { return "notes/" + std::to_string(s_.edits.size()); }
+    void add(duration at, node_id node, edit_order what) {
+        s_.edits.push_back({at, node, s_.edits.size() + 1, 0, std::move(what)});
+    }
+
+    void create_file(duration at) {
+        const node_id node = any_node();
+        std::string path = new_path();
+        if (random_.one_in(3)) {
+            add(at, node, {edit_verb::mkdir, path, {}});
+            path += "/file";
+        }
+        add(at, node, {edit_verb::write, path, {}, any_size()});
+        files_.push_back({std::move(path), at});
+    }
+
+    void change_oldest_file(duration at) {
+        using enum edit_verb;
+        const edit_verb verb = one_of(random_, std::array{write, overwrite, save, append, move, remove, chmod});
+        edit_order order{verb, std::move(files_.front().path), {}};
+        files_.pop_front();
+        if (verb == move) order.to = new_path();
+        else if (verb == chmod) order.number = random_.one_in(2) ? 0600 : 0755;
+        else if (verb != remove) order.number = any_size();
+        if (verb == write && random_.one_in(2)) order.held = draw(random_, 1ms, 300ms);
+        if (verb != remove) files_.push_back({verb == move ? order.to : order.path, at});
+        add(at, any_node(), std::move(order));
+    }
+
+    random_generator random_;
+    scenario s_;
+    std::deque<note> files_;  ///< in the order of their last edits
+};
+
+}  // namespace
+
+scenario draw_edits_at_rest(std::uint64_t seed) { return everyday_run(seed, 300ms).take(); }
+
+scenario draw_edits_beside_burst(std::uint64_t seed) {
+    everyday_run run(seed, 2s);
+    run.add_burst();
+    return std::move(run).take();
+}
+
+}  // namespace lockstep::sim
