@@ -53,6 +53,18 @@ TEST_CASE("a chunk is requested once, from its source, and the longest wanted fi
     REQUIRE(plan.take_queries(start).size() == 1);
 }
 
+TEST_CASE("urgent chunks take turns with those that were wanted before") {
+    pull_plan plan;
+    plan.reachable(one);
+    for (std::uint8_t i = 1; i <= 5; ++i) plan.want(chunk(i), one);
+    for (std::uint8_t i = 5; i <= 7; ++i) plan.want(chunk(i), one, /*is_urgent=*/true);
+    plan.want(chunk(6), one);
+    CHECK(plan.take_queries(start).at(0).chunks ==
+          std::vector{chunk(5), chunk(1), chunk(6), chunk(2), chunk(7), chunk(3), chunk(4)});
+    plan.want(chunk(4), one, /*is_urgent=*/true);
+    CHECK(plan.take_queries(start).empty());
+}
+
 TEST_CASE("after a peer lacked a chunk, other peers are asked first") {
     pull_plan plan;
     plan.reachable(one);

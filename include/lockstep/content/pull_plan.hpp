@@ -11,6 +11,7 @@
 #include <lockstep/content/pull_options.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -44,16 +45,17 @@ public:
     explicit pull_plan(pull_options o = {}) : options_(o) {}
 
     /// Marks a chunk as wanted, and increments its reference count. Node `source` probably has the chunk and is
-    /// asked first. A new chunk that `is_urgent` is requested before all that are not.
+    /// asked first. A chunk that `is_urgent` for any caller overtakes the others; see take_queries().
     void want(const chunk_ref& chunk, node_id source, bool is_urgent = false) {
         auto [at, fresh] = wanted_.try_emplace(chunk.hash);
         item& wanted = at->second;
         ++wanted.reasons;
         if (source != no_node) wanted.source = source;
+        if (is_urgent) make_urgent(wanted);
         if (!fresh) return;
         wanted.chunk = chunk;
-        wanted.order = (is_urgent ? 0 : ordinary_orders) + next_order_++;
-        open_.try_emplace(wanted.order, chunk.hash);
+        wanted.order = next_order_++;
+        reopen(wanted);
         bytes_ += chunk.bytes;
     }
     /// Undoes one want(). When the reference count reaches 0, the chunk is forgotten.
@@ -134,7 +136,7 @@ public:
             if (had[i]) {
                 wanted.state = progress::arrived;
                 wanted.asked = 0;
-                open_.erase(wanted.order);
+                open_[wanted.waits_in].erase(wanted.order);
                 arrived.push_back(wanted.chunk);
             } else if (wanted.asked == id) {
                 mark_absent(wanted, from, now);
@@ -154,13 +156,18 @@ public:
         return arrived;
     }
 
-    /// Returns the queries to send now. Chunks that have been wanted longest come first.
+    /// Returns the queries to send now. Urgent and ordinary chunks take turns, so that neither kind starves the other.
+    /// Of each kind, the chunks that have been wanted longest come first.
     std::vector<pull_query> take_queries(time_point now) {
         expire(now);
         std::map<node_id, pull_query> filling;
         std::vector<pull_query> out;
         retry_at_ = never;
-        for (auto at = open_.begin(); at != open_.end() && has_room(filling);) {
+        std::array next{open_[urgent].begin(), open_[ordinary].begin()};
+        while (has_room(filling)) {
+            const queue in_turn = next[turn_] != open_[turn_].end() ? turn_ : other_than(turn_);
+            auto& at = next[in_turn];
+            if (at == open_[in_turn].end()) break;
             item& wanted = wanted_.at(at->second);
             const node_id to = choose(wanted, filling, now);
             if (to == no_node) {
@@ -178,7 +185,8 @@ public:
             }
             query.chunks.push_back(wanted.chunk);
             wanted.state = progress::asked;
-            at = open_.erase(at);
+            at = open_[in_turn].erase(at);
+            turn_ = other_than(in_turn);
         }
         for (auto& [to, query] : filling)
             if (!query.chunks.empty()) send(to, std::move(query), now, out);
@@ -197,6 +205,7 @@ public:
 
 private:
     enum class progress : std::uint8_t { open, asked, arrived };
+    enum queue : std::uint8_t { urgent, ordinary };
     struct absence {
         time_point until{};  ///< when the peer can be asked again
         unsigned times = 0;  ///< how often the peer lacked the chunk
@@ -207,6 +216,7 @@ private:
         std::size_t reasons = 0;
         node_id source;
         progress state = progress::open;
+        queue waits_in = ordinary;
         std::uint64_t asked = 0;               ///< id of the query that requests the chunk; 0 if none
         std::map<node_id, absence> absent_at;  ///< peers that lacked the chunk
     };
@@ -229,8 +239,13 @@ private:
     static constexpr int timeout_max = 64;
     /// How many queries that were given up are remembered, for the sake of late answers.
     static constexpr std::size_t given_up_max = 256;
-    static constexpr std::uint64_t ordinary_orders = std::uint64_t{1} << 63;  ///< urgent chunks have lower ones
     using filling_queries = std::map<node_id, pull_query>;
+
+    static queue other_than(queue one) noexcept { return one == urgent ? ordinary : urgent; }
+    void make_urgent(item& wanted) {
+        wanted.waits_in = urgent;
+        if (open_[ordinary].erase(wanted.order) != 0) reopen(wanted);
+    }
 
     /// Records that the peer lacks the chunk, and backs off exponentially before asking that peer again.
     void mark_absent(item& wanted, node_id from, time_point now) {
@@ -331,18 +346,19 @@ private:
     void reopen(item& wanted) {
         wanted.state = progress::open;
         wanted.asked = 0;
-        open_.try_emplace(wanted.order, wanted.chunk.hash);
+        open_[wanted.waits_in].try_emplace(wanted.order, wanted.chunk.hash);
     }
 
     void erase(std::map<content_hash, item>::iterator at) {
         bytes_ -= at->second.chunk.bytes;
-        open_.erase(at->second.order);
+        open_[at->second.waits_in].erase(at->second.order);
         wanted_.erase(at);
     }
 
     pull_options options_;
     std::map<content_hash, item> wanted_;
-    std::map<std::uint64_t, content_hash> open_;  // wanted chunks that are not requested yet, in order
+    std::array<std::map<std::uint64_t, content_hash>, 2> open_;  ///< for each queue: chunks not requested yet, in order
+    queue turn_ = urgent;
     std::map<node_id, peer_state> peers_;
     std::map<std::uint64_t, sent_query> queries_;
     std::map<std::uint64_t, sent_query> given_up_;

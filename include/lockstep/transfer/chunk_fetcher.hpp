@@ -41,7 +41,7 @@ public:
     chunk_fetcher(Member& member, Runtime& rt, Store& store, Reader& reader, Writer& writer,
                   content::pull_options pulls)
         : member_(member), rt_(rt), store_(store), reader_(reader), writer_(writer), plan_(pulls),
-          last_(rt.random() >> 1) {
+          short_bytes_max_(pulls.query_bytes_max), last_(rt.random() >> 1) {
         static_assert(detail::offers_peers<Member>);
     }
 
@@ -237,12 +237,16 @@ private:
         for (const auto& ref : refs) {
             if (store_.has(ref.hash) || !w.awaited.try_emplace(ref.hash, ref.bytes).second) continue;
             w.awaited_bytes += ref.bytes;
-            // A chunk list overtakes the chunks that were sent ahead, since the progress is unknown without it.
-            plan_.want(ref, w.source, /*is_urgent=*/w.now == stage::pieces);
+            plan_.want(ref, w.source, is_urgent(w));
             awaiting_[ref.hash].insert(ticket);
         }
         if (w.awaited.empty()) return advance(ticket);
         member_.turn_soon();  // turn() sends the queries
+    }
+
+    /// Chunk lists and short contents overtake the data of long ones, since the log may wait for them.
+    bool is_urgent(const wish& w) const {
+        return w.manifest && (w.now != stage::chunks || w.list->bytes <= short_bytes_max_);
     }
 
     bool may_be_thin(const wish& w) const {
@@ -408,6 +412,7 @@ private:
     Reader& reader_;
     Writer& writer_;
     content::pull_plan plan_;
+    std::uint64_t short_bytes_max_;  ///< a content is short if it fits into one query
     std::map<id, wish> wishes_;
     std::map<id, log_position> excused_;
     std::map<content_hash, std::set<id>> awaiting_;
