@@ -42,6 +42,7 @@ namespace lockstep::sim {
     X(exactly_once)                                                                                                    \
     X(feed_listing)                                                                                                    \
     X(flaws_noticed)                                                                                                   \
+    X(flowing_log)                                                                                                     \
     X(follower_commit)                                                                                                 \
     X(frame_routes)                                                                                                    \
     X(honest_answers)                                                                                                  \

@@ -1,7 +1,7 @@
 // Checks that a node has a command's manifest and all its chunks before it applies the command. The node needs them to
 // build the file and to serve its peers. Only an entry that was committed before it reached the node's log may be
-// excused: by a full disk, or because the file may be thin. Chunks that users have destroyed on all members are not
-// needed.
+// excused: by a full disk, or because the file may be thin and the node has recorded the commit. Chunks that users
+// have destroyed on all members are not needed.
 // Source: docs/architecture.md, "The log carries decisions, chunks carry contents".
 #pragma once
 

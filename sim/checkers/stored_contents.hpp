@@ -5,11 +5,13 @@
 #include <sim/checkers/authors_copy.hpp>
 #include <sim/checkers/chunks_before_apply.hpp>
 #include <sim/checkers/content_checker.hpp>
+#include <sim/checkers/flowing_log.hpp>
 #include <sim/checkers/honest_answers.hpp>
 #include <sim/checkers/never_destroys.hpp>
 #include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/past_states.hpp>
 #include <sim/checkers/purged_files.hpp>
+#include <sim/checkers/recorded_commits.hpp>
 #include <sim/checkers/spare_budget.hpp>
 #include <sim/faults/fault_log.hpp>
 #include <sim/members/census.hpp>
@@ -42,9 +44,11 @@ public:
     void watch(machine& m) {
         const node_id id = m.id();
         watched& w = machines_[id];
+        w.box = &m;
         w.chunks.emplace(world_, m.disk(), contents_, thin_bytes_min());
         w.chunks->has_noticed = std::bind_front(&stored_contents::has_noticed, this, id);
         if (!is_thin_run_) return;
+        w.flow.emplace(world_, id, thin_bytes_min(), disk_time_max());
         w.answers.emplace(world_, id, *w.chunks);
         w.keeps.emplace(world_, id, m.disk(), *w.chunks, contents_,
                         [this, id](const content_hash& hash) { return must_keep(id, hash); });
@@ -52,6 +56,7 @@ public:
 
     void entry_applied(node_id id, const raft::entry& e) {
         log_index& applied = machines_.at(id).applied;
+        machines_.at(id).replays = e.index <= applied;
         applied = std::max(applied, e.index);
         if (is_thin_run_) contents_.applied(e);
         if (e.kind == raft::entry_kind::configuration && e.index >= last_configuration_)
@@ -82,6 +87,12 @@ public:
             else if (is_thin_run_ && e.kind == raft::entry_kind::command && is_chunked_command(e.data.view()))
                 sent_.emplace(std::pair(e.index, e.term), decode_command(e.data).value());
         }
+    }
+    void heard(const seen_message& m) override {
+        const auto* const append = m.get<raft::append_request>();
+        const node_id id = m.what.to;
+        if (!append || !is_thin_run_ || !machines_.contains(id) || !node_(id)) return;
+        machines_.at(id).flow->heard(m.what.term, *append, members_.record().log(id), is_held_up(id));
     }
     void said_other(node_id from, node_id to, const envelope_body& what) override {
         if (is_thin_run_ && sound_member(from)) machines_.at(from).answers->said(to, what);
@@ -175,10 +186,13 @@ private:
     static constexpr duration change_noticed_within = std::chrono::seconds(6);
 
     struct watched {
+        machine* box = nullptr;
         std::optional<disk_chunks> chunks;
+        std::optional<flowing_log> flow;
         std::optional<honest_answers> answers;
         std::optional<never_destroys> keeps;
-        log_index applied;  ///< the highest of all its processes
+        log_index applied;     ///< the highest of all its processes
+        bool replays = false;  ///< an earlier process has applied the present entry too
         log_index logged;
         std::set<log_index> logged_when_full;  ///< committed entries, which may have come without their contents
         map_by_hash<log_index> held_at;        ///< `applied` when the disk was last seen with each chunk
@@ -231,6 +245,24 @@ private:
         const raft::voter_set& voters = members_.committed().voters;
         const auto is_sound = [&](const auto& voter) { return !faults_.troubles(voter.first, since); };
         return 2 * std::ranges::count_if(voters, is_sound) > std::ssize(voters);
+    }
+
+    /// Whether the node may apply an entry without its chunks, if that was committed before it reached the node's log.
+    bool may_lack_content(node_id id, log_index index, std::uint64_t size) const {
+        const watched& w = machines_.at(id);
+        if (w.logged_when_full.contains(index)) return true;
+        if (!has_budgets(tuned_) || size < thin_bytes_min()) return false;
+        return w.replays || index <= last_recorded_commit(w.box->disk(), w.box->options().state);
+    }
+    /// Whether appends wait on a sound node with a budget.
+    bool is_held_up(node_id id) const {
+        if (atlas_.is_damaged(id) || faults_.troubles(id, world_.now() - disk_time_max())) return false;
+        return node_(id)->gate().waiting() != 0 && node_(id)->spares().status().spare_max.has_value();
+    }
+    /// For the few jobs that let an entry pass, and those before them in their lanes.
+    duration disk_time_max() const {
+        const duration stalls = tuned_.runtime.stall_one_in == 0 ? duration::zero() : 4 * tuned_.runtime.stall_max;
+        return std::chrono::milliseconds(300) + 100 * tuned_.runtime.job_time_max + stalls;
     }
 
     bool is_own(node_id id, const raft::entry& e) const {
@@ -315,10 +347,7 @@ private:
     chunks_before_apply before_apply_{world_,
                                       [this](node_id id, const content_hash& chunk) { return holds(id, chunk); },
                                       [this](node_id id) { return atlas_.is_damaged(id); }, needed_,
-                                      [this](node_id id, log_index index, std::uint64_t size) {
-                                          return machines_.at(id).logged_when_full.contains(index) ||
-                                                 (has_budgets(tuned_) && size >= thin_bytes_min());
-                                      }};
+                                      std::bind_front(&stored_contents::may_lack_content, this)};
 };
 
 }  // namespace lockstep::sim

@@ -46,6 +46,8 @@ class plain_files {
 public:
     /// Whether contents of this size may be outside the packs, on this node or on a peer.
     virtual bool concerns(std::uint64_t size) const = 0;
+    /// Whether a budget for spares is in force. Without one, this node's packs get every version of every file.
+    virtual bool has_budget() const = 0;
     /// Whether a file has the chunk, as far as the node knows. A running collection then keeps that file.
     virtual bool holds(const content_hash& chunk) = 0;
     /// Like holds(), but also counts files that failed to be read, and protects none.

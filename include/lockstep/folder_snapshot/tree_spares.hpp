@@ -121,6 +121,7 @@ private:
     std::optional<term> term_at(log_index index) const override { return member_.core()->term_at(index); }
 
     bool is_packed(const content_hash& chunk) override { return keeper_.exchange().has(chunk); }
+    bool is_awaited(const content_hash& chunk) const override { return keeper_.exchange().awaits(chunk); }
     void list(const content_hash& manifest, unique_function<void(std::optional<spares::chunk_list>)> done) override {
         keeper_.exchange().list_chunks(manifest, std::move(done));
     }

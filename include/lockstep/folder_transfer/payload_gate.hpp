@@ -1,5 +1,6 @@
 // Holds incoming Raft appends and proposals until the chunks that they reference are durable on this node. To the
 // consensus core, the delay looks like a slow network. Appends of one leader stay in order; other messages never wait.
+// An entry that is already committed may pass without its data: see chunk_fetcher::excuse().
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -177,7 +178,8 @@ private:
         return missing;
     }
 
-    /// The log must not wait for the bytes of a committed entry, since users can destroy those of a thin file.
+    /// The log need not wait for the bytes of a committed entry, since a majority had them without this node. They may
+    /// take long, and users can destroy those of a thin file.
     void excuse(const waiting_message& w, log_index commit) {
         for (const missing_content& wanted : w.missing)
             if (wanted.index <= commit && !wanted.here) exchange_.excuse(wanted.wish, {wanted.index, wanted.of_term});

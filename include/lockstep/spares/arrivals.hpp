@@ -138,7 +138,8 @@ private:
         const bool is_begun = drafts_.has(r.manifest) || drafts_.is_announced(r.source, file.path);
         const bool is_mostly_new = size_of(missing) > size_of(without_runs(r.chunks)) / 2;
         const bool is_thin = would_be_thin(file, is_in_tree) && !(c && c->closed_files != 0);
-        if (!missing.empty() && (is_begun || (is_mostly_new && is_thin))) {
+        const bool is_arriving = is_in_tree && context_.are_arriving(missing);
+        if (!missing.empty() && (is_begun || (is_mostly_new && is_thin && !is_arriving))) {
             drafting_.emplace(r.manifest, ticket);
             if (!r.taken) r.volume = volume_of(file);
             drafts_.want(r.manifest, file, r.volume, r.chunks, r.source);

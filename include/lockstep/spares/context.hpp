@@ -28,6 +28,11 @@ struct context {
     time_point now() const { return node.now(); }
     /// Such a file arrives as a draft even within the budget, and gets its spare just after. It appears a third sooner.
     bool is_very_large(std::uint64_t size) const { return size / limits.piece_bytes >= 32; }
+    /// Whether all these chunks are on their way into the packs. Gathering them too would send them twice.
+    bool are_arriving(const chunk_list& chunks) const {
+        const auto is_awaited = [this](const content::chunk_ref& chunk) { return node.is_awaited(chunk.hash); };
+        return !chunks.empty() && !node.is_full() && std::ranges::all_of(chunks, is_awaited);
+    }
     bool can_clone(const std::string& volume) const { return clones.contains(volume) && clones.at(volume); }
 
     /// After any error, the volume's spares go into packs. A full or absent disk is tried again.

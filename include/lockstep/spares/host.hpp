@@ -74,6 +74,8 @@ public:
     // --- the chunk store and the peers' chunks ---
     /// Whether the packs have the chunk. A running collection then keeps it.
     virtual bool is_packed(const content_hash& chunk) = 0;
+    /// Whether the chunk is being fetched into the packs.
+    virtual bool is_awaited(const content_hash& chunk) const = 0;
     virtual void list(const content_hash& manifest, unique_function<void(std::optional<chunk_list>)> done) = 0;
     /// `done` gets false if the disk is full.
     virtual void pack(std::vector<content::named_chunk> chunks, unique_function<void(bool)> done) = 0;

@@ -257,6 +257,7 @@ private:
         const auto is_packed = [this](const content::chunk_ref& chunk) { return context_.node.is_packed(chunk.hash); };
         chunk_list missing = without_runs(chunks);
         std::erase_if(missing, is_packed);
+        if (!known_.is_here(*content_of(j)) && context_.are_arriving(missing)) return end(j, errc::busy);
         sometimes(probe::spare_made);
         content_of(j)->has_packed_part = true;
         packer_.pack(std::move(missing), [this, j, chunks, is_packed](error_code why) {

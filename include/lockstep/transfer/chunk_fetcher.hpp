@@ -56,7 +56,7 @@ public:
         w.list = *list;
         w.manifest = sha256(manifest.view());
         w.may_be_gone = may_be_gone && may_be_thin(w);
-        if (w.may_be_gone) excused_[ticket] = {};
+        if (w.may_be_gone) holding_log_[ticket] = {};
         if (store_.has(*w.manifest)) {
             advance(ticket);
         } else {
@@ -69,6 +69,7 @@ public:
     }
     /// Fetches the manifest with this hash and every chunk that it lists. Calls `done` once all are durable here.
     id ensure(const content_hash& manifest, node_id source, unique_function<void()> done) {
+        if (const auto passed = sources_.extract(manifest); passed && source == no_node) source = passed.mapped();
         const id ticket = begin(source, std::move(done));
         wishes_.at(ticket).manifest = manifest;
         request(ticket, {{manifest, usual_manifest_bytes}});
@@ -90,12 +91,15 @@ public:
         if (const auto at = wishes_.find(ticket); at != wishes_.end()) at->second.may_draw = true;
     }
     /// Lets the fetch of a committed content end without its data, if that would go into a draft or no reachable peer
-    /// has it. A user may have destroyed it. The log entry `at`, if there is one, is first recorded as committed.
+    /// has it. A user may have destroyed it.
+    ///
+    /// With `at`, that log entry waits for the fetch, and is recorded as committed before the fetch ends. A node with
+    /// a budget for spares then waits for no data of a content that may be thin. Its writer fetches them later.
     void excuse(id ticket, log_position at) {
         const auto w = wishes_.find(ticket);
         if (w == wishes_.end() || w->second.now == stage::passing || !reader_.files()) return;
         w->second.may_be_gone = false;
-        excused_[ticket] = at;
+        (at.index == log_index{} ? excused_ : holding_log_)[ticket] = at;
     }
 
     void cancel(id ticket) {
@@ -162,7 +166,8 @@ public:
     void interrupted(node_id peer) { plan_.interrupted(peer); }
 
     void turn() {
-        let_excused_pass();
+        let_pass(holding_log_);
+        let_pass(excused_);
         if (rests()) return;
         for (const node_id peer : plan_.peers())
             plan_.measured(peer, member_.links().round_trip(peer), member_.links().arriving_at(peer, channel::bulk));
@@ -194,6 +199,7 @@ private:
     /// What a manifest counts for in a query. Its size is unknown, and is larger only for files of many gigabytes.
     static constexpr std::uint32_t usual_manifest_bytes = 2 << 10;
     static constexpr std::size_t excused_at_once = 64;
+    static constexpr std::size_t sources_max = 4096;
     using chunks_by_hash = content::chunks_by_hash;
 
     /// The steps of a fetch. `pieces` fetches a chunk list that is too long for the manifest, and is itself chunked.
@@ -277,6 +283,7 @@ private:
             forget_awaiting(hash, ticket);
         }
         excused_.erase(ticket);
+        holding_log_.erase(ticket);
         if (reader_.files()) reader_.files()->cancel(ticket);
     }
 
@@ -284,6 +291,8 @@ private:
         const wish& w = wishes_.at(ticket);
         if (w.now != stage::chunks || !may_be_thin(w)) return false;
         if (w.awaited.empty()) return reader_.files()->drafted(ticket).has_value();
+        // During a pause, a file of this node may be about to supply the data.
+        if (!w.may_be_gone && holding_log_.contains(ticket) && reader_.files()->has_budget() && !paused_) return true;
         if (!w.may_be_gone) return member_.members().data_peers().empty() || plan_.is_absent(w.awaited.begin()->first);
         const bool all_answer =
             std::ranges::includes(plan_.peers(), member_.members().data_peers()) && !plan_.has_silent_peer();
@@ -291,19 +300,22 @@ private:
                                          [this](const auto& chunk) { return plan_.is_absent(chunk.first); });
     }
 
-    void let_excused_pass() {
+    void let_pass(const std::map<id, log_position>& fetches) {
         id next = 0;
-        for (std::size_t count = 0; count < excused_at_once && excused_.lower_bound(next) != excused_.end(); ++count) {
-            const auto [ticket, at] = *excused_.lower_bound(next);
+        for (std::size_t count = 0; count < excused_at_once && fetches.lower_bound(next) != fetches.end(); ++count) {
+            const auto [ticket, at] = *fetches.lower_bound(next);
             next = ticket + 1;
             if (may_pass(ticket)) pass(ticket, at);
         }
     }
 
     void pass(id ticket, log_position at) {
-        sometimes(wishes_.at(ticket).may_be_gone ? probe::undecided_content_passed : probe::committed_content_passed);
+        wish& w = wishes_.at(ticket);
+        sometimes(w.may_be_gone ? probe::undecided_content_passed : probe::committed_content_passed);
         stop_fetching(ticket);
-        wishes_.at(ticket).now = stage::passing;
+        w.now = stage::passing;
+        if (sources_.size() == sources_max) sources_.clear();
+        sources_[*w.manifest] = w.source;
         member_.turn_soon();
         auto end = [this, ticket] {
             if (const auto ended = wishes_.extract(ticket)) ended.mapped().done();
@@ -337,6 +349,7 @@ private:
         if (complete_.size() >= complete_max) complete_.clear();
         if (w.manifest) complete_.insert(*w.manifest);
         excused_.erase(ticket);
+        holding_log_.erase(ticket);
         wishes_.erase(ticket);
         done();
     }
@@ -414,7 +427,9 @@ private:
     content::pull_plan plan_;
     std::uint64_t short_bytes_max_;  ///< a content is short if it fits into one query
     std::map<id, wish> wishes_;
-    std::map<id, log_position> excused_;
+    /// The fetches that may end without their data. Those of log entries are apart, so that no others delay them.
+    std::map<id, log_position> holding_log_, excused_;
+    std::map<content_hash, node_id> sources_;  ///< of the contents that have passed, for their next fetch
     std::map<content_hash, std::set<id>> awaiting_;
     std::set<content_hash> complete_;  ///< cache of manifests whose chunks are all stored; may be cleared at any time
     std::size_t unstored_bytes_ = 0;

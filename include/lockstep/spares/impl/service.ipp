@@ -106,6 +106,7 @@ public:
     bool concerns(std::uint64_t size) const override {
         return size >= context_.limits.thin_bytes_min && node_.allows_thin_files();
     }
+    bool has_budget() const override { return keeper_.budget() != all_spares; }
     bool holds(const content_hash& chunk) override { return known_.use(chunk); }
     bool may_hold(const content_hash& chunk) override {
         return known_.any_with(chunk, [this](const auto& c) { return !c.extras.empty() || known_.has_record(c.hash); });
