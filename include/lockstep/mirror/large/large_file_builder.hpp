@@ -83,6 +83,7 @@ public:
     bool idle() const noexcept { return buildings_.empty(); }
     void fill(mirror_status& status) const {
         for (const auto& [entry, b] : buildings_) {
+            if (b.mending) continue;  // the status lists its fetch
             const auto drafted = b.drafting ? context_.node.thin->drafted(*b.drafting) : std::nullopt;
             status.add_transfer(transfer_kind::writing, {.path = b.what.path,
                                                          .bytes = b.what.size,
