@@ -104,11 +104,15 @@ public:
         const time_point at = how == alteration::decay ? never : world_.now();  // a node need never notice that
         for (const byte_view bytes : {byte_view(file.content), file.synced_bytes()})
             for (const content_hash& chunk : contents_.cut(bytes).chunks)
-                if (has(chunk) || changed_at_.contains(chunk)) changed_at_[chunk] = std::max(changed_at_[chunk], at);
+                if (has_had(chunk) || changed_at_.contains(chunk))
+                    changed_at_[chunk] = std::max(changed_at_[chunk], at);
         is_stale_ = true;
     }
 
 private:
+    /// An author may have collected its copy of an unsynced file before it learns that the file is committed.
+    bool has_had(const content_hash& chunk) { return has(chunk) || counts_.contains(chunk); }
+
     bool is_of_thin_size(const disk_inode& file) const {
         return file.content.size() >= thin_bytes_min_ && !as_text(file.content).starts_with("LSTEP");
     }
@@ -215,7 +219,7 @@ private:
     const chunked_contents& contents_;
     std::uint64_t thin_bytes_min_;
     std::map<std::uint64_t, known_file> files_;
-    map_by_hash<std::array<std::size_t, 5>> counts_;  ///< for each reach
+    map_by_hash<std::array<std::size_t, 5>> counts_;  ///< for each reach; keys are never erased
     map_by_hash<time_point> changed_at_;              ///< by chunk, while it is excused
     std::set<std::uint64_t> users_files_;             ///< the serial numbers of the files that users have changed
     std::set<std::uint64_t> failed_syncs_;            ///< those of them whose sync has failed
