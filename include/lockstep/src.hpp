@@ -14,6 +14,7 @@
 #include <lockstep/codec/impl/member_messages.ipp>
 #include <lockstep/codec/impl/node_messages.ipp>
 #include <lockstep/codec/impl/state.ipp>
+#include <lockstep/content/impl/hash_each.ipp>
 #include <lockstep/content/impl/manifest.ipp>
 #include <lockstep/embed/impl/delivery.ipp>
 #include <lockstep/embed/impl/node_host.ipp>

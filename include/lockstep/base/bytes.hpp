@@ -51,6 +51,12 @@ public:
         fill(fill(whole.allocate(head.size() + rest.size()), head), rest);
         return whole;
     }
+    /// Returns `size` new bytes that are not initialised, and the place to write them. Write them before any use.
+    static std::pair<shared_bytes, std::span<std::byte>> for_overwrite(std::size_t size) {
+        shared_bytes fresh;
+        const std::span<std::byte> room = fresh.allocate(size);
+        return {std::move(fresh), room};
+    }
 
     byte_view view() const noexcept { return view_; }
     const std::byte* data() const noexcept { return view_.data(); }

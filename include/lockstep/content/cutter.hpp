@@ -4,12 +4,14 @@
 
 #include <lockstep/base/assert.hpp>
 #include <lockstep/content/chunker.hpp>
+#include <lockstep/content/hash_each.hpp>
 
 #include <algorithm>
 #include <array>
 #include <cstdint>
 #include <optional>
 #include <utility>
+#include <vector>
 
 namespace lockstep::content {
 
@@ -45,7 +47,7 @@ public:
         whole_.update(piece);
         feed_unhashed(piece, sink);
     }
-    /// Like feed(), at half the cost. The result of finish() is then meaningless.
+    /// Like feed(), at half the cost or less. The result of finish() is then meaningless.
     template <class Sink>
     void feed_unhashed(byte_view piece, Sink&& sink) {
         bytes_ += piece.size();
@@ -53,14 +55,17 @@ public:
         const std::size_t before = held_.size();
         const byte_view start = piece.first(std::min<std::size_t>(piece.size(), sizes_.max));
         held_.insert(held_.end(), start.begin(), start.end());
+        std::vector<found_chunk> found;
         std::size_t from = 0;
-        while (from < before && held_.size() - from >= sizes_.max) from += emit(byte_view(held_).subspan(from), sink);
+        while (from < before && held_.size() - from >= sizes_.max) from += cut(byte_view(held_).subspan(from), found);
         if (from < before) {  // the piece is short, and held as a whole
+            emit(found, sink);
             held_.erase(held_.begin(), held_.begin() + static_cast<std::ptrdiff_t>(from));
             return;
         }
         byte_view rest = piece.subspan(from - before);
-        while (rest.size() >= sizes_.max) rest = rest.subspan(emit(rest, sink));
+        while (rest.size() >= sizes_.max) rest = rest.subspan(cut(rest, found));
+        emit(found, sink);
         held_.assign(rest.begin(), rest.end());
     }
 
@@ -68,15 +73,19 @@ public:
     /// content's hash.
     template <class Sink>
     void feed_zeros(std::uint64_t count, Sink&& sink) {
+        hash_zeros(whole_, count);
+        feed_zeros_unhashed(count, sink);
+    }
+    template <class Sink>
+    void feed_zeros_unhashed(std::uint64_t count, Sink&& sink) {
         if (zero_bytes_.empty()) zero_bytes_.resize(sizes_.max);
         const byte_view zeros(zero_bytes_);
         // Feed up to sizes_.max zeros normally. That many push all earlier bytes out of the buffer, leaving only zeros.
         const std::size_t first = std::min<std::uint64_t>(count, sizes_.max);
-        feed(zeros.first(first), sink);
+        feed_unhashed(zeros.first(first), sink);
         count -= first;
         if (count == 0) return;
         bytes_ += count;
-        hash_zeros(whole_, count);
         std::uint64_t held = held_.size() + count;
         if (!zeros_) zeros_ = chunk_of_zeros(sizes_);
         for (; held >= sizes_.max; held -= zeros_->bytes) sink(*zeros_, zeros.first(zeros_->bytes));
@@ -87,7 +96,9 @@ public:
     /// content can start.
     template <class Sink>
     content_hash finish(Sink&& sink) {
-        for (byte_view rest = held_; !rest.empty();) rest = rest.subspan(emit(rest, sink));
+        std::vector<found_chunk> found;
+        for (byte_view rest = held_; !rest.empty();) rest = rest.subspan(cut(rest, found));
+        emit(found, sink);
         held_ = byte_buffer();  // a finished cutter holds no memory
         zero_bytes_ = byte_buffer();
         bytes_ = 0;
@@ -108,21 +119,29 @@ public:
     std::uint64_t bytes() const noexcept { return bytes_; }
 
 private:
-    template <class Sink>
-    std::size_t emit(byte_view rest, Sink& sink) {
-        if (rest.size() >= sizes_.max && is_zero(rest.first(sizes_.max))) return emit_zeros(rest, sink);
-        const byte_view chunk = rest.first(next_cut(rest, sizes_));
-        sink(chunk_ref{sha256(chunk), static_cast<std::uint32_t>(chunk.size())}, chunk);
-        return chunk.size();
+    struct found_chunk {
+        byte_view bytes;
+        bool is_zeros = false;  ///< it equals zeros_
+    };
+
+    /// Appends the first chunk of `rest`, and returns its size. All chunks in a long run of zeros are equal, so they
+    /// are cut and hashed only once. Sparse files have many such chunks.
+    std::size_t cut(byte_view rest, std::vector<found_chunk>& found) {
+        const bool is_zeros = rest.size() >= sizes_.max && is_zero(rest.first(sizes_.max));
+        if (is_zeros && !zeros_) zeros_ = chunk_of_zeros(sizes_);
+        found.push_back({rest.first(is_zeros ? zeros_->bytes : next_cut(rest, sizes_)), is_zeros});
+        return found.back().bytes.size();
     }
 
-    /// All chunks in a long run of zeros are equal, so they are cut and hashed only once. Sparse files have many
-    /// such chunks.
     template <class Sink>
-    std::size_t emit_zeros(byte_view rest, Sink& sink) {
-        if (!zeros_) zeros_ = chunk_of_zeros(sizes_);
-        sink(*zeros_, rest.first(zeros_->bytes));
-        return zeros_->bytes;
+    void emit(const std::vector<found_chunk>& found, Sink& sink) const {
+        std::vector<byte_view> data;
+        for (const found_chunk& chunk : found)
+            if (!chunk.is_zeros) data.push_back(chunk.bytes);
+        const std::vector<content_hash> hashes = detail::hash_each(data);
+        auto hash = hashes.begin();
+        for (const auto& [chunk, is_zeros] : found)
+            sink(is_zeros ? *zeros_ : chunk_ref{*hash++, static_cast<std::uint32_t>(chunk.size())}, chunk);
     }
 
     chunking sizes_;

@@ -7,6 +7,7 @@
 #include <lockstep/base/sha256.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/content/chunk.hpp>
+#include <lockstep/content/hash_each.hpp>
 #include <lockstep/content/peer_window.hpp>
 #include <lockstep/content/pull_options.hpp>
 
@@ -32,9 +33,12 @@ using chunks_by_hash = std::map<content_hash, shared_bytes>;
 
 /// Hashes the chunks of an answer, and leaves out the empty ones. Slow: call it in a job.
 inline chunks_by_hash by_hash(const std::vector<shared_bytes>& chunks) {
+    std::vector<byte_view> views;
+    for (const auto& chunk : chunks) views.push_back(chunk.view());
+    const std::vector<content_hash> hashes = detail::hash_each(views);
     chunks_by_hash named;
-    for (const auto& chunk : chunks)
-        if (!chunk.empty()) named.emplace(sha256(chunk.view()), chunk);
+    for (std::size_t i = 0; i < chunks.size(); ++i)
+        if (!chunks[i].empty()) named.emplace(hashes[i], chunks[i]);
     return named;
 }
 

@@ -1,18 +1,40 @@
 // Reads chunks from plain files. Users and disks may change a file at any time, so each chunk is hashed.
 #pragma once
 
+#include <lockstep/content/hash_each.hpp>
 #include <lockstep/spares/context.hpp>
 
 namespace lockstep::spares {
 
-/// Fails with corrupt if the file has other bytes there. Blocking.
-inline result<shared_bytes> read_chunk(source_file& file, std::uint64_t offset, const content::chunk_ref& chunk) {
-    byte_buffer bytes(chunk.bytes);
-    const auto got = file.read_at(offset, bytes);
-    if (!got) return got.error();
-    if (*got != bytes.size() || sha256(byte_view(bytes)) != chunk.hash) return make_error_code(errc::corrupt);
-    return shared_bytes(std::move(bytes));
-}
+/// Reads chunks one by one, and then hashes them together. Blocking.
+class checked_reads {
+public:
+    void read(source_file& file, std::uint64_t offset, const content::chunk_ref& chunk) {
+        auto [bytes, room] = shared_bytes::for_overwrite(chunk.bytes);
+        const auto got = file.read_at(offset, room);
+        if (!got || *got != room.size()) return add_failure(got ? make_error_code(errc::corrupt) : got.error());
+        results_.emplace_back(std::move(bytes));
+        expected_.push_back(chunk.hash);
+    }
+    void add_failure(error_code why) {
+        results_.emplace_back(why);
+        expected_.emplace_back();
+    }
+
+    /// One result for each call. The error is corrupt if the file has other bytes there.
+    std::vector<result<shared_bytes>> finish() {
+        std::vector<byte_view> views;
+        for (const auto& bytes : results_) views.push_back(bytes ? bytes->view() : byte_view());
+        const std::vector<content_hash> hashes = content::detail::hash_each(views);
+        for (std::size_t i = 0; i < hashes.size(); ++i)
+            if (results_[i] && hashes[i] != expected_[i]) results_[i] = make_error_code(errc::corrupt);
+        return std::move(results_);
+    }
+
+private:
+    std::vector<result<shared_bytes>> results_;
+    std::vector<content_hash> expected_;
+};
 
 class located_reads final : public content::file_reads {
 public:
@@ -30,15 +52,14 @@ public:
     bool empty() const noexcept { return places_.empty(); }
 
     std::optional<shared_bytes> read(std::size_t i) override {
-        for (const spot& s : spots_.at(i)) {
-            if (std::exchange(opened_, s.file) != s.file) file_ = disk_->open(*s.file);
-            auto bytes = file_ ? read_chunk(**file_, s.offset, s.chunk) : file_.error();
-            if (bytes) return std::move(*bytes);
-            if (bytes.error() != errc::too_many_open_files) failed_.emplace(*s.manifest, *s.file);
-        }
-        return std::nullopt;
+        found_.resize(spots_.size());
+        while (!found_.at(i) && tried_ < spots_[i].size()) try_next_spots();
+        return found_[i];
     }
-    void close() override { file_ = nullptr; }
+    void close() override {
+        file_ = nullptr;
+        found_.clear();
+    }
     void report() override {
         if (alive_.expired()) return;
         context_.follow();
@@ -54,11 +75,34 @@ private:
         content::chunk_ref chunk;
     };
 
+    /// Tries one more spot of each chunk that is still missing.
+    void try_next_spots() {
+        checked_reads reads;
+        std::vector<std::size_t> missing;
+        for (std::size_t i = 0; i < spots_.size(); ++i) {
+            if (found_[i] || tried_ >= spots_[i].size()) continue;
+            missing.push_back(i);
+            const spot& s = spots_[i][tried_];
+            if (std::exchange(opened_, s.file) != s.file) file_ = disk_->open(*s.file);
+            if (file_) reads.read(**file_, s.offset, s.chunk);
+            else reads.add_failure(file_.error());
+        }
+        auto results = reads.finish();
+        for (std::size_t i = 0; i < missing.size(); ++i) {
+            const spot& s = spots_[missing[i]][tried_];
+            if (results[i]) found_[missing[i]] = std::move(*results[i]);
+            else if (results[i].error() != errc::too_many_open_files) failed_.emplace(*s.manifest, *s.file);
+        }
+        ++tried_;
+    }
+
     context& context_;
     std::weak_ptr<const int> alive_ = context_.alive.watch();
     std::shared_ptr<files> disk_;
     std::map<content_hash, std::vector<place>> places_;
-    std::vector<std::vector<spot>> spots_;  ///< for each chunk
+    std::vector<std::vector<spot>> spots_;            ///< for each chunk
+    std::vector<std::optional<shared_bytes>> found_;  ///< likewise
+    std::size_t tried_ = 0;                           ///< number of spots of each missing chunk
     const place* opened_ = nullptr;
     result<std::unique_ptr<source_file>> file_;
     std::set<std::pair<content_hash, place>> failed_;
@@ -78,12 +122,15 @@ inline void compare(context& shared, comparison wanted, unique_function<void(err
     auto job = [c = std::move(wanted), bytes = shared.limits.piece_bytes](files& disk) mutable -> result<comparison> {
         const auto file = disk.open(c.file);
         if (!file) return file.error();
-        error_code why;
+        checked_reads reads;
         for (const content::chunk_ref& chunk : first_piece(std::span(c.chunks).subspan(c.next), bytes)) {
-            if (!why) why = read_chunk(**file, c.offset, chunk).error();
+            reads.read(**file, c.offset, chunk);
             c.offset += chunk.bytes;
             ++c.next;
         }
+        error_code why;
+        for (const auto& read : reads.finish())
+            if (!why) why = read.error();
         const auto status = (*file)->status();
         if (!status) return status.error();
         if (c.stamps && !sync::same_state(*status, *c.stamps)) return make_error_code(errc::busy);

@@ -51,13 +51,13 @@ public:
         if (!where_.found(i)) return make_error_code(errc::not_found);
         const auto& item = where_.items[i];
         LOCKSTEP_TRY(open(item.place.pack));
-        byte_buffer record(pack_format::record_header_size + item.place.length);
+        const auto [owner, record] = shared_bytes::for_overwrite(pack_format::record_header_size + item.place.length);
         const auto got = fs_.read_at(*pack_, item.place.offset, record);
         if (!got) return got.error();
         if (*got != record.size()) return make_error_code(errc::corrupt);
         const byte_view data = byte_view(record).subspan(pack_format::record_header_size);
         if (!matches_record(record, data, item) && sha256(data) != item.hash) return make_error_code(errc::corrupt);
-        return shared_bytes(std::move(record)).slice(pack_format::record_header_size, item.place.length);
+        return owner.slice(pack_format::record_header_size, item.place.length);
     }
 
     const located_chunks& where() const noexcept { return where_; }

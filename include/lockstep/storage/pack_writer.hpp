@@ -150,6 +150,8 @@ private:
 
     bool append(const content_hash& hash, byte_view data) {
         const auto at = static_cast<std::uint32_t>(end());
+        // Growing step by step would copy a large write once more.
+        if (buffer_.size() >= buffer_max / 16) buffer_.reserve(buffer_max + buffer_max / 2);
         pack_format::append_record(buffer_, at, seed_, synced_, hash, data);
         unsynced_.push_back({hash, at, static_cast<std::uint32_t>(data.size())});
         return buffer_.size() < buffer_max || flush();
