@@ -60,7 +60,7 @@ public:
     /// Ends the stall. Delayed jobs complete at their original times, or immediately if those have passed.
     void end_disk_stall() {
         options_.disk_stalled_until = {};
-        for (std::size_t l = 0; l < lane_count; ++l) {
+        for (std::size_t l = 0; l < lanes_.size(); ++l) {
             auto& at = lanes_[l];
             if (!at.held) continue;
             world_.cancel(at.end);
@@ -124,7 +124,13 @@ public:
         return here.queue.empty() ? std::nullopt : std::optional(here.awaited);
     }
 
+    void offload_aside(side_lane l, task job, task done) { offload(numbered(l), std::move(job), std::move(done)); }
+    std::optional<std::uint64_t> progress_aside(side_lane l) const { return progress_of(numbered(l)); }
+
 private:
+    /// The side lanes follow the others in lanes_.
+    static lane numbered(side_lane l) noexcept { return static_cast<lane>(lane_count + static_cast<std::size_t>(l)); }
+
     struct work {
         task job;
         task done;
@@ -217,7 +223,7 @@ private:
     duration time_of_calls_{};  ///< of the running job
     timer_id last_timer_ = 0;
     std::map<timer_id, timer> timers_;
-    std::array<lane_state, lane_count> lanes_;
+    std::array<lane_state, lane_count + side_lane_count> lanes_;
 };
 
 static_assert(runtime<sim_runtime> && watches_lanes<sim_runtime>);

@@ -191,6 +191,22 @@ TEST_CASE("a peer whose chunk is damaged answers that it lacks the chunk") {
     CHECK(w[1].queries_to[node_id(3)] > 0);
 }
 
+TEST_CASE("fresh chunks are served without a read of the packs, until newer pieces displace them") {
+    const bool is_displaced = GENERATE(false, true);
+    exchange_world w(3);
+    const made_content c = make_content(1, 10);
+    for (const std::uint64_t i : {2u, 3u}) REQUIRE(w[i].put(c.all()));
+    w[2].exchange->fresh().add(c.all());
+    for (std::size_t i = is_displaced ? 0 : 1; i < lockstep::detail::fresh_chunks::pieces_max; ++i)
+        w[2].exchange->fresh().add({});
+    damage_packs(w[2]);
+    told t;
+    w[1].exchange->ensure(c.manifest, node_id(2), t.once());
+    REQUIRE(w.settle());
+    CHECK(w[1].has_all(c));
+    CHECK((w[2].store->status().damaged != 0) == is_displaced);
+}
+
 TEST_CASE("chunks with wrong bytes are discarded and requested from other peers") {
     exchange_world w(3);
     const made_content c = make_content(1, 5);

@@ -24,6 +24,17 @@ enum class lane : std::uint8_t {
 };
 inline constexpr std::size_t lane_count = 6;
 
+/// Further lanes, which a runtime need not have. They let the work on one large file use several cores.
+enum class side_lane : std::uint8_t {
+    hashes,  ///< hashing whole files
+    peers,   ///< reading the chunks that peers request
+    syncs,   ///< fsyncing users' large files
+};
+inline constexpr std::size_t side_lane_count = 3;
+
+/// The lane that runs the jobs of a side lane in a runtime without side lanes.
+constexpr lane main_lane_of(side_lane l) noexcept { return l == side_lane::syncs ? lane::large : lane::reads; }
+
 /// Identifies a pending timer; 0 means none.
 using timer_id = std::uint64_t;
 
@@ -67,9 +78,26 @@ void offload_tasks(Runtime& rt, lane l, task job, task done, job_length length) 
     rt.offload(l, std::move(job), std::move(done));
 }
 
-/// Runs `job` on a lane, then passes its result to `done` on the event loop.
-template <class Runtime, class Job, class Done>
-void offload(Runtime& rt, lane l, Job job, Done done, job_length length = job_length::any) {
+/// Optional: offload_aside() is like offload(), for a side lane.
+template <class R>
+concept has_side_lanes = requires(R& r, side_lane l, task f) {
+    {r.offload_aside(l, std::move(f), std::move(f))};
+};
+/// Optional: progress_aside() is like progress_of(), for a side lane.
+template <class R>
+concept watches_side_lanes = requires(R& r, side_lane l) {
+    { r.progress_aside(l) } -> std::same_as<std::optional<std::uint64_t>>;
+};
+
+template <class Runtime>
+void offload_tasks(Runtime& rt, side_lane l, task job, task done, job_length) {
+    if constexpr (has_side_lanes<Runtime>) rt.offload_aside(l, std::move(job), std::move(done));
+    else rt.offload(main_lane_of(l), std::move(job), std::move(done));
+}
+
+/// Runs `job` on a lane or a side lane, then passes its result to `done` on the event loop.
+template <class Runtime, class Job, class Done, class Lane = lane>
+void offload(Runtime& rt, Lane l, Job job, Done done, job_length length = job_length::any) {
     using value = std::remove_const_t<decltype(job())>;
     const auto slot = std::make_shared<std::optional<value>>();
     offload_tasks(

@@ -23,9 +23,11 @@ public:
     static constexpr duration hang_after = std::chrono::seconds(10);
     static constexpr duration stall_after = std::chrono::seconds(3);
 
-    /// The jobs of these lanes wait for nothing but disks.
+    /// The jobs of these lanes wait for nothing but disks. A side lane that hangs counts as its main lane.
     explicit hanging_disk(const std::vector<lane>& lanes) {
         for (const lane which : lanes) lanes_.push_back({which});
+        for (const side_lane side : {side_lane::peers, side_lane::syncs})
+            if (std::ranges::count(lanes, main_lane_of(side)) != 0) lanes_.push_back({main_lane_of(side), side});
     }
 
     /// Call a few times a second.
@@ -36,7 +38,7 @@ public:
             const time_point now = rt.now();
             const duration gap = std::min(now - std::exchange(looked_at_, now), hang_after / 4);
             for (watched& w : lanes_) {
-                const std::optional<std::uint64_t> progress = rt.progress_of(w.which);
+                const std::optional<std::uint64_t> progress = progress_of(rt, w);
                 w.still_for = progress && progress == w.progress ? w.still_for + gap : duration::zero();
                 w.progress = progress;
             }
@@ -65,10 +67,18 @@ public:
 private:
     struct watched {
         lane which;
+        std::optional<side_lane> side{};
         std::optional<std::uint64_t> progress{};
         duration still_for{};
         bool hangs() const noexcept { return still_for >= hang_after; }
     };
+
+    template <class Runtime>
+    static std::optional<std::uint64_t> progress_of(Runtime& rt, const watched& w) {
+        if (!w.side) return rt.progress_of(w.which);
+        if constexpr (watches_side_lanes<Runtime>) return rt.progress_aside(*w.side);
+        else return std::nullopt;
+    }
 
     std::deque<watched> lanes_;
     time_point looked_at_{};

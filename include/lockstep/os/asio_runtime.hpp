@@ -123,6 +123,9 @@ public:
     LOCKSTEP_DECL std::uint64_t random();
     /// Follows the processor time of the lane's thread. That stands still while a system call hangs.
     LOCKSTEP_DECL std::optional<std::uint64_t> progress_of(lane l);
+    /// The first job of a side lane starts its thread. If the system refuses that, the main lane runs all its jobs.
+    LOCKSTEP_DECL void offload_aside(side_lane l, task job, task done);
+    LOCKSTEP_DECL std::optional<std::uint64_t> progress_aside(side_lane l);
 
 private:
     using timer_key = std::pair<time_point, timer_id>;
@@ -141,6 +144,8 @@ private:
     std::random_device random_;
     std::array<bool, lane_count> may_use_loop_{};
     std::array<std::unique_ptr<detail::lane_worker>, lane_count> lanes_;
+    std::array<std::unique_ptr<detail::lane_worker>, side_lane_count> side_lanes_;
+    std::array<bool, side_lane_count> was_started_{};  ///< also set if that failed
 };
 
 static_assert(runtime<asio_runtime> && watches_lanes<asio_runtime>, "see docs/concepts/runtime.md");

@@ -33,7 +33,9 @@ public:
         run("posted tasks run in order", [](auto& c) { c.posts(); });
         run("timers run in order of time", [](auto& c) { c.timers(); });
         run("a cancelled timer does not run", [](auto& c) { c.cancelled_timers(); });
-        run("jobs of a lane run one at a time, in order", [](auto& c) { c.jobs_of_a_lane(); });
+        run("jobs of a lane run one at a time, in order", [](auto& c) { c.jobs_of(lane::files); });
+        if constexpr (has_side_lanes<typename Fixture::runtime_type>)
+            run("jobs of a side lane run one at a time, in order", [](auto& c) { c.jobs_of(side_lane::hashes); });
         run("the result of a job reaches `done`", [](auto& c) { c.result_of_a_job(); });
         run("stopping destroys tasks that have not run", [](auto& c) { c.stopped(); });
         run("random() returns different numbers",
@@ -115,14 +117,15 @@ private:
         expect(!ran, "a cancelled timer ran");
     }
 
-    void jobs_of_a_lane() {
+    template <class Lane>
+    void jobs_of(Lane which) {
         constexpr std::size_t count = 100;
         std::atomic<int> at_work = 0;
         std::atomic<bool> together = false;
         std::vector<std::size_t> jobs, ends;
         for (std::size_t i = 0; i < count; ++i)
             offload_tasks(
-                rt(), lane::files,
+                rt(), which,
                 [&, i] {
                     if (++at_work != 1) together = true;
                     jobs.push_back(i);
@@ -153,6 +156,8 @@ private:
             lane::log, [held] {}, callback);
         offload_tasks(
             rt(), lane::files, [held] {}, callback, job_length::brief);
+        offload_tasks(
+            rt(), side_lane::syncs, [held] {}, callback, job_length::any);
         fixture_ = nullptr;
         expect(!ran, "a task ran after the runtime stopped");
         expect(held.use_count() == 2, "a task was not destroyed");  // only `held` and `callback` remain

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <lockstep/codec/node_messages.hpp>
+#include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/member_concepts.hpp>
+#include <lockstep/transfer/fresh_chunks.hpp>
 
 #include <cstddef>
 #include <deque>
@@ -25,23 +27,28 @@ public:
     /// Answers a query. Drops it if it exceeds `chunks_max` or `serving_max`; the peer then retries.
     void handle(node_id from, const chunk_query& q) {
         if (q.chunks.size() > chunks_max || serving_[from] >= serving_max) return;
+        chunk_answer begun{q.id, std::vector<shared_bytes>(q.chunks.size())};
         std::vector<content_hash> here;
         std::vector<std::size_t> places;
         for (std::size_t i = 0; i < q.chunks.size(); ++i) {
             if (!reader_.may_read(q.chunks[i].hash)) continue;
+            begun.chunks[i] = fresh_.find(q.chunks[i].hash);
+            if (!begun.chunks[i].empty()) continue;
             here.push_back(q.chunks[i].hash);
             places.push_back(i);
         }
         ++serving_[from];
-        reader_.read(here, [this, from, q, places](std::vector<std::optional<shared_bytes>> read) {
-            chunk_answer answer{q.id, {}};
-            answer.chunks.resize(q.chunks.size());
+        auto send = [this, from, places,
+                     answer = std::move(begun)](std::vector<std::optional<shared_bytes>> read) mutable {
             for (std::size_t i = 0; i < read.size(); ++i)
                 if (read[i]) answer.chunks[places[i]] = *read[i];
             answers_[from].push_back(std::move(answer));
             drained(from);
-        });
+        };
+        reader_.read(here, std::move(send), side_lane::peers);  // even if `here` is empty, to keep answers in order
     }
+
+    detail::fresh_chunks& fresh() noexcept { return fresh_; }
 
     /// Call when the peer may accept bulk messages again.
     void drained(node_id peer) {
@@ -64,6 +71,7 @@ private:
 
     Member& member_;
     Reader& reader_;
+    detail::fresh_chunks fresh_;
     std::map<node_id, std::size_t> serving_;               ///< number of answers being read or queued, per peer
     std::map<node_id, std::deque<chunk_answer>> answers_;  ///< answers queued until the bulk channel has room
 };

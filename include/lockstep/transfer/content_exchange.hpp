@@ -155,6 +155,7 @@ public:
                     const content::file_label& file = {}) {
         preparer_.send_ahead(chunks, first, label_to_send(file));
     }
+    detail::fresh_chunks& fresh() noexcept { return server_.fresh(); }
     void stop_preparing(id ticket) { preparer_.stop_preparing(ticket); }
     void hint(const shared_bytes& manifest, node_id from, unique_function<void()> arrived = {}) {
         preparer_.hint(manifest, from, std::move(arrived));

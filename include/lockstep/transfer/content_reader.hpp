@@ -31,21 +31,22 @@ public:
     bool may_read(const content_hash& chunk) { return store_.has(chunk) || (files_ && files_->may_hold(chunk)); }
 
     /// `done` gets nullopt for each chunk that cannot be read.
+    template <class Lane = lane>
     void read(const std::vector<content_hash>& hashes,
-              unique_function<void(std::vector<std::optional<shared_bytes>>)> done) {
+              unique_function<void(std::vector<std::optional<shared_bytes>>)> done, Lane on = lane::reads) {
         auto job = [count = hashes.size()](auto next) {
             std::vector<std::optional<shared_bytes>> all(count);
             for (auto& chunk : all)
                 if (auto bytes = next()) chunk = std::move(*bytes);
             return all;
         };
-        stream(lane::reads, hashes, std::move(job), std::move(done));
+        stream(on, hashes, std::move(job), std::move(done));
     }
 
     /// Runs `job(next)` on a lane, and passes its result to `done`. Each `next()` reads one more of the chunks, and
     /// returns a result<shared_bytes>.
-    template <class Job, class Done>
-    void stream(lane on, const std::vector<content_hash>& hashes, Job job, Done done) {
+    template <class Lane, class Job, class Done>
+    void stream(Lane on, const std::vector<content_hash>& hashes, Job job, Done done) {
         auto where = store_.locate(hashes);
         const auto plain = locate_in_files(hashes);
         auto read_all = [&fs = fs_, where, plain, run = std::move(job)]() mutable {

@@ -10,6 +10,7 @@
 #include <ctime>
 #include <deque>
 #include <map>
+#include <system_error>
 
 #include <pthread.h>
 #include <unistd.h>
@@ -151,7 +152,11 @@ LOCKSTEP_DECL void asio_runtime::stop() {
     if (stopped_) return;
     stopped_ = true;
     for (auto& l : lanes_) l->halt();
+    for (auto& l : side_lanes_)
+        if (l) l->halt();
     for (auto& l : lanes_) l->join();
+    for (auto& l : side_lanes_)
+        if (l) l->join();
     timer_.cancel();
     // Destroying a task may cancel other timers.
     due_.clear();
@@ -226,6 +231,25 @@ LOCKSTEP_DECL void asio_runtime::offload_brief(lane l, task job, task done) {
 
 LOCKSTEP_DECL std::optional<std::uint64_t> asio_runtime::progress_of(lane l) {
     return lanes_[static_cast<std::size_t>(l)]->progress();
+}
+
+LOCKSTEP_DECL void asio_runtime::offload_aside(side_lane l, task job, task done) {
+    const auto place = static_cast<std::size_t>(l);
+    auto& worker = side_lanes_[place];
+    if (!stopped_ && !was_started_[place]) {
+        was_started_[place] = true;  // a second attempt could reorder the jobs
+        try {
+            worker = std::make_unique<detail::lane_worker>(posted_);
+        } catch (const std::system_error&) {
+        }
+    }
+    if (worker) worker->add(std::move(job), std::move(done));
+    else offload(main_lane_of(l), std::move(job), std::move(done));
+}
+
+LOCKSTEP_DECL std::optional<std::uint64_t> asio_runtime::progress_aside(side_lane l) {
+    const auto& worker = side_lanes_[static_cast<std::size_t>(l)];
+    return worker ? worker->progress() : std::nullopt;
 }
 
 LOCKSTEP_DECL std::uint64_t asio_runtime::random() {
