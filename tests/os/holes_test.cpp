@@ -140,6 +140,7 @@ TEST_CASE("a large hole is chunked in a few steps, and checking it again produce
         std::pair<std::size_t, std::uint64_t> steps_and_bytes{};
         for (sync::cut_progress last; !last.done; ++steps_and_bytes.first) {
             last = with.next();
+            if (last.unhashed) with.hash(*last.unhashed);
             REQUIRE_FALSE(last.error);
             REQUIRE_FALSE(last.changed);
             for (const auto& chunk : last.chunks) steps_and_bytes.second += chunk.bytes.size();

@@ -581,6 +581,11 @@ private:
         context_.node.progress();
     }
 
+    void large_file_synced(entry_id id) {
+        writer_.was_synced(id);
+        turn();
+    }
+
     void large_file_built(const wanted_large_file& file, error_code error) {
         writer_.built(file, error);
         turn();
@@ -594,10 +599,12 @@ private:
     temporary_names names_;
     detail::fleeting_names<context_type> fleeting_{context_};
     doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_, context_.node.thin};
-    large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};
+    detail::large_file_syncs<context_type> syncs_{context_, [this](entry_id id) { large_file_synced(id); }};
+    large_file_reader<context_type> large_reader_{context_, syncs_,
+                                                  [this](large_read r) { large_file_read(std::move(r)); }};
     displaced_edits<context_type> displaced_{context_, large_reader_};
     folder_reader<context_type> reader_{context_, large_reader_, ignore_};
-    folder_writer<context_type> writer_{context_, large_reader_, builder_, displaced_};
+    folder_writer<context_type> writer_{context_, large_reader_, builder_, displaced_, syncs_};
     large_file_builder<context_type> builder_{context_,
                                               [this](const auto& file, error_code e) { large_file_built(file, e); }};
 

@@ -6,6 +6,7 @@
 #include <lockstep/mirror/large/file_builder.hpp>
 #include <lockstep/mirror/large/large_file.hpp>
 #include <lockstep/mirror/large/large_file_reader.hpp>
+#include <lockstep/transfer/fresh_chunks.hpp>
 
 using namespace lockstep;
 using namespace sync_test;
@@ -35,12 +36,15 @@ struct large_world : disk_world {
     /// Cuts the whole file. Calls `between` before piece number `at`.
     sync::cut_progress cut(sync::file_cutter<files>& cutter, int at = -1, const std::function<void()>& between = {}) {
         sync::cut_progress last;
+        std::vector<sync::file_piece> unhashed;
         for (pieces = 0; !last.done && !last.changed && !last.error; ++pieces) {
             if (pieces == at) between();
             last = cutter.next();
+            if (last.unhashed) unhashed.push_back(*last.unhashed);
             for (const auto& chunk : last.chunks) cut_bytes += chunk.bytes.size();
             for (const auto& chunk : last.chunks) chunks.push_back(chunk.hash);
         }
+        for (const sync::file_piece& late : unhashed) cutter.hash(late);
         return last;
     }
     /// Builds `wanted` as the next version of the file, and returns the number of writes. Cloning counts as one.
@@ -83,10 +87,39 @@ struct no_exchange {
     }
     std::optional<std::uint64_t> free_bytes() const { return std::nullopt; }
     void stop_preparing(std::uint64_t) {}
+    lockstep::detail::fresh_chunks& fresh() { return kept; }
     sim::sim_runtime& rt;
+    lockstep::detail::fresh_chunks kept{};
 };
 
 struct unused {};
+
+/// A large_file_reader with one ordinary slot, and pieces of 1 KiB.
+struct reading_world : large_world {
+    using context_type = mirror_context<sim::sim_runtime, files, unused, memory_journal, no_exchange>;
+
+    explicit reading_world(std::size_t size) : large_world(size) {
+        options.piece_bytes = 1 << 10;
+        options.large_files_at_once = options.proposal_bytes_max = 1;
+        options.proposals_max = 8;
+        context.node.progress = [] {};
+    }
+    void begin_read(const std::string& path, const sync::known_record& known = {}) {
+        sync::finding found;
+        found.path = path;
+        found.disk = status(path);
+        reader.read(std::move(found), 1, known);
+    }
+
+    no_exchange exchange{box().system()->runtime};
+    mirror_options options;
+    const folder::tree no_files{};
+    unused no_watcher;
+    context_type context{exchange.rt, fs(), no_watcher, nullptr, exchange, root(), options, no_files, {}};
+    std::vector<sync::finding> ended;
+    lockstep::detail::large_file_syncs<context_type> syncs{context, [](entry_id) {}};
+    large_file_reader<context_type> reader{context, syncs, [this](const large_read& r) { ended.push_back(r.found); }};
+};
 
 }  // namespace
 
@@ -180,30 +213,55 @@ TEST_CASE("only the part that was read before the timestamps could be trusted is
 
 TEST_CASE("a very large file that was just written is read once, when its timestamps can be trusted") {
     const int pieces = GENERATE(31, 32);
-    large_world w(static_cast<std::size_t>(pieces) << 10);
-    no_exchange exchange{w.box().system()->runtime};
-    std::optional<bool> trusted;
-    mirror_options options;
-    options.piece_bytes = 1 << 10;
-    options.large_files_at_once = options.proposals_max = options.proposal_bytes_max = 1;
-    const folder::tree committed;
-    unused no_watcher;
-    mirror_context<sim::sim_runtime, files, unused, memory_journal, no_exchange> context{
-        exchange.rt, w.fs(), no_watcher, nullptr, exchange, w.root(), options, committed, {}};
-    context.node.progress = [] {};
-    large_file_reader reader(context, [&](const large_read& read) { trusted = read.found.stamps_trusted; });
-
+    reading_world w(static_cast<std::size_t>(pieces) << 10);
     w.write("f", w.content);
-    sync::finding found;
-    found.path = "f";
-    found.disk = w.status("f");
     int reads = 0;
     w.box().set_before_call([&](sim::fs_call call) { reads += call == sim::fs_call::read; });
-    reader.read(std::move(found), 1, {});
+    w.begin_read("f");
     w.wait(10s);
     w.box().set_before_call({});
-    CHECK(trusted == (pieces == 32));
+    CHECK(w.ended.at(0).stamps_trusted == (pieces == 32));
     CHECK(reads / pieces == (pieces == 32 ? 1 : 2));
+}
+
+TEST_CASE("a file with new timestamps is hashed only if its checksum differs, or is unknown") {
+    const bool is_edited = GENERATE(false, true);
+    const bool has_checksum = GENERATE(false, true);
+    reading_world w(8 << 10);
+    sync::local_record known;
+    known.disk = w.status("f");
+    known.size = w.content.size();
+    known.hash = sha256(as_bytes("a hash that no read of the file can give"));
+    sync::sparse_checksum sum;
+    sum.add(as_bytes(w.content));
+    if (has_checksum) w.context.recent_contents.add_checksum(known.hash, known.size, sum.finish());
+
+    if (is_edited) w.content.replace(5000, 4, "edit");
+    w.write("f", w.content);
+    w.begin_read("f", known);
+    w.wait(10s);
+    CHECK(w.ended.at(0).hash == (has_checksum && !is_edited ? known.hash : w.hash()));
+}
+
+TEST_CASE("the checksums of many short files do not displace that of a long one") {
+    sync::recent_contents recent;
+    const auto name = [](std::size_t number) { return sha256(as_bytes(std::to_string(number))); };
+    recent.add_checksum(name(0), 100 << 20, 7);
+    for (std::size_t i = 0; i <= sync::recent_contents::checksums_max; ++i)
+        recent.add_checksum(name(i + 1), 100 << 10, i);
+    CHECK(recent.checksum_of(name(0)).has_value());
+    CHECK_FALSE(recent.checksum_of(name(1)).has_value());
+    CHECK(recent.checksum_of(name(2)).has_value());
+}
+
+TEST_CASE("a short file is read while long ones have all slots") {
+    reading_world w(30 << 10);
+    w.write("g", w.content);
+    w.write("short", "text");
+    for (const char* path : {"f", "g", "short"}) w.begin_read(path);
+    w.wait(10s);
+    REQUIRE(w.ended.size() == 3);
+    CHECK(w.ended.front().path == "short");
 }
 
 TEST_CASE("a file that is open for writing is read twice") {

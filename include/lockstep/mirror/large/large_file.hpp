@@ -1,5 +1,5 @@
 // Cuts a user's large file into chunks, with one piece in memory at a time. Blocking: each call is one job on a lane, and
-// calls for the same file must not overlap.
+// calls for the same file must not overlap, except as file_cutter::hash() says.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -11,6 +11,7 @@
 #include <lockstep/mirror/local/volumes.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -39,8 +40,24 @@ inline constexpr std::int64_t cut_racy_ns = 50'000'000;
 /// The state of a cut just before the end of its file. If the file grows, the next cut can start from there.
 struct cut_ending {
     content::cutter cut;
+    sha256_hasher whole;
     std::uint64_t checksum = 0;  ///< the sparse_checksum of the file
     std::size_t chunks = 0;      ///< how many chunks were cut up to there
+};
+
+/// The result of one read: either data or a hole.
+struct file_piece {
+    shared_bytes bytes;
+    std::uint64_t hole_bytes = 0;
+
+    /// A slice of the piece, or a copy if `part` lies elsewhere.
+    shared_bytes share(byte_view part) const {
+        const std::less_equal<> in_order;
+        const bool is_inside =
+            in_order(bytes.data(), part.data()) && in_order(part.data() + part.size(), bytes.data() + bytes.size());
+        if (!is_inside) return shared_bytes::copy_of(part);
+        return bytes.slice(static_cast<std::size_t>(part.data() - bytes.data()), part.size());
+    }
 };
 
 /// Progress of cutting a file. The chunks are of use only if the cut ends with `done`.
@@ -51,6 +68,7 @@ struct cut_progress {
     bool done = false;
     bool resumed = false;  ///< the file begins with the chunks before the cut_ending; they are not returned again
     std::vector<content::named_chunk> chunks;  ///< the chunks cut by this call, in order
+    std::optional<file_piece> unhashed;        ///< the caller must pass this to file_cutter::hash()
 };
 
 /// Cuts a file into chunks, and ensures that they are the file's content at one moment. For a closed file, equal stat
@@ -79,35 +97,39 @@ public:
         note_settled_stamps();
         const auto piece = read(out);
         if (!piece) return out;
-        sum_.add(piece->bytes);
+        sum_.add(piece->bytes.view());
         sum_.add_zeros(piece->hole_bytes);
         if (verifying_) return verify(std::move(out));
         if (expected_ && !as_expected_) return compare(*piece, std::move(out));
         if (earlier_) return resume(std::move(out));
-        const auto keep = [&](const content::chunk_ref& ref, byte_view bytes) {
-            // Equal chunks in a row, such as the zeros of a hole, share one buffer.
-            const bool repeats = !out.chunks.empty() && out.chunks.back().hash == ref.hash;
-            out.chunks.push_back({ref.hash, repeats ? out.chunks.back().bytes : shared_bytes::copy_of(bytes)});
-            ++chunks_;
-        };
-        cut_.feed(piece->bytes, keep);
-        cut_.feed_zeros(piece->hole_bytes, keep);
-        if (read_ < found_.disk.size || !ended(out)) return out;
-        checksum_ = sum_.finish();
-        if (read_ > piece_bytes_) keep_ending();
-        found_.hash = cut_.finish(keep);
-        finish(out);
-        return out;
+        return cut(*piece, std::move(out));
     }
 
-    /// The finding, with the hash of the whole file. Precondition: next() returned `done`.
-    finding take_found() { return std::move(found_); }
+    /// Adds a piece to the hash of the whole file. That takes longer than cutting it, so this call may run on another
+    /// lane, beside later calls of next(). Pass the pieces in order.
+    void hash(const file_piece& piece) {
+        whole_.update(piece.bytes.view());
+        content::hash_zeros(whole_, piece.hole_bytes);
+    }
+
+    /// The finding, with the hash of the whole file. Precondition: next() returned `done`, and all pieces are hashed.
+    finding take_found() {
+        sha256_hasher ended_here;
+        ended_here.continue_from(whole_);
+        found_.hash = as_expected_ ? *expected_ : ended_here.finish();
+        return std::move(found_);
+    }
+    /// The finding of a read that is given up. hash() may still be running.
+    finding take_unfinished() { return std::move(found_); }
     /// Whether the file has the hash `expected`. If so, next() returned no chunks.
     bool as_expected() const noexcept { return as_expected_; }
     /// The sparse_checksum of the file. Precondition: next() returned `done`.
     std::uint64_t checksum() const noexcept { return checksum_; }
-    /// Null if the file was not cut, or is no larger than a piece. Precondition: next() returned `done`.
-    std::shared_ptr<const cut_ending> take_ending() noexcept { return std::move(ending_); }
+    /// Null if the file was not cut, or is no larger than a piece. Precondition: as for take_found().
+    std::shared_ptr<const cut_ending> take_ending() {
+        if (ending_) ending_->whole.continue_from(whole_);
+        return std::move(ending_);
+    }
     /// The position of the current read, including holes. During the verifying read, the size of the file.
     std::uint64_t bytes_read() const noexcept { return verifying_ ? found_.disk.size : read_; }
 
@@ -148,12 +170,6 @@ private:
         return true;
     }
 
-    /// The result of one read: either data or a hole.
-    struct file_piece {
-        byte_view bytes;
-        std::uint64_t hole_bytes = 0;
-    };
-
     /// The next piece. Returns nothing if it cannot be read.
     std::optional<file_piece> read(cut_progress& out) {
         const std::uint64_t left = (earlier_     ? earlier_->cut.bytes()
@@ -170,8 +186,7 @@ private:
             read_ += skipped;
             return file_piece{{}, skipped};
         }
-        if (buffer_.size() < wanted) buffer_.resize(static_cast<std::size_t>(wanted));
-        const auto bytes = std::span<std::byte>(buffer_).first(static_cast<std::size_t>(wanted));
+        auto [owner, bytes] = shared_bytes::for_overwrite(static_cast<std::size_t>(wanted));
         const auto got = fs_.read_at(*file_, read_, bytes);
         if (!got) {
             out.error = got.error();
@@ -183,7 +198,28 @@ private:
             return std::nullopt;
         }
         read_ += *got;
-        return file_piece{bytes, 0};
+        return file_piece{std::move(owner), 0};
+    }
+
+    cut_progress cut(const file_piece& piece, cut_progress out) {
+        const auto keep = [&](const content::chunk_ref& ref, byte_view bytes) {
+            // Equal chunks in a row, such as the zeros of a hole, share one buffer.
+            const bool repeats = !out.chunks.empty() && out.chunks.back().hash == ref.hash;
+            out.chunks.push_back({ref.hash, repeats ? out.chunks.back().bytes : piece.share(bytes)});
+            ++chunks_;
+        };
+        if (piece.hole_bytes == 0) cut_.feed_unhashed(piece.bytes.view(), keep);
+        else cut_.feed_zeros_unhashed(piece.hole_bytes, keep);
+        const bool is_last = read_ >= found_.disk.size && ended(out);
+        has_several_pieces_ = has_several_pieces_ || !is_last;
+        if (has_several_pieces_) out.unhashed = piece;
+        else hash(piece);  // so a short file does not queue behind the pieces of long ones
+        if (!is_last) return out;
+        checksum_ = sum_.finish();
+        if (read_ > piece_bytes_) keep_ending();
+        cut_.finish(keep);
+        finish(out);
+        return out;
     }
 
     /// Called before each hole. Hashing a hole is slow, and is wasted if the file was written since it was opened.
@@ -267,6 +303,7 @@ private:
         out.resumed = sparse_checksum(sum_).finish() == earlier->checksum;
         if (out.resumed) {
             cut_.continue_from(earlier->cut);
+            whole_.continue_from(earlier->whole);
             chunks_ = earlier->chunks;
         } else {
             sum_ = {};
@@ -294,16 +331,12 @@ private:
     }
 
     cut_progress compare(const file_piece& found, cut_progress out) {
-        if (!expected_sum_) {
-            again_.update(found.bytes);
-            content::hash_zeros(again_, found.hole_bytes);
-        }
+        if (!expected_sum_) hash(found);
         if (read_ < found_.disk.size) return out;
         checksum_ = sum_.finish();
-        const bool is_same = expected_sum_ ? checksum_ == *expected_sum_ : again_.finish() == *expected_;
+        const bool is_same = expected_sum_ ? checksum_ == *expected_sum_ : whole_.finish() == *expected_;
         as_expected_ = is_same && ended(out);
         if (as_expected_) {
-            found_.hash = *expected_;
             finish(out);
             return out;
         }
@@ -329,7 +362,6 @@ private:
         out.done = true;
         // Many finished cutters may wait for peers.
         file_.reset();
-        buffer_ = byte_buffer();
     }
 
     /// How often the end of a closed file may move during one read.
@@ -349,12 +381,12 @@ private:
     std::shared_ptr<const cut_ending> earlier_;  ///< set while the start of the file is compared with it
     std::shared_ptr<cut_ending> ending_;
     unsigned growths_ = 0;  ///< how often the file has grown, although it was closed at the start
-    sha256_hasher again_;
+    sha256_hasher whole_;
+    bool has_several_pieces_ = false;  ///< if set, next() leaves whole_ alone
     std::optional<std::uint64_t> expected_sum_;
     sparse_checksum sum_;         ///< checksum of the bytes read so far
     std::uint64_t checksum_ = 0;  ///< checksum of the whole file, after the first read
     std::size_t piece_bytes_;
-    byte_buffer buffer_;  ///< as large as the largest piece so far
     std::optional<typename FileSystem::file> file_;
     std::int64_t started_ns_ = 0;
     std::uint64_t read_ = 0;

@@ -7,12 +7,12 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/cutter.hpp>
 #include <lockstep/mirror/large/file_builder.hpp>
+#include <lockstep/mirror/large/file_queue.hpp>
 #include <lockstep/mirror/large/twins.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/local/thin_files.hpp>
 
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -64,7 +64,7 @@ public:
         b.what = wanted;
         b.number = ++last_building_;
         b.builder = new_builder(b);
-        waiting_.push_back(wanted.entry);
+        queue_.add(wanted.entry, wanted.size);
         start_waiting();
         return std::nullopt;
     }
@@ -100,7 +100,6 @@ private:
         std::vector<content::chunk_ref> chunks;
         std::size_t next = 0;  ///< index of the first chunk of the next piece
         std::uint64_t written = 0;
-        bool under_way = false;
         bool whole = false;
         unsigned mends = 0;                     ///< how often the build has started again
         std::optional<std::uint64_t> drafting;  ///< the ticket of a running thin_files::take_draft()
@@ -111,16 +110,12 @@ private:
     using building_at = typename std::map<entry_id, building>::iterator;
 
     void start_waiting() {
-        while (active_ < options_.large_files_at_once && !waiting_.empty()) {
-            const entry_id entry = waiting_.front();
-            waiting_.pop_front();
-            const auto at = buildings_.find(entry);
-            if (at == buildings_.end() || at->second.under_way || at->second.whole || at->second.mending) continue;
-            at->second.under_way = true;
-            ++active_;
-            const std::uint64_t number = at->second.number;
+        const auto any = [](entry_id) { return true; };
+        while (const auto next = queue_.start_next(queue_.started() < options_.large_files_at_once, any)) {
+            const entry_id entry = *next;
+            const std::uint64_t number = buildings_.at(entry).number;
             context_.exchange.list_chunks(
-                at->second.what.manifest,
+                buildings_.at(entry).what.manifest,
                 alive_.guard([this, entry, number](std::optional<std::vector<content::chunk_ref>> chunks) {
                     building* const b = still(entry, number);
                     if (!b) return;
@@ -264,7 +259,7 @@ private:
 
     /// With the checksum, a later read need not hash the file.
     void complete(building& b, std::optional<std::uint64_t> checksum) {
-        if (checksum) context_.recent_contents.add_checksum(b.what.hash, *checksum);
+        if (checksum) context_.recent_contents.add_checksum(b.what.hash, b.what.size, *checksum);
         end_turn(b);
         b.whole = true;
         built_(wanted_large_file(b.what), {});  // the callback may end the build
@@ -310,7 +305,7 @@ private:
                 building* const at = still(entry, number);
                 if (!at) return;
                 at->mending.reset();
-                waiting_.push_back(entry);
+                queue_.add(entry, at->what.size);
                 start_waiting();
             }));
         }));
@@ -324,9 +319,7 @@ private:
         return std::make_shared<builder_type>(
             context_.fs, context_.root, name_prefix("large") + std::to_string(b.number), b.what.size, b.what.volume);
     }
-    void end_turn(building& b) {
-        if (std::exchange(b.under_way, false)) --active_;
-    }
+    void end_turn(const building& b) { queue_.remove(b.what.entry); }
     /// Deletes the build's file from staging. Jobs of a lane run in order, so pending writes to the file end first.
     void remove(std::shared_ptr<builder_type> file) {
         context_.rt.offload(
@@ -346,8 +339,7 @@ private:
     std::uint64_t nonce_;  ///< part of the file names in staging; unique for each run
     twins<Context> twins_{context_, name_prefix("twin")};
     std::map<entry_id, building> buildings_;
-    std::deque<entry_id> waiting_;
-    std::size_t active_ = 0;  ///< files being built now
+    sync::detail::file_queue<entry_id> queue_;
     std::uint64_t last_building_ = 0;
     std::optional<content::chunk_ref> zeros_;  ///< the all-zero chunk; a hole in a sparse file is a run of these
     lifetime alive_;

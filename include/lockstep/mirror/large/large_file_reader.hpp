@@ -7,14 +7,15 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
+#include <lockstep/mirror/large/file_queue.hpp>
 #include <lockstep/mirror/large/large_file.hpp>
+#include <lockstep/mirror/large/large_file_syncs.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/local/thin_files.hpp>
 
 #include <algorithm>
 #include <chrono>
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -41,8 +42,9 @@ class large_file_reader {
 
 public:
     /// `done` is called whenever a read ends.
-    large_file_reader(Context& context, unique_function<void(large_read)> done)
-        : context_(context), done_(std::move(done)) {}
+    large_file_reader(Context& context, detail::large_file_syncs<Context>& syncs,
+                      unique_function<void(large_read)> done)
+        : context_(context), syncs_(syncs), done_(std::move(done)) {}
     large_file_reader(const large_file_reader&) = delete;
     large_file_reader& operator=(const large_file_reader&) = delete;
 
@@ -68,11 +70,8 @@ public:
         r.scanned_in = found.scanned_in;
         r.is_open = found.has_writer;
         r.number = ++last_reading_;
-        // If the stat result is unchanged, the file is read only because its timestamps were too recent to rule out an
-        // edit. So expect the known hash.
         std::optional<content_hash> expected;
-        if (staged.empty() && known && known->size == found.disk.size && sync::same_state(known->disk, found.disk))
-            expected = known->hash;
+        if (staged.empty() && known && is_worth_comparing(*known, found)) expected = known->hash;
         r.known = std::move(known);
         r.cutter = std::make_shared<cutter_type>(context_.fs, context_.root, std::move(found), staged, expected,
                                                  options_.cuts, options_.piece_bytes);
@@ -80,7 +79,7 @@ public:
             r.cutter->expect_checksum(*sum);
         if (r.known && r.known->size < r.disk.size) expect_append(r);
         ++read_entries_[r.entry];
-        waiting_.push_back(k);
+        queue_.add(k, r.disk.size);
         start_waiting();
     }
     /// Call when a scan has proposed an edit of `path` by itself. A running read of that path is then out of date, even
@@ -167,17 +166,28 @@ private:
         content_hash last_stored;
         std::vector<content_hash> lists;  ///< hashes of the pieces of the chunk list, and last of the manifest
         std::uint64_t number = 0;
-        bool is_open = false;     ///< a program has the file open for writing
-        bool in_order = false;    ///< all chunks so far were new, and peers were told their numbers
-        bool cutting = false;     ///< a job is using the cutter
-        bool cut = false;         ///< the whole file is split into chunks
-        std::size_t storing = 0;  ///< number of pieces being stored
+        bool is_open = false;         ///< a program has the file open for writing
+        bool in_order = false;        ///< all chunks so far were new, and peers were told their numbers
+        bool cutting = false;         ///< a job is using the cutter
+        bool cut = false;             ///< the whole file is split into chunks
+        std::size_t storing = 0;      ///< number of pieces being stored
+        std::size_t hashing = 0;      ///< number of pieces being hashed
+        bool has_head_start = false;  ///< see large_file_syncs
         std::uint64_t done_bytes = 0;
         bool is_lent = false;  ///< the file counts as this node's copy of the chunks that the packs lack
         bool sending = false;  ///< the file is read, and counts in sending_
         /// Id from context_.exchange.prepare(); 0 until other nodes are asked to fetch the chunks.
         std::uint64_t transfer_id = 0;
     };
+
+    /// If the stat result is unchanged, the file is read only because its timestamps were too recent to rule out an
+    /// edit. If the size is unchanged, `touch` or `chmod` may be the cause, and a checksum costs little beside a cut.
+    bool is_worth_comparing(const sync::local_record& known, const sync::finding& found) const {
+        if (known.size != found.disk.size || !sync::same_inode(known.disk, found.disk)) return false;
+        if (sync::same_state(known.disk, found.disk)) return true;
+        const bool is_being_written = found.has_writer && known.disk.mtime_ns != found.disk.mtime_ns;
+        return !is_being_written && context_.recent_contents.checksum_of(known.hash).has_value();
+    }
 
     /// The file has grown. If this node has cut its known version, the cutter may continue from there.
     void expect_append(reading& r) {
@@ -190,7 +200,7 @@ private:
     /// Files that were read, and wait for the chunk store or for peers, do not count for `large_files_at_once`. Their
     /// number and their bytes have limits of their own.
     bool has_slot() const noexcept {
-        const std::size_t started = readings_.size() - waiting_.size();
+        const std::size_t started = queue_.started();
         if (started < options_.large_files_at_once) return true;
         return started - sending_ < options_.large_files_at_once && sending_ < options_.proposals_max / 2 &&
                sending_bytes_ < sending_bytes_max;
@@ -206,13 +216,12 @@ private:
     }
 
     void start_waiting() {
-        while (!waiting_.empty() && has_slot() && context_.room_for_proposals() != 0) {
-            const reading& next = readings_.at(waiting_.front());
-            if (!fits(next)) return;
-            uncut_bytes_ += next.disk.size;
-            const key k = std::move(waiting_.front());
-            waiting_.pop_front();
-            start(k);
+        const std::size_t started_max = options_.large_files_at_once + options_.proposals_max / 2;
+        while (queue_.started() < started_max && context_.room_for_proposals() != 0) {
+            const auto next = queue_.start_next(has_slot(), [this](const key& k) { return fits(readings_.at(k)); });
+            if (!next) return;
+            uncut_bytes_ += readings_.at(*next).disk.size;
+            start(*next);
         }
     }
 
@@ -244,7 +253,7 @@ private:
             }));
     }
 
-    /// Stores the chunks of one piece of the file. Meanwhile, the next piece is read and cut into chunks.
+    /// Hashes one piece of the file, and stores its chunks. Meanwhile, the next piece is read and cut into chunks.
     void was_cut(const key& k, sync::cut_progress cut) {
         reading& r = readings_.at(k);
         r.cutting = false;
@@ -259,6 +268,11 @@ private:
             sending_bytes_ += weight_of(r);
         }
         if (options_.is_reader) cut.chunks.clear();  // only the hash is needed
+        if (cut.unhashed) hash(k, std::move(*cut.unhashed));
+        if (!cut.chunks.empty() && !r.has_head_start && !r.is_open && k.first.empty()) {
+            r.has_head_start = true;
+            syncs_.give_head_start(k.second, r.disk);
+        }
         if (cut.resumed) r.chunks = std::exchange(r.earlier_chunks, {});
         const std::size_t first = r.chunks.size();
         if (first == 0) r.in_order = is_worth_a_draft(r);
@@ -275,6 +289,7 @@ private:
         // The last piece is announced by prepare(). An open file may well change before it is read to its end.
         auto ahead = r.cut || r.is_open ? std::vector<content::chunk_ref>() : new_among(cut.chunks);
         r.in_order = r.in_order && !r.cut && first + ahead.size() == r.chunks.size();
+        if (!ahead.empty()) context_.exchange.fresh().add(cut.chunks);
         if (!cut.chunks.empty()) {
             ++r.storing;
             store(k, std::move(cut.chunks), [this, k, ahead = std::move(ahead), first, in_order = r.in_order] {
@@ -286,6 +301,18 @@ private:
         resume_reading(k);
         start_waiting();
         context_.node.progress();
+    }
+
+    void hash(const key& k, sync::file_piece piece) {
+        reading& r = readings_.at(k);
+        ++r.hashing;
+        auto job = [cutter = r.cutter, unhashed = std::move(piece)] { cutter->hash(unhashed); };
+        auto hashed = [this, k, number = r.number] {
+            if (!still(k, number)) return;
+            --readings_.at(k).hashing;
+            resume_reading(k);
+        };
+        offload_tasks(context_.rt, side_lane::hashes, std::move(job), alive_.guard(std::move(hashed)), job_length::any);
     }
 
     /// Whether the file may stand in for chunks that its user has not written. A copy or an append then stores little.
@@ -321,8 +348,9 @@ private:
 
     void resume_reading(const key& k) {
         const reading& r = readings_.at(k);
-        if (r.cut && r.storing == 0) was_read(k);
-        else if (!r.cut && !r.cutting && r.storing < 2) cut_next(k);
+        const std::size_t pieces = std::max(r.storing, r.hashing);
+        if (r.cut && pieces == 0) was_read(k);
+        else if (!r.cut && !r.cutting && pieces < pieces_in_flight_max) cut_next(k);
     }
 
     /// Whether the content that was read differs from the local record of its path.
@@ -334,7 +362,7 @@ private:
     void was_read(const key& k) {
         reading& r = readings_.at(k);
         sync::finding found = r.cutter->take_found();
-        context_.recent_contents.add_checksum(found.hash, r.cutter->checksum());
+        context_.recent_contents.add_checksum(found.hash, found.size, r.cutter->checksum());
         if (options_.is_reader) return finish(k, std::move(found));
         context_.recent_contents.add_cut(found.hash, r.cutter->take_ending(), r.chunks);
         const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !is_change(found));
@@ -431,6 +459,8 @@ private:
     void finish(const key& k, sync::finding found) {
         const reading r = std::move(readings_.at(k));
         readings_.erase(k);
+        queue_.remove(k);
+        if (readings_.empty()) context_.exchange.fresh().clear();
         if (r.sending) {
             --sending_;
             sending_bytes_ -= weight_of(r);
@@ -457,8 +487,8 @@ private:
     }
 
     void give_up(const key& k, sync::finding::kind why) {
-        sync::finding found = readings_.at(k).cutter->take_found();
-        found.path = k.second;  // take_found() may have been called before, and then returns an empty finding
+        sync::finding found = readings_.at(k).cutter->take_unfinished();
+        found.path = k.second;  // take_found() may have been called before, and has left an empty finding
         found.what = why;
         found.size = readings_.at(k).cutter->bytes_read();
         finish(k, std::move(found));
@@ -466,9 +496,10 @@ private:
 
     Context& context_;
     const mirror_options& options_ = context_.options;
+    detail::large_file_syncs<Context>& syncs_;
     unique_function<void(large_read)> done_;
     std::map<key, reading> readings_;
-    std::deque<key> waiting_;                       ///< keys of files that are not started yet
+    sync::detail::file_queue<key> queue_;
     std::map<entry_id, std::size_t> read_entries_;  ///< number of files being read, by entry
     std::uint64_t last_reading_ = 0;
     std::size_t sending_ = 0;  ///< files that are read, and wait for the chunk store or for peers
@@ -477,6 +508,7 @@ private:
     /// Enough for the windows of the peers, and for the round trips before and after them. A file counts for an eighth
     /// of this at most, so that one huge file does not stop the others.
     static constexpr std::uint64_t sending_bytes_max = 32 << 20;
+    static constexpr std::size_t pieces_in_flight_max = 2;  ///< of one file, being stored or hashed
     static constexpr duration prepared_checks = std::chrono::seconds(5);
     static constexpr std::uint64_t pieces_worth_a_draft = 4;
     static constexpr std::uint64_t pieces_worth_a_wait = 32;  ///< reading as many takes about as long as the wait

@@ -5,6 +5,7 @@
 #include <lockstep/mirror/large/large_file.hpp>
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -18,7 +19,8 @@ namespace lockstep::sync {
 
 class recent_contents {
 public:
-    static constexpr std::size_t checksums_max = 1024;
+    /// For each class of sizes, so that many short files do not displace the long ones. Each takes about 110 bytes.
+    static constexpr std::size_t checksums_max = 16384;
     /// Each holds up to one chunk, and 36 bytes for each chunk of its file.
     static constexpr std::size_t cuts_max = 16;
 
@@ -28,12 +30,13 @@ public:
         std::vector<content::chunk_ref> chunks;  ///< those before the ending
     };
 
-    void add_checksum(const content_hash& hash, std::uint64_t checksum) {
+    void add_checksum(const content_hash& hash, std::uint64_t size, std::uint64_t checksum) {
         if (!checksums_.emplace(hash, checksum).second) return;
-        order_.push_back(hash);
-        if (order_.size() <= checksums_max) return;
-        checksums_.erase(order_.front());
-        order_.pop_front();
+        auto& order = orders_[size_class(size)];
+        order.push_back(hash);
+        if (order.size() <= checksums_max) return;
+        checksums_.erase(order.front());
+        order.pop_front();
     }
     /// The sparse_checksum of a content.
     std::optional<std::uint64_t> checksum_of(const content_hash& hash) const {
@@ -60,8 +63,11 @@ public:
     }
 
 private:
+    /// A class spans a factor of 16.
+    static int size_class(std::uint64_t size) noexcept { return std::countl_zero(size) / 4; }
+
     std::map<content_hash, std::uint64_t> checksums_;
-    std::deque<content_hash> order_;  ///< the keys of checksums_, oldest first
+    std::map<int, std::deque<content_hash>> orders_;  ///< the keys of checksums_ by size_class(), oldest first
     std::deque<earlier_cut> cuts_;
 };
 

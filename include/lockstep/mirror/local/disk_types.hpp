@@ -35,6 +35,7 @@ struct disk_action {
     shared_bytes content;
     std::string built;           ///< for a large file: its name in staging, where it is complete and fsynced
     bool sync_content = false;   ///< a user has edited the entry, and that edit may not be durable yet
+    bool is_synced = false;      ///< large_file_syncs has made that edit durable
     bool moves_by_copy = false;  ///< for removals: the entry will be written again at another place
     folder::detail::parent_modes parent_modes{};  ///< above `path`, if the step may displace a file
 };

@@ -48,8 +48,9 @@ template <class Context>
 class folder_writer {
 public:
     folder_writer(Context& context, const large_file_reader<Context>& large_reader,
-                  large_file_builder<Context>& builder, displaced_edits<Context>& displaced)
-        : context_(context), large_reader_(large_reader), builder_(builder), displaced_(displaced),
+                  large_file_builder<Context>& builder, displaced_edits<Context>& displaced,
+                  detail::large_file_syncs<Context>& syncs)
+        : context_(context), large_reader_(large_reader), builder_(builder), displaced_(displaced), syncs_(syncs),
           nonce_(context.rt.random()) {}
     folder_writer(const folder_writer&) = delete;
     folder_writer& operator=(const folder_writer&) = delete;
@@ -85,6 +86,9 @@ public:
     void was_read(const std::string& path) {
         for (entry_id id : reads_.take_waiting(path))
             if (backlog_.since(id)) plan_again(id);
+    }
+    void was_synced(entry_id id) {
+        if (backlog_.since(id)) plan_again(id);
     }
 
     /// Queues the writes and fsyncs that the edit tracker has requested.
@@ -252,7 +256,7 @@ private:
         const folder::plan plan = plan_for(next, entries);
         for (entry_id id : plan.deferred) {
             todo.erase(id);
-            if (reads_.request(id, next)) backlog_.suspend(id);
+            if (reads_.request(id, next) || syncs_.request(id, next)) backlog_.suspend(id);
             else backlog_.defer(id);
             if (tracker_.is_contested(id)) scan_rivals(id);
         }
@@ -291,7 +295,10 @@ private:
     folder::plan plan_for(const folder::tree& wanted, const std::vector<entry_id>& entries) const {
         return folder::make_plan(
             wanted, tracker_.local(), entries,
-            [&](entry_id id) { return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted); },
+            [&](entry_id id) {
+                return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted) ||
+                       syncs_.holds_back(id, wanted);
+            },
             folder::plan_limits{options_.batch_actions_max, options_.batch_bytes_max});
     }
 
@@ -368,6 +375,7 @@ private:
         tracker_.gone_everywhere().forget(id);
         builder_.forget(id);
         reads_.forget(id);
+        syncs_.forget(id);
     }
 
     // --- writing ----------------------------------------------------------------------------------------------------
@@ -437,6 +445,7 @@ private:
         }
         // Only scan_records knows when a directory's listing time may safely be written to the journal.
         for (auto& action : actions) action.record.listed_ns = 0;
+        for (auto& action : actions) action.is_synced = syncs_.covers(action);
         for (auto& action : actions)
             if (action.expected &&
                 (action.what == sync::disk_action::kind::write || action.what == sync::disk_action::kind::remove_file))
@@ -615,6 +624,7 @@ private:
     const large_file_reader<Context>& large_reader_;
     large_file_builder<Context>& builder_;
     displaced_edits<Context>& displaced_;
+    detail::large_file_syncs<Context>& syncs_;
 
     /// confirm_some() visits each entry twice, and must keep up with the scans between two of its turns.
     static constexpr std::size_t early_batches_max = 8;

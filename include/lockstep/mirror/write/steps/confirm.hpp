@@ -10,12 +10,13 @@
 
 namespace lockstep::sync {
 
-/// Fsyncs the file `name`; does nothing for directories and links. On an error, or if the file's inode differs from
+/// Fsyncs the file `name`; does nothing for directories, links and files that were synced beforehand. On an error, or if the file's inode differs from
 /// `known`, ends the step and returns false.
 template <file_system FileSystem, class Journal>
 bool sync_content(disk_batch<FileSystem, Journal>& batch, disk_step& step, typename FileSystem::directory& parent,
                   const std::string& name, const file_status& known) {
     if (step.action.record.type != folder::entry_type::file || is_local_version(step.action.record)) return true;
+    if (step.action.is_synced) return true;
     auto file = batch.fs.open_file(parent, name, open_mode::read, 0);
     const auto now = file ? batch.fs.status(*file) : result<file_status>(file.error());
     if (!now) {
