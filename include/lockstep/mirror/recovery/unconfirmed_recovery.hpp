@@ -183,7 +183,8 @@ private:
     bool has_newer_inode(const file_status& now, const local_record& record, const entry_states& states) const {
         if (record.type != folder::entry_type::file || now.ctime_ns > disk_.out.state.boot.boot_ns) return false;
         if (now.ctime_ns != record.disk.ctime_ns) return now.ctime_ns > record.disk.ctime_ns;
-        return !any_state(states, [&](const local_record& state) { return state.size >= now.size; });
+        return !any_state(
+            states, [&](const local_record& state) { return same_inode(state.disk, now) && state.size >= now.size; });
     }
 
     /// Whether a chmod after the boot may have taken rights away. In doubt, the narrower mode wins.
