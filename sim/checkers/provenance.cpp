@@ -85,12 +85,13 @@ private:
     std::string new_place() {
         if (lasting_name(command_.where.name) != command_.where.name) return {};
         const folder::entry* const old = before_.find(command_.entry);
+        if (!old) return {};  // the entry was removed meanwhile, so nothing moves
         const bool was_temporary =
-            old && old->where.name != command_.where.name && lasting_name(old->where.name) == command_.where.name;
+            old->where.name != command_.where.name && lasting_name(old->where.name) == command_.where.name;
         if (was_temporary || claim(aspect::arrival, type())) return {};
         // After `mv e d`, the node may have taken one directory for the other, and corrects the parent of a file.
         const std::size_t slash = command_.path.rfind('/');
-        const bool only_changes_parent = old && old->where.name == command_.where.name && slash != std::string::npos;
+        const bool only_changes_parent = old->where.name == command_.where.name && slash != std::string::npos;
         return only_changes_parent && credits_.was_replaced(command_.path.substr(0, slash)) ? "" : "a move";
     }
 
