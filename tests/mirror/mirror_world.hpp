@@ -155,7 +155,7 @@ public:
             const folder::command& c = log_[s.applied++];
             const log_index index(s.applied);
             const auto outcome = folder::apply(s.committed, index, c);
-            s.sync->stale(outcome.touched, index);
+            s.sync->stale(outcome.touched, index, c.session.node);
             if (c.session == s.session && c.what != folder::operation::open_session) s.sync->decided(index, c, outcome);
         }
         rt_.run_until_idle();

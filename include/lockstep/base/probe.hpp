@@ -107,6 +107,9 @@ namespace lockstep {
     X(kept_file_gave_way)                                                                                              \
     X(kept_file_shown_open)                                                                                            \
     X(kept_file_returned)                                                                                              \
+    X(write_overtook)                                                                                                  \
+    X(scan_overtook)                                                                                                   \
+    X(directory_removed_in_parts)                                                                                      \
     X(step_held_after_failed_one)                                                                                      \
     X(moved_thing_not_in_its_place)                                                                                    \
     X(directory_not_empty_yet)                                                                                         \

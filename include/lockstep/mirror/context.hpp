@@ -51,7 +51,8 @@ struct mirror_context {
                                 .open_file_interval = options.open_file_interval,
                                 .racy = options.racy,
                                 .unreadable = options.unreadable,
-                                .changing_scans_max = options.changing_scans_max}};
+                                .changing_scans_max = options.changing_scans_max,
+                                .removals_at_once = options.proposals_max / 4 + 1}};
     sync::set_back set_back{tracker, committed};  ///< used only on a reader
     sync::scan_queue scans{};                     ///< any part adds scans, and folder_reader runs them
     unconfirmed_edits unconfirmed{};
@@ -62,7 +63,16 @@ struct mirror_context {
     mirror_reports reports{root.native_path, node};
     proposal_log<Runtime, FileSystem, Journal> proposals{rt, fs, root, journal, node, reports};
 
+    time_point short_turns_until{};
+
     time_point now() const { return rt.now(); }
+
+    /// Call when an edit meets bulk work. More are likely to follow, and each has to wait for the end of a turn.
+    void shorten_turns() { short_turns_until = now() + std::chrono::seconds(1); }
+    std::size_t turn_size(std::size_t usual) const {
+        return now() < short_turns_until ? sync::detail::short_turn(usual) : usual;
+    }
+
     bool may_be_thin(std::uint64_t size) const { return node.thin && node.thin->concerns(size); }
 
     /// Call after disk work that may have moved a file of this size within staging, or into or out of it.

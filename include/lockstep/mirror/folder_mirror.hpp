@@ -97,10 +97,10 @@ public:
     }
 
     /// Call when the log entry at `index` has changed these files or directories in the committed tree.
-    void stale(const std::vector<entry_id>& entries, log_index index) {
+    void stale(const std::vector<entry_id>& entries, log_index index, node_id author = no_node) {
         context_.committed_index = index;
         for (entry_id id : entries) {
-            changed(id, index);
+            changed(id, index, author);
             writer_.publications().add(id, index);
             reader_.scan_skipped(id);
         }
@@ -473,11 +473,11 @@ private:
         writer_.plan_deferred();
     }
 
-    void changed(entry_id id, log_index index) {
+    void changed(entry_id id, log_index index, node_id author = no_node) {
         tracker_.set_holds_ignored(id, false);
         tracker_.gone_everywhere().forget(id);
         if (const folder::entry* const e = committed_.find(id)) ignore_.changed(*e);
-        writer_.add(id, index);
+        writer_.add(id, index, author);
         names_.changed(id, committed_.find(id), tracker_.session().node, context_.now());
     }
 

@@ -437,7 +437,7 @@ private:
         if (feed_ && !outcome.touched.empty()) feed_->applied(index, command.session.node, outcome.touched);
         reporter_.applied(index, command, outcome);
         if (replicates() && !outcome.touched.empty()) {
-            mirror_->stale(outcome.touched, index);
+            mirror_->stale(outcome.touched, index, command.session.node);
             if (command.type == folder::entry_type::symlink && !command.content.empty())
                 mirror_->linked(as_text(command.content.view()));
         }

@@ -42,6 +42,7 @@ struct tracker_options {
     /// After this number of scans, a file that is still being written is read as it is.
     unsigned changing_scans_max = 5;
     duration absent_disk = std::chrono::seconds(1);  ///< pause between checks for an unmounted volume
+    std::size_t removals_at_once = 256;              ///< below one removed directory
 };
 
 /// A proposed edit whose outcome is not known yet.
@@ -142,6 +143,8 @@ public:
     LOCKSTEP_DECL void note_read(const finding& found, std::optional<entry_id> committed_there = {});
     /// Call for a finding that is not passed to find(). Earlier scans that missed the entry then no longer count.
     void found_at_its_path(entry_id entry) { missing_.erase(entry); }
+    /// Whether a scan has missed the entry, and its removal or move is not proposed yet.
+    bool is_missing(entry_id entry) const { return missing_.contains(entry); }
     /// Proposes a user's edit of a file that this node has replaced or removed, and that is still in staging. Returns
     /// false if an earlier command for the file is undecided: try again later.
     LOCKSTEP_DECL bool find_displaced(const displaced_item& item, finding found, std::uint64_t generation);
@@ -358,6 +361,8 @@ private:
     LOCKSTEP_DECL bool clear_the_place(const finding& found, const folder::placement& where, entry_id mover, bool delay,
                                        std::uint64_t generation);
     LOCKSTEP_DECL bool remove_below(entry_id directory, std::uint64_t generation);
+    LOCKSTEP_DECL void list_below(entry_id directory, std::size_t count_max, std::vector<entry_id>& ids) const;
+    LOCKSTEP_DECL void remove_leaf(entry_id entry, std::string path, std::uint64_t generation);
     LOCKSTEP_DECL bool wait_for_busy_below(entry_id directory, entry_id top, std::uint64_t generation);
     LOCKSTEP_DECL void decided_create(log_index index, const folder::command& command, const folder::outcome& outcome,
                                       const folder::tree& committed);
@@ -439,6 +444,7 @@ private:
         /// number `round_ends` are decided.
         unsigned rounds = 0;
         std::uint64_t round_ends = 0;
+        entry_id part_ends{};  ///< for a directory that is removed in parts: the entry of the latest removal
     };
     /// A directory that a user moved to a new path. The local tree follows once the command for `waits_for` is decided.
     struct arriving_directory {
@@ -447,6 +453,7 @@ private:
     };
     LOCKSTEP_DECL bool scan_new_path_first(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL bool waits_for_postponed_scans(absence& gone) const;
+    LOCKSTEP_DECL bool remove_part_of(const finding& directory, absence& gone, std::uint64_t generation);
     static LOCKSTEP_DECL bool has_left_its_path(const finding& found, const absence& gone);
 
     tracker_options options_;

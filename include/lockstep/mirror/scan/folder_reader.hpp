@@ -20,6 +20,7 @@
 #include <lockstep/mirror/scan/scan_job.hpp>
 #include <lockstep/mirror/scan/scan_queue.hpp>
 #include <lockstep/mirror/scan/scan_records.hpp>
+#include <lockstep/mirror/scan/scan_turns.hpp>
 #include <lockstep/mirror/scan/stale_listings.hpp>
 #include <lockstep/mirror/scan/unseen_changes.hpp>
 #include <lockstep/mirror/scan/unstamped_writes.hpp>
@@ -173,16 +174,12 @@ public:
                          context_.set_back.next_due()});
     }
 
-    /// Starts a scan, and calls `done(scan_done)` later. Returns false instead if none is queued, or if less than a
-    /// quarter of `proposals_max` is free. Most findings could then not be proposed, and would need another scan.
+    /// Starts a scan, and calls `done(scan_done)` later. Returns false instead if none can start.
     template <class Done>
     bool scan(Done done) {
-        if (queue_.idle() || context_.room_for_proposals() < std::max<std::size_t>(1, options_.proposals_max / 4))
-            return false;
-        // Take at least 64 names even if fewer edits may be proposed: most names are unchanged, and tiny scans are
-        // slow. Findings beyond the proposal limit are scanned again later.
-        const std::size_t names_max = std::clamp<std::size_t>(context_.room_for_proposals(), 64, 512);
-        auto batch = queue_.take(names_max);
+        auto turn = turns_.next();
+        if (!turn) return false;
+        sync::scan_queue::batch& batch = turn->scans;
         const bool in_background = batch.generation == sync::scan_queue::background;
         // No barrier waits for a background scan itself. But its findings may be edits from before an open barrier, so
         // barriers wait for the findings. Not so for a listing after a change: the watcher reports those names itself.
@@ -205,7 +202,7 @@ public:
         request.ignore = ignore_.view();
         request.targets = std::move(batch.targets);
         request.inline_max = inline_max();
-        request.names_max = names_max;
+        request.names_max = turn->names_max;
         constexpr std::size_t scan_bytes_min = 32 << 10;
         request.bytes_max = std::clamp<std::size_t>(options_.proposal_bytes_max - tracker_.proposal_bytes(),
                                                     scan_bytes_min, request.bytes_max);
@@ -582,6 +579,7 @@ private:
     sync::scan_queue& queue_ = context_.scans;
     large_file_reader<Context>& large_;
     ignore_keeper& ignore_;
+    detail::scan_turns<Context> turns_{context_};
 
     scan_records<Context> records_{context_};
     sync::stale_listings listings_;

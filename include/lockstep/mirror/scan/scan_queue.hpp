@@ -5,6 +5,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/local/staging.hpp>
+#include <lockstep/mirror/scan/scan_line.hpp>
 
 #include <algorithm>
 #include <cstddef>
@@ -38,7 +39,7 @@ class scan_queue {
         time_point when;
         time_point grace_over;  ///< when a missing file starts to count as removed; `never` if not requested
     };
-    using key = std::pair<std::string, bool>;
+    using key = detail::scan_line::key;
 
 public:
     /// The barrier generation of background scans. It is so high that no barrier waits for them.
@@ -52,7 +53,8 @@ public:
         if (fresh) {
             waiting = {std::move(target), generation};
             ++ready_generations_[generation];
-            (generation == background ? background_ : order_).push_back(std::move(k));
+            if (generation == background) background_.push_back(std::move(k));
+            else order_.push_back(std::move(k));
         } else {
             if (waiting.generation == background && generation != background) order_.push_back(std::move(k));
             merge(waiting.target, target);
@@ -229,27 +231,21 @@ public:
     /// Further ones go to the end of the queue, where they delay no edit.
     static constexpr std::size_t deep_listings_max = 16;
     batch take(std::size_t targets_max) {
+        return order_.empty() ? take_from(background_, targets_max, /*in_background=*/true)
+                              : take_from(order_, targets_max, /*in_background=*/false);
+    }
+    /// Like take(), from the top-level directories in which the fewest scans wait. A scan for which
+    /// `may_overtake(target)` is false keeps its place, and so do the later ones in its directory.
+    template <class F>
+    batch take_overtaking(std::size_t targets_max, F may_overtake) {
+        const auto may_go = [&](const key& k) {
+            // A change of the top-level directory itself, such as its mode, comes before those in it.
+            const key top{detail::scan_line::top_of(k), false};
+            return (top.first.empty() || !ready_.contains(top) || is_background(top)) &&
+                   may_overtake(ready_.at(k).target);
+        };
         batch out;
-        std::size_t deep_listings = 0;
-        auto& order = order_.empty() ? background_ : order_;
-        std::size_t passed = 0;
-        for (std::size_t left = order.size(); left > 0 && out.targets.size() + passed < targets_max; --left) {
-            key next = std::move(order.front());
-            order.pop_front();
-            if (&order == &background_ && !is_background(next)) continue;
-            const auto at = ready_.find(next);
-            if (at->second.target.inside && at->second.target.deep && ++deep_listings > deep_listings_max) {
-                order.push_back(std::move(next));
-                ++passed;
-                continue;
-            }
-            auto node = ready_.extract(at);
-            const std::uint64_t generation = node.mapped().generation;
-            leave(generation);
-            out.generation = out.targets.empty() ? generation : std::min(out.generation, generation);
-            out.generations.push_back(generation);
-            out.targets.push_back(std::move(node.mapped().target));
-        }
+        for (const key& k : order_.take_overtaking(targets_max, may_go)) move_to(out, k);
         return out;
     }
 
@@ -257,6 +253,34 @@ private:
     /// Among this many delayed scans, times are rounded up to a step. Otherwise each path would get a job of its own.
     static constexpr std::size_t crowd_min = 64;
     using crowd_step = std::chrono::duration<std::int64_t, std::centi>;
+
+    template <class Order>
+    batch take_from(Order& order, std::size_t targets_max, bool in_background) {
+        batch out;
+        std::size_t deep_listings = 0;
+        std::size_t passed = 0;
+        for (std::size_t left = order.size(); left > 0 && out.targets.size() + passed < targets_max; --left) {
+            key next = order.front();
+            order.pop_front();
+            if (in_background && !is_background(next)) continue;
+            const scan_target& target = ready_.at(next).target;
+            if (target.inside && target.deep && ++deep_listings > deep_listings_max) {
+                order.push_back(std::move(next));
+                ++passed;
+                continue;
+            }
+            move_to(out, next);
+        }
+        return out;
+    }
+    void move_to(batch& out, const key& k) {
+        auto node = ready_.extract(k);
+        const std::uint64_t generation = node.mapped().generation;
+        leave(generation);
+        out.generation = out.targets.empty() ? generation : std::min(out.generation, generation);
+        out.generations.push_back(generation);
+        out.targets.push_back(std::move(node.mapped().target));
+    }
 
     /// Whether a recursive scan of an ancestor of `directory` is ready. Background scans do not count.
     bool is_below_deep_scan(const std::string& directory) const {
@@ -309,7 +333,7 @@ private:
     }
 
     std::map<key, item> ready_;
-    std::deque<key> order_;
+    detail::scan_line order_;
     // Background scans, taken once order_ is empty. If a normal request arrives for one of these paths, the path is
     // added to order_ as well, and take() skips it here.
     std::deque<key> background_;

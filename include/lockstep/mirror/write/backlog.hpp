@@ -1,11 +1,14 @@
 // The files and directories whose committed state is not yet on this node's disk, each with the log index of its first
 // missing change. An entry is "ready" if its disk steps can be planned; the others wait for a command or a scan. The
-// oldest are planned first, so that entries that change constantly cannot delay the rest.
+// oldest are planned first, so that entries that change constantly cannot delay the rest. Short flows may overtake them.
 #pragma once
 
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/ids.hpp>
+#include <lockstep/mirror/local/flow_queues.hpp>
+#include <lockstep/mirror/write/write_flow.hpp>
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -17,50 +20,51 @@ namespace lockstep::sync {
 class backlog {
 public:
     /// Notes that the change at `index` is not on the disk yet, and makes the entry ready for take(). An entry that is
-    /// already in the backlog keeps its earlier index.
-    void add(entry_id id, log_index index) {
-        const auto [at, fresh] = since_.try_emplace(id, index);
+    /// already in the backlog keeps its earlier index, and its earlier flows.
+    void add(entry_id id, log_index index, std::optional<write_flow> flow = {}) {
+        const auto [at, fresh] = entries_.try_emplace(id, waiting{index, {}});
         if (fresh) by_index_.emplace(index, id);
+        // Changes of unknown authors may be this author's, so they are not overtaken in their directory.
+        if (flow && has_ready({no_node, flow->top})) flow->author = no_node;
+        std::vector<write_flow>& flows = at->second.flows;
+        if (flow && std::ranges::count(flows, *flow) == 0) {
+            hide(id);
+            flows.push_back(*flow);
+        }
         deferred_.erase(id);
-        ready_.emplace(at->second, id);
+        make_ready(id);
     }
 
     /// Hides the entry from take() until the next ready_all() or add().
     void defer(entry_id id) {
-        const auto at = since_.find(id);
-        if (at == since_.end()) return;
-        ready_.erase({at->second, id});
-        deferred_.insert(id);
+        hide(id);
+        if (entries_.contains(id)) deferred_.insert(id);
     }
     /// Hides the entry from take() until the next add().
-    void suspend(entry_id id) {
-        const auto at = since_.find(id);
-        if (at != since_.end()) ready_.erase({at->second, id});
-    }
+    void suspend(entry_id id) { hide(id); }
     void ready_all() {
-        for (entry_id id : deferred_) ready_.emplace(since_.at(id), id);
-        deferred_.clear();
+        for (entry_id id : std::exchange(deferred_, {})) make_ready(id);
     }
 
     /// Call when the disk holds the committed state of the entry.
     void done(entry_id id) {
-        const auto at = since_.find(id);
-        if (at == since_.end()) return;
-        by_index_.erase({at->second, id});
-        ready_.erase({at->second, id});
+        const auto at = entries_.find(id);
+        if (at == entries_.end()) return;
+        hide(id);
+        by_index_.erase({at->second.since, id});
         deferred_.erase(id);
-        since_.erase(at);
+        entries_.erase(at);
     }
 
     /// Call when the disk holds all changes of the entry up to `index`, but maybe not the later ones.
     void reached(entry_id id, log_index index) {
-        const auto at = since_.find(id);
-        if (at == since_.end() || at->second > index) return;
-        const bool was_ready = ready_.erase({at->second, id}) > 0;
-        by_index_.erase({at->second, id});
-        at->second = index + 1;
-        by_index_.emplace(at->second, id);
-        if (was_ready) ready_.emplace(at->second, id);
+        const auto at = entries_.find(id);
+        if (at == entries_.end() || at->second.since > index) return;
+        const bool was_ready = hide(id);
+        by_index_.erase({at->second.since, id});
+        at->second.since = index + 1;
+        by_index_.emplace(index + 1, id);
+        if (was_ready) make_ready(id);
     }
 
     /// Takes up to `count_max` ready entries, the oldest first. They are not ready again before add() or ready_all().
@@ -68,16 +72,43 @@ public:
         std::vector<entry_id> ids;
         while (!ready_.empty() && ids.size() < count_max) {
             ids.push_back(ready_.begin()->second);
-            ready_.erase(ready_.begin());
+            hide(ids.back());
         }
         return ids;
     }
 
+    /// Like take(), from the shortest flows of each author. The authors share `count_max`, and each gets at least one.
+    /// Takes nothing from the flow of the oldest entry, and nothing if take() would get all entries.
+    std::vector<entry_id> take_overtaking(std::size_t count_max) {
+        if (ready_.size() <= count_max) return {};
+        const auto may_overtake = [this](const key& k) {
+            const std::vector<write_flow>& flows = entries_.at(k.second).flows;
+            const auto is_head_of = [&](const write_flow& f) { return by_author_.at(f.author).oldest(f.top) == k; };
+            return k != *ready_.begin() && (flows.size() == 1 || std::ranges::all_of(flows, is_head_of));
+        };
+        std::set<key> taken;
+        for (const auto& [author, queues] : by_author_) {
+            if (author == no_node) continue;
+            const auto keys = queues.shortest(std::max<std::size_t>(1, count_max / by_author_.size()), may_overtake);
+            taken.insert(keys.begin(), keys.end());
+        }
+        std::vector<entry_id> ids;
+        for (const auto& [index, id] : taken) {
+            ids.push_back(id);
+            hide(id);
+        }
+        return ids;
+    }
+
+    bool has_ready(const write_flow& flow) const {
+        const auto at = by_author_.find(flow.author);
+        return at != by_author_.end() && at->second.contains(flow.top);
+    }
     bool has_ready() const noexcept { return !ready_.empty(); }
     bool has_deferred() const noexcept { return !deferred_.empty(); }
     std::size_t deferred() const noexcept { return deferred_.size(); }
-    bool empty() const noexcept { return since_.empty(); }
-    std::size_t size() const noexcept { return since_.size(); }
+    bool empty() const noexcept { return entries_.empty(); }
+    std::size_t size() const noexcept { return entries_.size(); }
 
     /// The first log index whose changes are not all on the disk.
     std::optional<log_index> first() const {
@@ -85,8 +116,8 @@ public:
         return by_index_.begin()->first;
     }
     std::optional<log_index> since(entry_id id) const {
-        const auto at = since_.find(id);
-        return at == since_.end() ? std::nullopt : std::optional(at->second);
+        const auto at = entries_.find(id);
+        return at == entries_.end() ? std::nullopt : std::optional(at->second.since);
     }
 
     /// Whether f(id) is true for any entry whose first unwritten change is at `index` or earlier.
@@ -111,15 +142,38 @@ public:
 
     /// Asserts that every entry is ordered by its own index, and is ready, deferred or neither. Complexity: O(n log n).
     void check_invariants() const {
-        LOCKSTEP_ASSERT(by_index_.size() == since_.size());
-        for (const auto& [id, index] : since_) LOCKSTEP_ASSERT(by_index_.contains({index, id}));
+        LOCKSTEP_ASSERT(by_index_.size() == entries_.size());
+        for (const auto& [id, entry] : entries_) LOCKSTEP_ASSERT(by_index_.contains({entry.since, id}));
         for (const key& ready : ready_) LOCKSTEP_ASSERT(by_index_.contains(ready) && !deferred_.contains(ready.second));
-        for (const entry_id id : deferred_) LOCKSTEP_ASSERT(since_.contains(id));
+        for (const entry_id id : deferred_) LOCKSTEP_ASSERT(entries_.contains(id));
     }
 
 private:
     using key = std::pair<log_index, entry_id>;
-    std::map<entry_id, log_index> since_;
+    struct waiting {
+        log_index since;
+        std::vector<write_flow> flows;  ///< of its unwritten changes
+    };
+
+    void make_ready(entry_id id) {
+        const waiting& entry = entries_.at(id);
+        if (!ready_.emplace(entry.since, id).second) return;
+        for (const write_flow& flow : entry.flows) by_author_[flow.author].insert(flow.top, {entry.since, id});
+    }
+    /// Returns whether the entry was ready.
+    bool hide(entry_id id) {
+        const auto at = entries_.find(id);
+        if (at == entries_.end() || ready_.erase({at->second.since, id}) == 0) return false;
+        for (const write_flow& flow : at->second.flows) {
+            auto& queues = by_author_.at(flow.author);
+            queues.erase(flow.top, {at->second.since, id});
+            if (queues.empty()) by_author_.erase(flow.author);
+        }
+        return true;
+    }
+
+    std::map<entry_id, waiting> entries_;
+    std::map<node_id, detail::flow_queues<entry_id, key>> by_author_;  ///< the ready entries
     std::set<key> by_index_;
     std::set<key> ready_;
     std::set<entry_id> deferred_;

@@ -21,6 +21,7 @@
 #include <lockstep/mirror/write/prior_reads.hpp>
 #include <lockstep/mirror/write/publications.hpp>
 #include <lockstep/mirror/write/record_syncs.hpp>
+#include <lockstep/mirror/write/staging_sweeper.hpp>
 #include <lockstep/mirror/write/step_scans.hpp>
 #include <lockstep/mirror/write/taken_names.hpp>
 #include <lockstep/mirror/write/unwritable.hpp>
@@ -56,9 +57,13 @@ public:
     folder_writer& operator=(const folder_writer&) = delete;
 
     /// Call when the committed state of a file or directory changed at log index `index`. Queues it for writing.
-    void add(entry_id id, log_index index) {
+    void add(entry_id id, log_index index, node_id author = no_node) {
         if (backlog_.empty()) progress_at_ = context_.now();
-        backlog_.add(id, index);
+        const sync::write_flow flow{author, sync::top_directory_of(id, committed_, tracker_.local())};
+        const bool is_other_user = author != no_node && last_flow_ != flow && !backlog_.has_ready(flow);
+        if (is_other_user && has_bulk_work()) context_.shorten_turns();
+        last_flow_ = flow;
+        backlog_.add(id, index, flow);
     }
     /// Symlink changes and directory renames that are delayed until the files they expose are on this disk.
     sync::publications& publications() noexcept { return publications_; }
@@ -94,7 +99,8 @@ public:
     /// Queues the writes and fsyncs that the edit tracker has requested.
     void collect_writes() {
         for (entry_id id : tracker_.take_stale()) {
-            add(id, context_.scanned_once ? context_.committed_index : log_index{1});
+            if (backlog_.empty()) progress_at_ = context_.now();
+            backlog_.add(id, context_.scanned_once ? context_.committed_index : log_index{1});
             plan_deferred();
         }
         for (entry_id id : tracker_.take_unconfirmed()) {
@@ -110,11 +116,19 @@ public:
         early_.clear();
         if (backlog_.empty()) reads_.forget_all();
         names_.free(tracker_.local(), [this](entry_id id) { plan_again(id); });
+        // Short flows get every other batch, and the oldest entries get the rest.
+        if (!std::exchange(has_overtaken_, false)) {
+            const std::size_t few = sync::detail::short_turn(options_.batch_actions_max);
+            auto batch = plan_some(backlog_.take_overtaking(few), few);
+            has_overtaken_ = !batch.empty();
+            sometimes(probe::write_overtook, has_overtaken_);
+            if (has_overtaken_) return batch;
+        }
         // Many entries need no step, so plan four batches' worth at a time. More would waste work: the excess is
         // planned again. If a round yields no step, go on with the next entries, about once through the backlog.
-        const std::size_t planned_max = 4 * options_.batch_actions_max;
+        const std::size_t steps_max = context_.turn_size(options_.batch_actions_max), planned_max = 4 * steps_max;
         for (auto rounds = backlog_.size() / planned_max + 2; rounds > 0 && backlog_.has_ready(); --rounds)
-            if (auto batch = plan_some(planned_max); !batch.empty()) return batch;
+            if (auto batch = plan_some(backlog_.take(planned_max), steps_max); !batch.empty()) return batch;
         return {};
     }
 
@@ -190,7 +204,7 @@ public:
     error_code disk_trouble() const noexcept { return unwritable_.disk(); }
     const write_obstacles& obstacles() const noexcept { return obstacles_; }
     detail::record_syncs<Context>& records() noexcept { return records_; }
-    bool idle() const { return backlog_.empty(); }
+    bool idle() const { return backlog_.empty() && sweeper_.idle(); }
 
     void fill(mirror_status& status) const {
         status.to_write = backlog_.size();
@@ -212,6 +226,8 @@ private:
         return e && e->type == folder::entry_type::directory && (e->mode & 0300) != 0300;
     }
 
+    bool has_bulk_work() const { return backlog_.size() + context_.scans.size() > options_.batch_actions_max; }
+
     bool is_retrying() const {
         return context_.now() < retry_ends_at_ && (is_writing_ || backlog_.has_ready() || !builder_.idle());
     }
@@ -226,7 +242,7 @@ private:
             std::vector<entry_id> entries;
             while (!early_.empty() && entries.size() < early_batches_max * options_.batch_actions_max)
                 entries.push_back(early_.extract(early_.begin()).value());
-            const folder::plan plan = plan_for(committed_, entries);
+            const folder::plan plan = plan_for(committed_, entries, options_.batch_actions_max);
             if (!plan.actions.empty()) continue;
             for (entry_id id : entries)
                 if (committed_.find(id) && !std::ranges::binary_search(plan.deferred, id))
@@ -236,8 +252,8 @@ private:
         return actions;
     }
 
-    std::vector<sync::disk_action> plan_some(std::size_t planned_max) {
-        std::vector<entry_id> entries = backlog_.take(planned_max);
+    std::vector<sync::disk_action> plan_some(std::vector<entry_id> entries, std::size_t steps_max) {
+        if (entries.empty()) return {};
         bool anew = false;
         for (entry_id id : entries) {
             if (!publications_.contains(id) || obstacles_.must_reuse_directory(id))
@@ -253,7 +269,7 @@ private:
         const folder::tree published =
             publishes ? publications_.next_tree([this](entry_id id) { return obstacles_.arrival_of(id); }) : committed_;
         const folder::tree next = obstacles_.with_left_overs_aside(names_.next_tree(published, committed_), entries);
-        const folder::plan plan = plan_for(next, entries);
+        const folder::plan plan = plan_for(next, entries, steps_max);
         for (entry_id id : plan.deferred) {
             todo.erase(id);
             if (reads_.request(id, next) || syncs_.request(id, next)) backlog_.suspend(id);
@@ -292,14 +308,15 @@ private:
         return actions;
     }
 
-    folder::plan plan_for(const folder::tree& wanted, const std::vector<entry_id>& entries) const {
+    folder::plan plan_for(const folder::tree& wanted, const std::vector<entry_id>& entries,
+                          std::size_t steps_max) const {
         return folder::make_plan(
             wanted, tracker_.local(), entries,
             [&](entry_id id) {
                 return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted) ||
                        syncs_.holds_back(id, wanted);
             },
-            folder::plan_limits{options_.batch_actions_max, options_.batch_bytes_max});
+            folder::plan_limits{steps_max, options_.batch_bytes_max});
     }
 
     /// Call when planning has corrected the local tree. That proposes nothing, but may need scans and writes.
@@ -453,6 +470,7 @@ private:
         sync::disk_request request{context_.root, std::move(actions), nonce_++, volume_};
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
         if (const auto top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
+        request.leaves_removed = has_bulk_work() && sweeper_.has_room(volume_);
         auto copy = std::make_shared<std::vector<sync::disk_action>>();
         context_.own_renames.clear();
         for (const auto& action : request.actions) {
@@ -478,6 +496,7 @@ private:
             for (const auto& action : actions) context_.unconfirmed.add_again(action);
             return {.root_error = result.root_error};
         }
+        sweeper_.add(result.left_in_staging);
         using status = sync::disk_outcome::status;
         std::set<entry_id> unfinished;
         for (std::size_t i = 0; i < actions.size(); ++i)
@@ -634,6 +653,7 @@ private:
     sync::backlog backlog_;
     sync::publications publications_{committed_, tracker_.local(), backlog_, context_.link_targets};
     detail::record_syncs<Context> records_{context_};
+    detail::staging_sweeper<Context> sweeper_{context_};
     step_scans<Context> scans_{context_};
     prior_reads<Context> reads_{context_, large_reader_};
     std::vector<entry_id> lost_;
@@ -647,6 +667,8 @@ private:
     bool is_writing_ = false;               // a batch is in progress; on a busy disk, it takes seconds
     time_point progress_at_{};              // when a step last succeeded, or the backlog was last empty
     time_point retry_ends_at_{};            // until then, barriers wait for the result of retry_now()
+    sync::write_flow last_flow_;            // of the latest committed change
+    bool has_overtaken_ = false;            // the latest batch
     time_point retry_at_ = never;
     time_point write_again_at_ = never;
     std::uint64_t nonce_;

@@ -51,7 +51,48 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
     if (const auto kept = kept_for_successor(found.entry)) return scan_when_decided(*kept, found.path, generation);
     if (waits_for_postponed_scans(gone)) return scan_when_decided(waiting_.begin()->first, found.path, generation);
     if (!gone.removed) return hold_missing(found, generation);
-    propose_removal(found.entry, found.path, generation);
+    if (!remove_part_of(found, gone, generation)) propose_removal(found.entry, found.path, generation);
+}
+
+/// Proposes the removal of a large directory in parts, since all later edits of this node queue behind a command.
+/// Returns false if what is left of it is for propose_removal().
+LOCKSTEP_DECL bool edit_tracker::remove_part_of(const finding& directory, absence& gone, std::uint64_t generation) {
+    if (!by_entry_.contains(gone.part_ends)) {
+        constexpr std::size_t parts_max = 256;  // each part lists a directory
+        const std::size_t count = std::max(options_.removals_at_once, local_.size() / parts_max);
+        std::vector<entry_id> part;
+        list_below(directory.entry, count, part);
+        const auto is_held_up = [this](entry_id id) { return has_edit(id) || !delayed_.leaving_from(id).empty(); };
+        if (part.size() < count || std::ranges::any_of(part, is_held_up)) return false;
+        sometimes(probe::directory_removed_in_parts);
+        for (const entry_id id : part) remove_leaf(id, local_.path_of(id).value_or(""), generation);
+        gone.part_ends = part.back();
+    }
+    // The scan is deep, in case a user brings the directory back.
+    scan_when_decided(gone.part_ends, scan_target{.path = directory.path, .deep = true, .grace_over = true},
+                      generation);
+    return true;
+}
+
+/// Appends entries until `ids` has `count_max`. A directory follows all that is in it.
+LOCKSTEP_DECL void edit_tracker::list_below(entry_id directory, std::size_t count_max,
+                                            std::vector<entry_id>& ids) const {
+    for (const entry_id child : local_.children(directory)) {
+        list_below(child, count_max, ids);
+        if (ids.size() == count_max) return;
+        ids.push_back(child);
+    }
+}
+
+/// Precondition: the local tree has nothing below the entry.
+LOCKSTEP_DECL void edit_tracker::remove_leaf(entry_id entry, std::string path, std::uint64_t generation) {
+    const local_record old = *local_.find(entry);
+    folder::command command = move_to(old.where, old);
+    command.what = operation::remove;
+    command.path = std::move(path);
+    command.content_base = version_seen(old);
+    drop(entry);
+    propose(std::move(command), generation);
 }
 
 /// Returns false if an entry below `path` has an undecided edit. `path` is then scanned again after the decision.
@@ -59,17 +100,8 @@ LOCKSTEP_DECL bool edit_tracker::propose_removal(entry_id entry, const std::stri
     const local_record old = *local_.find(entry);
     if (old.type == folder::entry_type::directory && !remove_below(old.id, generation)) return false;
     scan_other_names(old, generation);
-    folder::command command;
-    command.what = operation::remove;
-    command.entry = old.id;
-    command.where = old.where;
-    command.path = path;
-    command.type = old.type;
-    command.content_base = version_seen(old);
-    command.placement_base = old.placement_version;
     move_skipped(path, std::nullopt);
-    drop(old.id);
-    propose(std::move(command), generation);
+    remove_leaf(entry, path, generation);
     return true;
 }
 
@@ -200,16 +232,7 @@ LOCKSTEP_DECL bool edit_tracker::remove_below(entry_id directory, std::uint64_t 
     for (entry_id child : local_.children(directory)) {
         const local_record old = *local_.find(child);
         if (old.type == folder::entry_type::directory) remove_below(child, generation);
-        folder::command command;
-        command.what = operation::remove;
-        command.entry = old.id;
-        command.where = old.where;
-        command.type = old.type;
-        command.content_base = version_seen(old);
-        command.placement_base = old.placement_version;
-        if (base) command.path = *base + "/" + old.where.name;
-        drop(child);
-        propose(std::move(command), generation);
+        remove_leaf(child, base ? *base + "/" + old.where.name : "", generation);
     }
     return true;
 }

@@ -17,6 +17,10 @@ void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const disk_action& action = step.action;
     const auto state = check_displaced(batch.fs, *batch.staging, step.staged.name, *action.expected);
     if (state == displaced_state::gone) return;
+    // A later unlink would change the ctime of a file's other names.
+    const bool may_wait = batch.request.leaves_removed && action.what == disk_action::kind::remove_file &&
+                          action.expected->size < batch.request.root.thin_bytes_min && action.expected->disk.links == 1;
+    if (state == displaced_state::expected && may_wait) return batch.out.left_in_staging.push_back(step.staged.name);
     if (state == displaced_state::expected &&
         retire(batch.fs, batch.request.root, *batch.staging, step.staged.name, *action.expected))
         return;

@@ -1,0 +1,62 @@
+// One queue of waiting work for each flow. A flow is the work of one user: the changes below one top-level directory.
+// Work keeps its order within a flow, and a short flow may overtake a long one. Does no I/O.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace lockstep::sync::detail {
+
+/// The size of a turn for which others wait.
+constexpr std::size_t short_turn(std::size_t usual) noexcept { return std::max<std::size_t>(1, usual / 8); }
+
+/// The smallest `Item` of a flow is its oldest. An item may be in several flows.
+template <class Flow, class Item>
+class flow_queues {
+public:
+    void insert(const Flow& flow, const Item& item) {
+        std::set<Item>& queue = queues_[flow];
+        by_length_.erase({queue.size(), flow});
+        queue.insert(item);
+        by_length_.emplace(queue.size(), flow);
+    }
+    void erase(const Flow& flow, const Item& item) {
+        const auto at = queues_.find(flow);
+        if (at == queues_.end() || at->second.erase(item) == 0) return;
+        by_length_.erase({at->second.size() + 1, flow});
+        if (at->second.empty()) queues_.erase(at);
+        else by_length_.emplace(at->second.size(), flow);
+    }
+
+    bool empty() const noexcept { return queues_.empty(); }
+    bool contains(const Flow& flow) const { return queues_.contains(flow); }
+    /// Precondition: contains(flow).
+    const Item& oldest(const Flow& flow) const { return *queues_.at(flow).begin(); }
+
+    /// Up to `count_max` items: the head of the shortest flow, and further flows that fit whole. An item for which
+    /// `may_overtake(item)` is false holds the rest of its flow back. Looks at `count_max` + 1 flows at most.
+    template <class F>
+    std::vector<Item> shortest(std::size_t count_max, F may_overtake) const {
+        std::vector<Item> items;
+        std::size_t flows = 0;
+        for (const auto& [length, flow] : by_length_) {
+            if (flows > count_max || (!items.empty() && items.size() + length > count_max)) break;
+            ++flows;
+            for (const Item& item : queues_.at(flow)) {
+                if (items.size() == count_max || !may_overtake(item)) break;
+                items.push_back(item);
+            }
+        }
+        return items;
+    }
+
+private:
+    std::map<Flow, std::set<Item>> queues_;
+    std::set<std::pair<std::size_t, Flow>> by_length_;
+};
+
+}  // namespace lockstep::sync::detail
