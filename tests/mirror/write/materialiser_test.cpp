@@ -453,6 +453,17 @@ TEST_CASE("a temporary mode is no edit if a user moves its directory after a cra
     }
 }
 
+TEST_CASE("a step that sets the mode, and fails to set the mtime, leaves the file as it was") {
+    batch_world w;
+    const std::string before = w.picture().at("d/b");
+    auto action = w.over(disk_action::kind::set_attributes, "d/b");
+    action.record.mode = 0600;
+    action.record.mtime_ns = 12345;
+    w.box().fail_at_call(2, errc::io_error, [](sim::fs_call c) { return c == sim::fs_call::set_attributes; });
+    CHECK(w.materialise({action}).outcomes.at(0).what == status::failed);
+    CHECK(w.picture().at("d/b") == before);
+}
+
 TEST_CASE("no step on a directory overwrites or hides a user's chmod") {
     using kind = disk_action::kind;
     for (const kind what : {kind::move, kind::park, kind::set_attributes, kind::confirm}) {
