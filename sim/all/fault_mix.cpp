@@ -102,12 +102,14 @@ void add_few_kinds(scenario& s) {
                                                                 {root_gone, &r::root_gone_every},
                                                                 {stall_disk, &r::stall_disk_every},
                                                                 {rot, &r::rot_every},
+                                                                {full, &r::full_every},
                                                                 {fail_sync, &r::fail_sync_every},
                                                                 {start_copy, &r::start_copy_every}};
     const world w(s.seed);
     random_generator random = w.fork("frequent kinds");
     fault_rates rates;
     rates.aimed_one_in = 5;
+    rates.room_max = 2000;
     if (random.one_in(2)) rates.down_max = rates.cut_max = 12s;
     if (s.tuned.mounts != 0) rates.unmount_every = rates.cover_every = 6s;
     std::set kinds{unmount, cover};
@@ -124,6 +126,16 @@ void add_few_kinds(scenario& s) {
     }
     std::ranges::copy_if(fault_drawer(w, s.nodes, s.faulty, rates).draw(), std::back_inserter(s.faults),
                          [&](const fault& f) { return kinds.contains(f.kind); });
+    // A start must cope with a disk that is still full or hidden.
+    for (const fault& lasting : std::vector(s.faults)) {
+        if ((lasting.kind != full && lasting.kind != cover) || !random.one_in(2)) continue;
+        const duration at = lasting.at + draw(random, 0ms, lasting.lasts / 2);
+        if (at >= s.faulty) continue;
+        fault& restart = add_fault(s, at, crash);
+        restart.who = lasting.who;
+        restart.how = crash_kind::process;
+        restart.lasts = lasting.lasts / 4;
+    }
 }
 
 void aim_at(part target, scenario& s) {

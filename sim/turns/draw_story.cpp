@@ -46,6 +46,7 @@ private:
         if (random_.one_in(4)) t.node.journal_bytes_min = 1 << 10;
         if (random_.one_in(4)) t.node.batch_actions_max = random_.between(1, 4);
         if (random_.one_in(4)) t.many_files = 2;
+        if (random_.one_in(4)) t.node.settle = 5ms;
         if (random_.one_in(2)) t.node.spares.thin_bytes_min = story_writer::log_bytes;
         if (random_.one_in(6)) t.disks_without_exchange = out_.what.nodes;
         large_one_in_ = one_of(random_, std::array{0u, 2u, 6u});
@@ -177,9 +178,64 @@ private:
         edit(node, {.verb = edit_verb::write, .path = file, .to = {}, .number = some_size(), .synced = true});
         if (is_cut_off) out_.wait(200ms);
         edit(node, {edit_verb::remove, file, {}});
+        if (is_cut_off) out_.wait(100ms);
         out_.add(story_verb::mend, node);
         out_.barrier(node);
         out_.crash(node, any_outage());
+    }
+
+    /// Files with names of their own, so that the edits of the next episodes are always possible.
+    void lay_out(node_id node) {
+        using enum edit_verb;
+        for (const char* name : {"w", "x", "y", "z", "k", "p", "q"}) edit(node, {remove_tree, name, {}});
+        for (const char* name : {"x", "z"}) edit(node, {write, name, {}, 100});
+        edit(node, {write, "y", {}, story_writer::log_bytes + 1000});
+        for (const char* name : {"p", "q"}) edit(node, {mkdir, name, {}});
+        edit(node, {symlink, "k", "x"});
+        out_.barrier(node);
+    }
+
+    /// The power fails between the commit of an edit and its record, while further edits are on their way.
+    void cut_in_commit(node_id node) {
+        using enum edit_verb;
+        lay_out(node);
+        outage how = outage::keeping_state;
+        if (random_.one_in(2)) {
+            edit(node, {write, "w", {}, 100});
+            out_.wait(draw(random_, 2ms, 4ms));
+            edit(node, {chmod, "w", {}, 0755});
+            edit(node, {append, "w", {}, 40});
+            out_.wait(draw(random_, 1ms, 3ms));
+            how = outage::keeping_all;
+        } else {
+            edit(node, {move, "y", "z"});
+            edit(node, {move, "x", "y"});
+            out_.wait(draw(random_, 3ms, 6ms));
+        }
+        out_.crash(node, random_.one_in(4) ? any_outage() : how);
+    }
+
+    /// A name goes to another type of entry, and the node sees that only at its next start.
+    void change_type(node_id node) {
+        using enum edit_verb;
+        lay_out(node);
+        const bool replaces_link = random_.one_in(2);
+        edit(node, replaces_link ? edit_order{write, "w", {}, some_size()} : edit_order{move, "x", "p/x"});
+        edit(node, replaces_link ? edit_order{move, "w", "k"} : edit_order{move, "q", "x"});
+        out_.crash(node, replaces_link ? outage::keeping_names : outage::process);
+    }
+
+    /// The second edit of a file waits for the first, which has no majority.
+    void edit_twice_offline(node_id node) {
+        using enum edit_verb;
+        lay_out(node);
+        out_.add(story_verb::cut, node);
+        const bool moves = random_.one_in(2);
+        edit(node, moves ? edit_order{move, "x", "w"} : edit_order{write, "x", {}, 40});
+        out_.wait(200ms);
+        edit(node, {write, moves ? "w" : "x", {}, 100});
+        out_.wait(2s);
+        out_.crash(node, outage::keeping_all);
     }
 
     void move_on_without(node_id node) {
@@ -208,12 +264,16 @@ private:
 
     void episode() {
         const node_id node = any_node();
-        switch (random_.below(12)) {
+        switch (random_.below(16)) {
             case 0: return race(node);
             case 1: edit_offline(node); break;
             case 2: stop_and_reboot(node); break;
             case 3: undo_after_boot(node); break;
             case 4: fleeting_file(node); break;
+            case 5: change_type(node); break;
+            case 6: edit_twice_offline(node); break;
+            case 7:
+            case 8: cut_in_commit(node); break;
             default: crash_in_turn(node);
         }
         if (!random_.one_in(6)) move_on_without(node);
