@@ -200,7 +200,12 @@ private:
         using enum edit_verb;
         lay_out(node);
         outage how = outage::keeping_state;
-        if (random_.one_in(2)) {
+        if (random_.one_in(3)) {
+            edit(node, {move, "p", "w"});
+            edit(node, {move, "q", "p"});
+            edit(node, {move, "w", "q"});
+            out_.wait(draw(random_, 1ms, 4ms));
+        } else if (random_.one_in(2)) {
             edit(node, {write, "w", {}, 100});
             out_.wait(draw(random_, 2ms, 4ms));
             edit(node, {chmod, "w", {}, 0755});
