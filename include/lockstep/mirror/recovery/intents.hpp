@@ -181,9 +181,9 @@ private:
         sometimes(probe::intent_left_an_edit);
         displaced_item item{intent.staged, intent.path, *intent.expected};
         item.parent_modes = intent.parent_modes;
-        // For a file in staging, `doubted` means that a reboot has closed it. It may also be torn then. The intent's
-        // own flag may be older than the move to staging.
-        item.expected.doubted = disk_.out.state.rebooted;
+        // For a file in staging, `doubted` means that a reboot has closed it. Here the flag may be older than the move
+        // to staging, so the file may still be open.
+        item.expected.doubted = false;
         if (state == displaced_state::maybe_open) item = keep_unchanged(fs_, *disk_.staging, std::move(item));
         remember(std::move(item));
     }
