@@ -168,3 +168,16 @@ TEST_CASE("evidence of a removal ends with the local record of its file") {
     CHECK(w.tracker.take_commands().empty());
     CHECK(w.tracker.held().size() == 1);
 }
+
+TEST_CASE("a large directory is removed in parts, each after the one before is decided") {
+    held_world w;
+    const std::size_t part = sync::tracker_options().removals_at_once;
+    for (std::size_t n = 0; n < 2 * part; ++n)
+        w.finds(sync::finding::kind::appeared, "media/" + std::to_string(n), file_type::regular, 100 + n);
+    w.decide();
+    for (const std::size_t removals : {part, part, std::size_t{3}}) {
+        w.misses("media", hold::none);
+        CHECK(w.decide() == std::vector(removals, folder::outcome_kind::applied));
+    }
+    CHECK_FALSE(w.log.committed.resolve("media"));
+}

@@ -263,3 +263,23 @@ TEST_CASE("the pause between full scans grows with a large tree, and zero stays 
     CHECK(lockstep::sync::full_scan_pause(seconds(0), 1'000'000) == seconds(0));
     CHECK(lockstep::sync::full_scan_pause(lockstep::duration::max(), 1'000'000) == lockstep::duration::max());
 }
+
+TEST_CASE("a scan overtakes those in other top-level directories, and none in its own") {
+    scan_queue queue;
+    for (int n = 0; n < 100; ++n) queue.add({.path = "tree/" + std::to_string(n)}, 1);
+    for (const char* path : {"tree/last", "notes/a", "notes/gone", "notes/b", "locked", "locked/a"})
+        queue.add({.path = path}, 2);
+    const auto overtaking = [&] {
+        const auto batch = queue.take_overtaking(8, [](const scan_target& t) { return t.path != "notes/gone"; });
+        std::vector<std::string> paths;
+        for (const scan_target& target : batch.targets) paths.push_back(target.path);
+        return paths;
+    };
+    CHECK(overtaking() == std::vector<std::string>{"notes/a", "locked"});
+    CHECK(overtaking() == std::vector<std::string>{"locked/a"});
+    CHECK(overtaking().empty());
+    CHECK(queue.oldest_generation() == 1U);
+    const auto rest = queue.take(200).targets;
+    REQUIRE(rest.size() == 103);
+    CHECK(rest.back().path == "notes/b");
+}
