@@ -37,6 +37,18 @@ TEST_CASE("a disk hangs while a job has made no progress for ten seconds") {
     CHECK_FALSE(job.disk.hangs());
 }
 
+TEST_CASE("a side lane that hangs counts as its main lane, if that is watched") {
+    struct hanging_fsync : one_job {
+        std::optional<std::uint64_t> progress_aside(side_lane l) const {
+            return l == side_lane::syncs ? progress : std::nullopt;
+        }
+    } rt;
+    const lane watched = GENERATE(lane::large, lane::reads);
+    hanging_disk disk({watched});
+    for (int second = 0; second < 12; ++second, rt.time += 1s) disk.look(rt);
+    CHECK(disk.hangs(watched) == (watched == lane::large));
+}
+
 TEST_CASE("a long job, an idle lane and a suspended process are no hanging disk") {
     one_job job;
     SECTION("a long job") { job.pass(1min, 1); }

@@ -77,7 +77,7 @@ struct node_options {
     duration racy = std::chrono::milliseconds(60);
     duration unreadable = std::chrono::seconds(10);  ///< time before an unreadable file is tried again
     unsigned unsettled_looks_max = 5;                ///< scans after which a still-changing file is read anyway
-    std::size_t large_files_at_once = 4;             ///< limit on large files being read; also on those being built
+    std::size_t large_files_at_once = 4;             ///< read at once; also built. Three much shorter ones may pass
     std::size_t store_group_bytes_max = 8 << 20;     ///< bytes of chunks that share one fsync
     content::pull_options pulls;                     ///< how chunks are fetched from other nodes
     /// Minimum time between snapshots, and between garbage collections, that a full disk or damaged chunks trigger.
