@@ -33,8 +33,8 @@ public:
     }
 
     bool empty() const noexcept { return queues_.empty(); }
-    bool contains(const Flow& flow) const { return queues_.contains(flow); }
-    /// Precondition: contains(flow).
+    std::size_t length(const Flow& flow) const { return queues_.contains(flow) ? queues_.at(flow).size() : 0; }
+    /// Precondition: the flow has an item.
     const Item& oldest(const Flow& flow) const { return *queues_.at(flow).begin(); }
 
     /// Up to `count_max` items: the head of the shortest flow, and further flows that fit whole. An item for which

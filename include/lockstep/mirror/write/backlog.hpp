@@ -25,7 +25,7 @@ public:
         const auto [at, fresh] = entries_.try_emplace(id, waiting{index, {}});
         if (fresh) by_index_.emplace(index, id);
         // Changes of unknown authors may be this author's, so they are not overtaken in their directory.
-        if (flow && has_ready({no_node, flow->top})) flow->author = no_node;
+        if (flow && ready_in({no_node, flow->top}) != 0) flow->author = no_node;
         std::vector<write_flow>& flows = at->second.flows;
         if (flow && std::ranges::count(flows, *flow) == 0) {
             hide(id);
@@ -100,9 +100,9 @@ public:
         return ids;
     }
 
-    bool has_ready(const write_flow& flow) const {
+    std::size_t ready_in(const write_flow& flow) const {
         const auto at = by_author_.find(flow.author);
-        return at != by_author_.end() && at->second.contains(flow.top);
+        return at == by_author_.end() ? 0 : at->second.length(flow.top);
     }
     bool has_ready() const noexcept { return !ready_.empty(); }
     bool has_deferred() const noexcept { return !deferred_.empty(); }

@@ -60,7 +60,7 @@ public:
     void add(entry_id id, log_index index, node_id author = no_node) {
         if (backlog_.empty()) progress_at_ = context_.now();
         const sync::write_flow flow{author, sync::top_directory_of(id, committed_, tracker_.local())};
-        const bool is_other_user = author != no_node && last_flow_ != flow && !backlog_.has_ready(flow);
+        const bool is_other_user = author != no_node && last_flow_ != flow && backlog_.ready_in(flow) < short_batch();
         if (is_other_user && has_bulk_work()) context_.shorten_turns();
         last_flow_ = flow;
         backlog_.add(id, index, flow);
@@ -118,8 +118,8 @@ public:
         names_.free(tracker_.local(), [this](entry_id id) { plan_again(id); });
         // Short flows get every other batch, and the oldest entries get the rest.
         if (!std::exchange(has_overtaken_, false)) {
-            const std::size_t few = sync::detail::short_turn(options_.batch_actions_max);
-            auto batch = plan_some(backlog_.take_overtaking(few), few);
+            // The entries of the last such batch are among these, and need no step.
+            auto batch = plan_some(backlog_.take_overtaking(2 * short_batch()), short_batch());
             has_overtaken_ = !batch.empty();
             sometimes(probe::write_overtook, has_overtaken_);
             if (has_overtaken_) return batch;
@@ -226,6 +226,7 @@ private:
         return e && e->type == folder::entry_type::directory && (e->mode & 0300) != 0300;
     }
 
+    std::size_t short_batch() const { return sync::detail::short_turn(options_.batch_actions_max); }
     bool has_bulk_work() const { return backlog_.size() + context_.scans.size() > options_.batch_actions_max; }
 
     bool is_retrying() const {
