@@ -36,6 +36,7 @@ struct scan_target {
     bool moved_here = false;        ///< the kernel reported a rename to this name
     bool by_other_name = false;     ///< a program may have the file open under another name (own_watch.hpp)
     bool names_only = false;        ///< only list the directory, to find known names that are missing
+    bool user_removed = false;  ///< like `removal_seen`, but not if this node has exchanged the file for a newer one
     friend bool operator==(const scan_target&, const scan_target&) = default;
 };
 

@@ -74,9 +74,11 @@ public:
                 if (h.closed_write) unstamped_.closed(h.path, context_.generation);
                 if (h.removed) large_.scan_after_read(h.path, context_.generation);
                 if (h.open_for_write) target.written = sync::open_file::between_writes;
+                const bool is_own = !h.open_for_write && is_own_rename(h);
+                target.user_removed = h.removed && !is_own;
                 if (h.open_for_write)
                     context_.scan_after(options_.open_file_interval, std::move(target), context_.generation);
-                else if (is_own_rename(h)) context_.scan_after(options_.racy, std::move(target), context_.generation);
+                else if (is_own) context_.scan_after(options_.racy, std::move(target), context_.generation);
                 else queue_.add_changed(std::move(target), context_.generation);
                 if (h.moved_here && queue_.is_ready(h.path)) links_.expect_change(h.path);
                 if (h.closed_write) closing_.closed(h.path);

@@ -306,6 +306,7 @@ private:
         waiting.written = std::max(waiting.written, more.written);
         waiting.by_other_name |= more.by_other_name;
         waiting.names_only &= more.names_only;
+        waiting.user_removed |= more.user_removed;
         if (more.changing == 0) return;
         // `changing` counts the attempts to read the file since it had the hash `changing_since`. If both requests
         // count from the same hash, keep the larger count. Otherwise keep the count of the newer request.

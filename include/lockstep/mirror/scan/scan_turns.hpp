@@ -60,7 +60,7 @@ private:
     /// first, the cluster would lack the content for a while.
     bool may_overtake(const sync::scan_target& target) const {
         const auto known = context_.tracker.local().resolve(target.path);
-        return !known || (!target.removal_seen && !context_.tracker.is_missing(*known));
+        return !known || (!target.user_removed && !context_.tracker.is_missing(*known));
     }
 
     Context& context_;
