@@ -18,7 +18,7 @@ class everyday_run {
 public:
     everyday_run(std::uint64_t seed, duration limit) : random_(world(seed).fork("everyday edits")) {
         s_.seed = seed;
-        s_.faulty = 14s;
+        s_.faulty = 16s;
         make_quiet(s_.tuned);
         s_.tuned.arrive_within = limit;
         s_.tuned.close_time_max = draw(random_, 1ms, 20ms);
@@ -28,21 +28,23 @@ public:
 
     /// Each call of a node takes time, so the tree queues up before the scanner and the writers.
     void add_burst() {
-        s_.tuned.runtime.call_time = 100us;
+        s_.tuned.runtime.call_time = 200us;
+        s_.tuned.node.batch_actions_max = 64;
+        s_.tuned.node.proposals_max = 128;
         s_.tuned.kernel_events.queue_max = 4096;
         s_.tuned.kernel_events.read_max = 256;
-        const node_id node = any_node();
+        busy_ = any_node();
         const std::string top(bulk_directory);
-        const std::uint64_t files = random_.between(800, 1200);
+        const std::uint64_t files = random_.between(1200, 1600);
         const std::uint64_t files_each = random_.between(20, 400);
         const duration at = first_edit_at + 2s;
-        add(at, node, {edit_verb::mkdir, top, {}});
+        add(at, busy_, {edit_verb::mkdir, top, {}});
         for (std::uint64_t file = 0; file < files; ++file) {
             const std::string directory = top + "/" + std::to_string(file / files_each);
-            if (file % files_each == 0) add(at, node, {edit_verb::mkdir, directory, {}});
-            add(at, node, {edit_verb::write, directory + "/" + std::to_string(file), {}, 20});
+            if (file % files_each == 0) add(at, busy_, {edit_verb::mkdir, directory, {}});
+            add(at, busy_, {edit_verb::write, directory + "/" + std::to_string(file), {}, 20});
         }
-        add(at + 5s, any_node(), {edit_verb::remove_tree, top, {}});
+        add(at + 7s, busy_, {edit_verb::remove_tree, top, {}});
     }
 
     scenario take() && {
@@ -94,11 +96,15 @@ private:
         else if (verb != remove) order.number = any_size();
         if (verb == write && random_.one_in(2)) order.held = draw(random_, 1ms, 300ms);
         if (verb != remove) files_.push_back({verb == move ? order.to : order.path, at});
-        add(at, any_node(), std::move(order));
+        node_id node = any_node();
+        // A node proposes that a name is gone only after all its earlier scans, so the time for that grows with its burst.
+        while (node == busy_ && (verb == move || verb == remove || verb == save)) node = any_node();
+        add(at, node, std::move(order));
     }
 
     random_generator random_;
     scenario s_;
+    node_id busy_ = no_node;  ///< the node of the burst
     std::deque<note> files_;  ///< in the order of their last edits
 };
 
@@ -107,7 +113,7 @@ private:
 scenario draw_edits_at_rest(std::uint64_t seed) { return everyday_run(seed, 300ms).take(); }
 
 scenario draw_edits_beside_burst(std::uint64_t seed) {
-    everyday_run run(seed, 2s);
+    everyday_run run(seed, 1s);
     run.add_burst();
     return std::move(run).take();
 }
