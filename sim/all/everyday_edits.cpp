@@ -53,7 +53,7 @@ public:
             // A file is edited again only after it has arrived, so there are no conflicts.
             const bool has_arrived = !files_.empty() && files_.front().edited_at + s_.tuned.arrive_within + 1s < at;
             if (has_arrived && !random_.one_in(4)) change_oldest_file(at);
-            else create_file(at);
+            else at = create_file(at);
         }
         order_by_time(s_.edits);
         return std::move(s_);
@@ -75,15 +75,21 @@ private:
         s_.edits.push_back({at, node, s_.edits.size() + 1, 0, std::move(what)});
     }
 
-    void create_file(duration at) {
+    /// Returns the time by which the user has stopped pausing with the file open.
+    duration create_file(duration at) {
         const node_id node = any_node();
         std::string path = new_path();
         if (random_.one_in(3)) {
             add(at, node, {edit_verb::mkdir, path, {}});
             path += "/file";
         }
-        add(at, node, {edit_verb::write, path, {}, any_size()});
-        files_.push_back({std::move(path), at});
+        edit_order order{edit_verb::write, path, {}, any_size()};
+        if (random_.one_in(8)) order.held = draw(random_, 1ms, 300ms);
+        constexpr int pauses_max = 3;
+        const duration end = at + pauses_max * order.held;
+        add(at, node, std::move(order));
+        files_.push_back({std::move(path), end});
+        return end;
     }
 
     void change_oldest_file(duration at) {
@@ -94,7 +100,6 @@ private:
         if (verb == move) order.to = new_path();
         else if (verb == chmod) order.number = random_.one_in(2) ? 0600 : 0755;
         else if (verb != remove) order.number = any_size();
-        if (verb == write && random_.one_in(2)) order.held = draw(random_, 1ms, 300ms);
         if (verb != remove) files_.push_back({verb == move ? order.to : order.path, at});
         node_id node = any_node();
         // A node proposes that a name is gone only after all its earlier scans, so the time for that grows with its burst.
