@@ -211,6 +211,21 @@ TEST_CASE("appends that bypass the page cache leave the same segments as others"
         CHECK((slurp(item.path()) == slurp(direct.directory.path() / item.path().filename())));
 }
 
+TEST_CASE("the first direct write after a busy time keeps the earlier bytes of its block") {
+    world cached, direct;
+    auto cached_writer = cached.start(2 << 20);
+    auto direct_writer = direct.start(2 << 20);
+    direct_writer.bypass_page_cache();
+    for (std::uint64_t index = 1; index <= 30; ++index) {
+        const std::string data(index <= 20 ? 40000 : 100, static_cast<char>(index));
+        REQUIRE(cached_writer.write({{one_record(index, data), {}}}).durable == 1);
+        REQUIRE(direct_writer.write({{one_record(index, data), {}}}).durable == 1);
+    }
+    CHECK(direct.fs.calls.ends_with("wsSSSS"));
+    const std::string segment = "/" + storage::wal_format::segment_name(1);
+    CHECK((slurp(cached.directory.path() + segment) == slurp(direct.directory.path() + segment)));
+}
+
 TEST_CASE("a record can be read while the next one is written past the page cache") {
     const temporary_directory directory;
     os::posix_file_system fs;
