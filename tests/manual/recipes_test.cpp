@@ -1,4 +1,5 @@
 // Runs the recipes of the manual and the samples of the README, and checks what their text promises.
+#include <manual/batches.hpp>
 #include <manual/leading.hpp>
 #include <manual/readme.hpp>
 #include <manual/recipes.hpp>
@@ -102,6 +103,19 @@ TEST_CASE("the recipes for sessions and reads see one payment on every node") {
     CHECK(s.run(pay_once(*nodes[0], *nodes[1], deposit)).balance == 10);
     paid.get();
     for (const auto& node : nodes) CHECK(s.run(current_balance(*node, "alice")) == 10);
+}
+
+TEST_CASE("the recipe for batches gives a hundred clients their own receipts from one log entry") {
+    site s{1};
+    asio::io_context io;
+    lockstep::cluster<busy_bank> node(io.get_executor(), s.options_of(1));
+    node.async_start(use_future).get();
+    lockstep::gatherer batches(node);
+    std::array<std::future<std::uint64_t>, 100> receipts;
+    for (auto& each : receipts) each = asio::co_spawn(io, receipt_for(batches, deposit), use_future);
+    io.run();
+    for (std::size_t i = 0; i < receipts.size(); ++i) CHECK(receipts[i].get() == i + 1);
+    CHECK(node.async_metrics(use_future).get().commands_applied == 1);
 }
 
 TEST_CASE("the recipe for large states rebuilds its derived data from a snapshot") {

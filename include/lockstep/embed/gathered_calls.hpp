@@ -1,0 +1,207 @@
+// The pending calls of a `gatherer`: those of the batch in flight, and those that wait for a later batch.
+#pragma once
+
+#include <lockstep/base/errc.hpp>
+#include <lockstep/base/unique_function.hpp>
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/associated_cancellation_slot.hpp>
+#include <boost/asio/associated_executor.hpp>
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/cancellation_signal.hpp>
+#include <boost/asio/deferred.hpp>
+#include <boost/asio/dispatch.hpp>
+#include <boost/asio/error.hpp>
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/post.hpp>
+
+#include <algorithm>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace lockstep::embed {
+
+template <class T>
+concept is_vector = std::same_as<T, std::vector<typename T::value_type, typename T::allocator_type>>;
+
+template <class Machine>
+concept applies_batches = is_vector<typename Machine::command> && is_vector<typename Machine::answer>;
+
+/// Its owner is its next step: the posted send(), or the handler of the batch in flight. That step also keeps work on
+/// the node's executor. Users' handlers are always posted, so none runs inside a function of this class.
+template <class Node>
+class gathered_calls : public std::enable_shared_from_this<gathered_calls<Node>> {
+public:
+    using command = typename Node::command::value_type;
+    using answer = typename Node::answer::value_type;
+
+    static constexpr std::size_t waiting_batches_max = 16;
+
+    gathered_calls(Node& node, std::size_t commands_max)
+        : node_(node), executor_(node.get_executor()), commands_max_(commands_max) {}
+
+    template <class Handler>
+    void add(command c, Handler handler) {
+        auto slot = boost::asio::get_associated_cancellation_slot(handler);
+        caller from{++last_ticket_, on_its_executor(std::move(handler))};
+        if (slot.is_connected()) slot.assign(cancellation{this->weak_from_this(), from.ticket});
+        if (waiting_.size() / waiting_batches_max >= commands_max_) return complete(from, errc::would_block);
+        waiting_.push_back({std::move(from), std::move(c)});
+        send_soon();
+    }
+
+    /// The node is not used afterwards.
+    void cancel_all() {
+        for (caller& each : sent_) complete(each, errc::outcome_unknown);
+        for (waiting_call& each : waiting_) complete(each.from, boost::asio::error::operation_aborted);
+        waiting_.clear();
+        abandon_batch_.emit(boost::asio::cancellation_type::terminal);
+    }
+
+private:
+    using answer_function = unique_function<void(error_code, answer)>;
+
+    struct caller {
+        std::uint64_t ticket;     ///< rises with each call
+        answer_function handler;  ///< empty once the call is complete
+        bool is_pending() const noexcept { return static_cast<bool>(handler); }
+    };
+    struct waiting_call {
+        caller from;
+        command what;
+        bool ends_batch = false;  ///< it is the last of one half of a refused batch
+        std::uint64_t ticket() const noexcept { return from.ticket; }
+    };
+    struct cancellation {
+        void operator()(boost::asio::cancellation_type type) const {
+            using enum boost::asio::cancellation_type;
+            if (const auto alive = calls.lock(); alive && type != none)
+                alive->cancel(ticket, /*only_without_effect=*/type == total);
+        }
+        std::weak_ptr<gathered_calls> calls;
+        std::uint64_t ticket;
+    };
+
+    /// Returns a function to be called on the node's executor.
+    template <class Handler>
+    answer_function on_its_executor(Handler handler) const {
+        auto own = boost::asio::get_associated_executor(handler, executor_);
+        auto plain = [h = std::move(handler)](error_code error, answer a) mutable {
+            std::move(h)(error, std::move(a));
+        };
+        if constexpr (std::same_as<decltype(own), boost::asio::any_io_executor>)
+            if (own == executor_) return plain;
+        boost::asio::executor_work_guard<decltype(own)> guard(own);
+        return [work = std::move(guard), inner = std::move(plain)](error_code error, answer a) mutable {
+            boost::asio::dispatch(work.get_executor(), with_result(std::move(inner), error, std::move(a)));
+        };
+    }
+    template <class Function>
+    static auto with_result(Function function, error_code error, answer a) {
+        return [f = std::move(function), error, value = std::move(a)]() mutable { f(error, std::move(value)); };
+    }
+
+    void complete(caller& c, error_code error, answer a = answer()) {
+        if (c.is_pending())
+            boost::asio::post(executor_, with_result(std::exchange(c.handler, {}), error, std::move(a)));
+    }
+
+    void cancel(std::uint64_t ticket, bool only_without_effect) {
+        const auto waiting = std::ranges::lower_bound(waiting_, ticket, {}, &waiting_call::ticket);
+        if (waiting != waiting_.end() && waiting->ticket() == ticket) {
+            complete(waiting->from, boost::asio::error::operation_aborted);
+            waiting_.erase(waiting);
+            return;
+        }
+        const auto sent = std::ranges::find(sent_, ticket, &caller::ticket);
+        if (sent == sent_.end() || only_without_effect) return;
+        complete(*sent, errc::outcome_unknown);
+        if (std::ranges::none_of(sent_, &caller::is_pending))
+            abandon_batch_.emit(boost::asio::cancellation_type::terminal);
+    }
+
+    /// The handlers that are already posted run first, so their calls join the batch.
+    void send_soon() {
+        if (is_send_posted_ || !sent_.empty() || waiting_.empty()) return;
+        boost::asio::post(executor_, [self = this->shared_from_this()] { self->send(); });
+        is_send_posted_ = true;
+    }
+
+    void send() {
+        is_send_posted_ = false;
+        if (waiting_.empty()) return;
+        fill_batch();
+        auto start = serialize_batch();
+        if (!start) return end_batch(errc::invalid_argument, {});
+        auto done = [self = this->shared_from_this()](error_code error, typename Node::answer answers) {
+            self->end_batch(error, std::move(answers));
+        };
+        std::move(start).value()(boost::asio::bind_cancellation_slot(abandon_batch_.slot(), std::move(done)));
+    }
+
+    void fill_batch() {
+        const std::size_t size = std::min(waiting_.size(), commands_max_);
+        batch_.reserve(size);
+        sent_.reserve(size);
+        for (bool is_complete = false; !is_complete; waiting_.pop_front()) {
+            waiting_call& next = waiting_.front();
+            batch_.push_back(std::move(next.what));
+            sent_.push_back(std::move(next.from));
+            is_complete = next.ends_batch || sent_.size() == size;
+        }
+    }
+
+    /// Returns the node's call before its start, or none if a command's serialize() throws.
+    auto serialize_batch() {
+        using prepared = std::optional<decltype(node_.async_apply(batch_, boost::asio::deferred))>;
+        try {
+            return prepared(node_.async_apply(batch_, boost::asio::deferred));
+        } catch (...) {
+            return prepared();
+        }
+    }
+
+    void end_batch(error_code error, typename Node::answer answers) {
+        // Any other error would promise that the commands were not applied.
+        if (!error && answers.size() != sent_.size()) error = errc::outcome_unknown;
+        const bool is_refused =
+            error == errc::too_large || error == errc::newer_format || error == errc::invalid_argument;
+        if (is_refused && sent_.size() > 1) {
+            put_back(sent_.size() / 2, sent_.size());
+            put_back(0, sent_.size() / 2);
+        } else if (error) {
+            for (caller& each : sent_) complete(each, error);
+        } else {
+            for (std::size_t i = 0; i < sent_.size(); ++i) complete(sent_[i], {}, std::move(answers[i]));
+        }
+        sent_.clear();
+        batch_.clear();
+        send_soon();
+    }
+
+    /// Makes this part of the batch the next batch, without its cancelled calls.
+    void put_back(std::size_t first, std::size_t end) {
+        bool is_last = true;
+        for (std::size_t i = end; i > first; --i)
+            if (sent_[i - 1].is_pending())
+                waiting_.push_front({std::move(sent_[i - 1]), std::move(batch_[i - 1]), std::exchange(is_last, false)});
+    }
+
+    Node& node_;
+    const boost::asio::any_io_executor executor_;
+    const std::size_t commands_max_;
+    std::uint64_t last_ticket_ = 0;
+    std::deque<waiting_call> waiting_;
+    typename Node::command batch_;  ///< the commands in flight
+    std::vector<caller> sent_;      ///< their callers, in the same order
+    boost::asio::cancellation_signal abandon_batch_;
+    bool is_send_posted_ = false;
+};
+
+}  // namespace lockstep::embed

@@ -1,0 +1,74 @@
+// Gathers single commands into batches, for a `cluster` whose command and answer are vectors: docs/recipes.md.
+#pragma once
+
+#include <lockstep/cluster.hpp>
+#include <lockstep/embed/gathered_calls.hpp>
+
+#include <boost/asio/async_result.hpp>
+#include <cereal/types/vector.hpp>
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <utility>
+
+namespace lockstep {
+
+/// Keeps one batch in flight. Calls that are made meanwhile, or within one handler, share the next batch. No command
+/// waits for a timer. The machine's apply() must return one answer for each command, in their order.
+///
+/// Thread safety: call, cancel and destroy it only on the node's executor, which must run one handler at a time.
+template <embed::applies_batches Machine, class Policies = standard_policies>
+class gatherer {
+public:
+    using command = typename Machine::command::value_type;
+    using answer = typename Machine::answer::value_type;
+    using executor_type = boost::asio::any_io_executor;
+
+    /// `node` must outlive the gatherer. A batch has up to `commands_max` commands; 0 counts as 1.
+    explicit gatherer(cluster<Machine, Policies>& node, std::size_t commands_max = 256)
+        : node_(node), commands_max_(std::max<std::size_t>(commands_max, 1)) {}
+    gatherer(const gatherer&) = delete;
+    gatherer& operator=(const gatherer&) = delete;
+    /// Cancels all pending calls.
+    ~gatherer() {
+        if (const auto pending = pending_.lock()) pending->cancel_all();
+    }
+
+    executor_type get_executor() const noexcept { return node_.get_executor(); }
+
+    /// Completes with `(error_code, answer)`, like cluster::async_apply(). Commands are applied in the order of their
+    /// calls. Those of a batch share its log index, its time limit and its error. But too_large, newer_format and
+    /// invalid_argument (serialize() threw) fail only the command that causes them.
+    ///
+    /// The error is would_block while 16 full batches wait. A cancelled call ends with operation_aborted before its
+    /// batch is sent, and with outcome_unknown afterwards.
+    template <class Token>
+    auto async_apply(command c, Token&& token) {
+        return boost::asio::async_initiate<Token, void(error_code, answer)>(initiation{this}, token, std::move(c));
+    }
+
+private:
+    using calls = embed::gathered_calls<cluster<Machine, Policies>>;
+
+    struct initiation {
+        using executor_type = gatherer::executor_type;
+        executor_type get_executor() const noexcept { return self->get_executor(); }
+
+        template <class Handler>
+        void operator()(Handler&& handler, command c) const {
+            auto pending = self->pending_.lock();
+            if (!pending) self->pending_ = pending = std::make_shared<calls>(self->node_, self->commands_max_);
+            pending->add(std::move(c), std::forward<Handler>(handler));
+        }
+
+        gatherer* self;
+    };
+
+    cluster<Machine, Policies>& node_;
+    const std::size_t commands_max_;
+    /// Weak, because a pending handler may own the gatherer, as a coroutine does. Neither would ever be freed.
+    std::weak_ptr<calls> pending_;
+};
+
+}  // namespace lockstep
