@@ -8,14 +8,14 @@ source "$here/../tests/build.sh"
 usage() {
     cat <<'END'
 Usage: bench/run.sh [OPTION...]
-Builds the latency benchmark, measures commits and files on three nodes for about a minute, and writes a plot.
+Builds the latency benchmark, measures commits and files on three nodes for about two minutes, and writes a plot.
 
-  --peers          then compare with libraft, etcd, lsyncd and Syncthing, for some minutes more.
+  --peers          then compare with libraft, etcd, lsyncd and Syncthing, for about half an hour more.
                    Installs them on Debian and Ubuntu, and starts no service
   --directory DIR  a directory on the disk to measure (default: build/default/bench)
   --svg FILE       the plot (default: build/default/bench/latency.svg)
   --only NAMES     commits, files, tls, state, or cases such as commit/1, with commas
-                   (default: commits, and single files of up to 16 MiB)
+                   (default: commits, single files of up to 16 MiB, and saves beside a tree)
   --quick          take fewer and smaller samples: a smoke test, not a measurement
   --json           print JSON, as described in bench/README.md
 
@@ -51,10 +51,10 @@ install_peers() {
 } >&2
 
 compare() {
-    say "Comparing with the peers. This takes some minutes."
+    say "Comparing with the peers. This takes about half an hour, with the default options."
     python3 -B "$here/compare" --lockstep "$build_dir/lockstep" --latency "$output/replication_latency" \
-        --directory "$directory" --rows commit,load,reads,small,large --headline-svg "$output/peers.svg" \
-        "${compare_options[@]}"
+        --directory "$directory" --rows commit,load,reads,small,saves,large,beside,tree \
+        --headline-svg "$output/peers.svg" "${compare_options[@]}"
     say "The plot of the comparison is in $output/peers.svg"
 }
 
@@ -62,7 +62,7 @@ output=$build_dir/bench
 directory=$output # not /tmp, which is a tmpfs on many systems
 plot=$output/latency.svg
 only=
-default_cases=commits,file/1KiB,file/64KiB,file/16MiB # the other files can take minutes
+default_cases=commits,file/1KiB,file/64KiB,file/16MiB,file/beside-tree # the other files can take minutes
 options=() compare_options=()
 with_peers=false lists_only=false
 compare_fd=1 # 2 if the standard output is meant for a program
@@ -92,7 +92,7 @@ while [ $# -gt 0 ]; do
             ;;
         --only=*) only=${option#*=} ;;
         --peers) with_peers=true ;;
-        --quick) options+=("$option") compare_options=(--turns 1 --seconds 0.5 --large 4M) ;;
+        --quick) options+=("$option") compare_options=(--turns 1 --seconds 0.5 --large 4M --saves 5 --tree "$here") ;;
         --json | --benchmark_format=*) options+=("$option") compare_fd=2 ;;
         --benchmark_list_tests | --benchmark_list_tests=true) options+=("$option") default_cases=commits,files lists_only=true ;;
         --benchmark_filter=*) options+=("$option") default_cases=commits,files ;;
@@ -110,7 +110,7 @@ fi
 
 latency=("$output/replication_latency" --directory "$directory" --only "${only:-$default_cases}" "${options[@]}")
 if $lists_only; then exec "${latency[@]}"; fi
-say "Measuring. With the default options, this takes about a minute."
+say "Measuring. With the default options, this takes about two minutes."
 "${latency[@]}" --svg "$plot"
 say "The plot is in $plot"
 if $with_peers; then compare >&"$compare_fd"; fi

@@ -15,7 +15,7 @@ import table
 import turns
 from options import TREE_ROWS, Options, file_system_of, parse, size_text
 from processes import Failure
-from results import HEADLINES, OWN_SIDES, Measure, Results
+from results import HEADLINES, OWN_SIDES, P99_SAMPLES_MIN, Measure, Results
 
 
 def measure(options: Options) -> Results:
@@ -25,6 +25,8 @@ def measure(options: Options) -> Results:
     results.notes.append(f"{machine}; turns of each side: {options.turns}")
     if set(options.rows) & set(TREE_ROWS):
         results.notes.append(f"the tree: {options.tree}")
+    if set(options.rows) & {"small", "saves", "beside"}:
+        results.notes.append(f"a p99 needs {P99_SAMPLES_MIN} samples")
     try:
         take_all_turns(options, results)
     except KeyboardInterrupt:
@@ -57,7 +59,7 @@ def main() -> int:
         signal.signal(stop, signal.default_int_handler)
     try:
         results = measure(options)
-        print(table.to_text(results), flush=True)
+        print(table.to_text(results, options.goals), flush=True)
         if options.svg is not None:
             options.svg.write_text(plot.to_svg(results), encoding="utf-8")
         if options.headline_svg is not None:

@@ -91,15 +91,22 @@ class Arrivals:
             return None
         return Arrival(last - began, all(durable.values()) if self._can_inspect else None)
 
+    def any_changed(self, seconds: float) -> set[Path]:
+        """Instead of `time`: returns all files that were closed or moved into place. Waits at most `seconds`."""
+        select.select([self._inotify], [], [], seconds)
+        return set(self._read_events())
+
     def _changed(self, name: str, seconds: float) -> set[Path]:
         """Returns the copies of `name` that were closed or moved into place. Waits at most `seconds` for one."""
         deadline = time.monotonic() + seconds
-        while not (changed := set(self._read_events(name))) and (left := deadline - time.monotonic()) > 0:
+        while not (changed := {each for each in self._read_events() if each.name == name}):
+            if (left := deadline - time.monotonic()) <= 0:
+                break
             if not select.select([self._inotify], [], [], min(left, CHECK_INTERVAL_SECONDS))[0]:
                 self._check()
         return changed
 
-    def _read_events(self, name: str) -> Iterator[Path]:
+    def _read_events(self) -> Iterator[Path]:
         while select.select([self._inotify], [], [], 0)[0]:
             events = os.read(self._inotify, 65536)
             offset = 0
@@ -107,9 +114,9 @@ class Arrivals:
                 watch, mask, _, length = EVENT.unpack_from(events, offset)
                 offset += EVENT.size + length
                 if mask & IN_Q_OVERFLOW:
-                    yield from (directory / name for directory in self._copies.values())
-                elif events[offset - length : offset].rstrip(b"\0") == name.encode():
-                    yield self._copies[watch] / name
+                    yield from (path for directory in self._copies.values() for path in directory.iterdir())
+                elif length > 0:
+                    yield self._copies[watch] / os.fsdecode(events[offset - length : offset].rstrip(b"\0"))
 
 
 def _checked(result: int) -> int:

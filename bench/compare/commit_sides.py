@@ -21,6 +21,7 @@ class Commits:
     p50_seconds: float
     p99_seconds: float
     per_second: float
+    in_batches: bool = False  # one call of the library carried many entries
 
 
 CommitSide = Callable[[Processes, int, float], Commits]
@@ -65,7 +66,11 @@ def _ask(processes: Processes, node: int, order: str, seconds: float) -> dict[st
 def _order_load(processes: Processes, verb: str, in_flight: int, seconds: float) -> Commits:
     def run_on(node: int) -> Commits | None:
         result = _ask(processes, node, f"{verb} {in_flight} {max(round(seconds * 1000), 1)}", seconds)
-        return Commits(result["p50_us"] / 1e6, result["p99_us"] / 1e6, result["per_second"]) if result else None
+        if result is None:
+            return None
+        return Commits(
+            result["p50_us"] / 1e6, result["p99_us"] / 1e6, result["per_second"], result.get("batches", False)
+        )
 
     return _on_leader(processes, run_on)
 

@@ -14,7 +14,7 @@ from disks import stored_bytes
 from file_sides import FileSide
 from options import Options
 from processes import NODES, Failure, Processes
-from results import Measure, Sample
+from results import Measure, Sample, percentile
 
 SLOWEST_BYTES_PER_SECOND = 2 << 20  # a large file gets more patience
 MAX_FILES_A_TURN = 2000
@@ -74,13 +74,12 @@ def started(side: FileSide, processes: Processes) -> Iterator[Folders]:
         yield folders
 
 
-def summary(
-    measure: Measure, outcomes: Sequence[Arrival | None], pick: Callable[[list[float]], float] = statistics.median
-) -> Sample:
+def summary(measure: Measure, outcomes: Sequence[Arrival | None]) -> Sample:
     arrived = [each for each in outcomes if each is not None]
     inspected = [each.durable for each in arrived if each.durable is not None]
-    seconds = pick([each.seconds for each in arrived]) if arrived else None
-    return Sample(measure, seconds, len(outcomes), len(outcomes) - len(arrived), len(inspected), sum(inspected))
+    times = [each.seconds for each in arrived]
+    seconds = percentile(times, 50) if times else None
+    return Sample(measure, seconds, len(outcomes), len(outcomes) - len(arrived), len(inspected), sum(inspected), times)
 
 
 def _repeat(edit: Callable[[int], Arrival | None], seconds: float, pause_seconds: float = 0) -> list[Arrival | None]:

@@ -3,7 +3,7 @@
 //     libraft_node plain|tuned ID DIRECTORY LISTEN ID=ADDRESS...
 //
 // A plain node calls raft_apply() for each entry. A tuned node passes all entries of one turn of the event loop in one
-// call, and sets TCP_NODELAY on its connections. Lockstep does both by itself.
+// call, and sets TCP_NODELAY on its connections. Its result says whether the calls had batches.
 #include <raft.h>
 #include <raft/uv.h>
 
@@ -74,8 +74,9 @@ static double percentile_us(size_t percent) { return (double)latencies_ns[(run.s
 static void finish(uint64_t now_ns) {
     run.is_running = false;
     qsort(latencies_ns, run.samples, sizeof *latencies_ns, compare);
-    printf("result {\"p50_us\": %f, \"p99_us\": %f, \"per_second\": %f}\n", percentile_us(50), percentile_us(99),
-           (double)run.samples * 1e9 / (double)(now_ns - run.counts_from_ns));
+    printf("result {\"p50_us\": %f, \"p99_us\": %f, \"per_second\": %f, \"batches\": %s}\n", percentile_us(50),
+           percentile_us(99), (double)run.samples * 1e9 / (double)(now_ns - run.counts_from_ns),
+           is_tuned && can_batch ? "true" : "false");
 }
 
 static void refill(uv_idle_t* idle) {

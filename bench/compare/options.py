@@ -11,12 +11,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NoReturn
 
+from results import P99_SAMPLES_MIN
+
 LIBRARY_ROWS = ("commit", "load", "read", "reads")
-TREE_ROWS = ("tree", "trees")
-ROWS = (*LIBRARY_ROWS, "small", "large", "tmpfs", "append", "cpu", "bytes", "xfs", "btrfs", *TREE_ROWS)
+TREE_ROWS = ("tree", "beside", "trees")
+ROWS = (*LIBRARY_ROWS, "small", "saves", "large", "tmpfs", "append", "cpu", "bytes", "xfs", "btrfs", *TREE_ROWS)
 PEERS = ("libraft", "etcd", "lsyncd", "syncthing")
 UNITS = {"G": 1 << 30, "M": 1 << 20, "K": 1 << 10, "": 1}
-MAX_BYTES, MAX_COUNT, MAX_SECONDS = 64 << 30, 100, 3600
+MAX_BYTES, MAX_COUNT, MAX_SAVES, MAX_SECONDS = 64 << 30, 100, 100_000, 3600
 BUILD = Path(__file__).resolve().parents[2] / "build/default"
 
 
@@ -26,6 +28,7 @@ class Options:
     peers: list[str]
     turns: int
     seconds: float
+    saves: int
     patience: float
     small: int
     large: int
@@ -40,6 +43,7 @@ class Options:
     baseline: Path | None
     svg: Path | None
     headline_svg: Path | None
+    goals: bool
 
 
 def size_text(size: int) -> str:
@@ -70,9 +74,9 @@ def _size(text: str) -> int:
     return size
 
 
-def _count(text: str) -> int:
-    if not re.fullmatch(r"[0-9]{1,9}", text) or not 1 <= int(text) <= MAX_COUNT:
-        raise argparse.ArgumentTypeError(f"want a number from 1 to {MAX_COUNT}")
+def _count(text: str, most: int = MAX_COUNT) -> int:
+    if not re.fullmatch(r"[0-9]{1,9}", text) or not 1 <= int(text) <= most:
+        raise argparse.ArgumentTypeError(f"want a number from 1 to {most}")
     return int(text)
 
 
@@ -115,6 +119,7 @@ def _parser() -> _Parser:
     add("--peers", _some_of(PEERS, may_be_none=True), ",".join(PEERS), "the peers to run, or none")
     add("--turns", _count, 3, "how often each side does each work")
     add("--seconds", _seconds, 2, "the length of a turn with commits or small files")
+    add("--saves", lambda text: _count(text, MAX_SAVES), P99_SAMPLES_MIN, "the fewest saves of a side, over all turns")
     add("--patience", _seconds, 30, "the seconds after which an edit counts as lost; large files get more")
     add("--small", _size, "1K", "the size of a small file")
     add("--large", _size, "256M", "the size of a large file")
@@ -129,6 +134,7 @@ def _parser() -> _Parser:
     add("--baseline", _path, None, "another build of the program, as one more side for files")
     add("--svg", _path, None, "also write a plot to this file")
     add("--headline-svg", _path, None, "also write a plot of only the README's figures to this file")
+    parser.add_argument("--goals", action="store_true", help="also print the project's goals, and which are met")
     return parser
 
 

@@ -1,14 +1,23 @@
-"""The results as SVG: a panel for each measure, and in it a bar for each side. Each panel has its own linear scale."""
+"""The results as SVG: a panel for each measure, and in it a bar for each side. Each panel has its own linear scale.
 
+For saves, each side has a histogram instead. All histograms share one logarithmic axis.
+"""
+
+import math
+from collections import Counter
 from collections.abc import Iterator
 from xml.sax.saxutils import escape
 
-from results import FLOOR, OWN_SIDES, TREE_FLOOR, Measure, Results
-from table import label
+from results import FLOOR, OWN_SIDES, SAVES, TREE_FLOOR, Measure, Results
+from table import label, tail
 
 COLUMNS, PANEL_WIDTH, NAME_WIDTH, BAR_WIDTH, LINE_HEIGHT, MARGIN = 2, 490, 185, 170, 20, 16
 COLOURS = dict.fromkeys(OWN_SIDES, "#0b62d6") | dict.fromkeys((FLOOR, TREE_FLOOR), "#d0d4da")
 PEER_COLOUR = "#8a929c"
+DECADES = ("100 µs", "1 ms", "10 ms", "100 ms", "1 s", "10 s", "100 s")
+AXIS_MIN_SECONDS, BINS_A_DECADE, BIN_WIDTH, HISTOGRAM_HEIGHT = 1e-4, 20, 4, 36
+BIN_HEIGHT_MIN, BIN_HEIGHT_MAX = 3, 28  # a single slow sample must show
+LAST_BIN = BINS_A_DECADE * (len(DECADES) - 1)
 
 
 def _text(x: float, y: float, text: str, attributes: str = "") -> str:
@@ -27,8 +36,33 @@ def _panel(results: Results, measure: Measure, left: int, top: int) -> Iterator[
         yield _text(x + width + 6, y + 11, label(results, measure, side))
 
 
+def _bin(seconds: float) -> int:
+    return min(int(BINS_A_DECADE * math.log10(max(seconds / AXIS_MIN_SECONDS, 1))), LAST_BIN)
+
+
+def _histograms(results: Results, measure: Measure, top: int) -> Iterator[str]:
+    yield _text(MARGIN, top + 12, results.subject(measure) + ": the distribution", 'font-weight="bold"')
+    left, first = MARGIN + NAME_WIDTH, top + LINE_HEIGHT
+    bottom = first + len(results.sides(measure)) * HISTOGRAM_HEIGHT
+    for decade, name in enumerate(DECADES):
+        x = left + decade * BINS_A_DECADE * BIN_WIDTH
+        yield f'<line x1="{x}" y1="{first}" x2="{x}" y2="{bottom}" stroke="#d0d4da"/>'
+        yield _text(x, bottom + 16, name, 'text-anchor="middle" fill="#57606a"')
+    for line, side in enumerate(results.sides(measure), start=1):
+        y, counts = first + line * HISTOGRAM_HEIGHT, Counter(map(_bin, results.times(measure, side)))
+        outline = ""
+        for place, count in sorted(counts.items()):
+            height = max(BIN_HEIGHT_MIN, BIN_HEIGHT_MAX * count // max(counts.values()))
+            outline += f"M{left + place * BIN_WIDTH} {y}v-{height}h{BIN_WIDTH}v{height}z"
+        yield _text(left - 8, y - 8, side, 'text-anchor="end"')
+        yield f'<path d="{outline}" fill="{COLOURS.get(side, PEER_COLOUR)}"/>'
+        right, cells = left + LAST_BIN * BIN_WIDTH + MARGIN, tail(results, measure, side)
+        yield _text(right, y - 16, "p50 {p50}".format_map(cells))
+        yield _text(right, y - 2, "p99 {p99}, max {max}, {samples} samples".format_map(cells))
+
+
 def to_svg(results: Results) -> str:
-    measures = list(results.samples)
+    measures = [measure for measure in results.samples if measure not in SAVES]
     shapes: list[str] = []
     top = MARGIN
     for first in range(0, len(measures), COLUMNS):
@@ -36,6 +70,9 @@ def to_svg(results: Results) -> str:
         for column, measure in enumerate(row):
             shapes += _panel(results, measure, MARGIN + column * PANEL_WIDTH, top)
         top += (max(len(results.sides(measure)) for measure in row) + 2) * LINE_HEIGHT
+    for measure in filter(results.sides, SAVES):
+        shapes += _histograms(results, measure, top)
+        top += len(results.sides(measure)) * HISTOGRAM_HEIGHT + 3 * LINE_HEIGHT
     for note in results.notes + [f"failed: {each}" for each in results.failures]:
         shapes.append(_text(MARGIN, top, note, 'fill="#57606a" font-size="11"'))
         top += 15

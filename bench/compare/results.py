@@ -1,5 +1,6 @@
 """What a run has measured: the samples of each side, by measure."""
 
+import itertools
 import math
 import statistics
 from collections.abc import Sequence
@@ -10,10 +11,11 @@ LOCKSTEP = "Lockstep"
 CLUSTER = "Lockstep, cluster"
 ON_LOOP = "Lockstep, cluster on the loop"
 TLS = "Lockstep, cluster with TLS"
+GATHERER = "Lockstep, gatherer"
 KEYS = "Lockstep, keys"
 NO_SPARES = "Lockstep, no spares"
 ALL_SPARES = "Lockstep, all spares"
-OWN_SIDES = (LOCKSTEP, CLUSTER, ON_LOOP, TLS, KEYS, NO_SPARES, ALL_SPARES)
+OWN_SIDES = (LOCKSTEP, CLUSTER, ON_LOOP, TLS, GATHERER, KEYS, NO_SPARES, ALL_SPARES)
 BASELINE = "Lockstep, baseline"
 LIBRAFT = "libraft"
 TUNED = "libraft, tuned"
@@ -23,27 +25,31 @@ SYNCTHING = "Syncthing"
 FLOOR = "six bare copies"
 TREE_FLOOR = "rsync and sync"
 
+P99_SAMPLES_MIN = 500  # with fewer, a p99 would rest on less than five samples
+
 
 class Measure(Enum):
     """The value is the title. Its fields are options."""
 
     COMMIT = "one client's commit, p50"
-    RATE = "256 commits in flight, a second"
-    TAIL = "256 commits in flight, p99"
+    RATE = "256 commits in flight, single calls, a second"
+    TAIL = "256 commits in flight, single calls, p99"
+    BATCH_RATE = "256 commits in flight, batches, a second"
+    BATCH_TAIL = "256 commits in flight, batches, p99"
     READ = "one client's linearizable read, p50"
     READ_RATE = "256 linearizable reads in flight, a second"
     SMALL = "a new file of {small}, p50"
     OVERWRITE = "a quick overwrite of {small}, p50"
+    SAVE = "saves of {small} at rest, p50"
+    BESIDE = "saves of {small} beside cp -r, p50"
     LARGE = "a file of {large}"
     TMPFS = "a file of {large}, tmpfs"
     FIRST_COPY = "the first copy of {base}"
     APPEND = "{appended} appended to {base}"
     SECOND_APPEND = "{appended} appended to {base} again"
     TREE = "cp -r of the tree"
-    TREE_EDIT = "an edit during cp -r of the tree, longest"
     TREE_REMOVAL = "rm -r of the tree"
     TREES = "cp -r of {copies} × the tree"
-    TREES_EDIT = "an edit during cp -r of {copies} × the tree, longest"
     TREES_REMOVAL = "rm -r of {copies} × the tree"
     CPU = "processor time for a file of {small}, tmpfs"
     STORED = "bytes on a node, for each byte of a file"
@@ -57,11 +63,15 @@ class Measure(Enum):
 
     @property
     def is_rate(self) -> bool:
-        return self in (Measure.RATE, Measure.READ_RATE)
+        return self in (Measure.RATE, Measure.BATCH_RATE, Measure.READ_RATE)
 
 
-# The measures of the README, for each side that users run.
-HEADLINES = {CLUSTER: (Measure.COMMIT, Measure.RATE, Measure.READ_RATE), KEYS: (Measure.SMALL, Measure.LARGE)}
+COMMITS = (Measure.COMMIT, Measure.RATE, Measure.TAIL, Measure.BATCH_RATE, Measure.BATCH_TAIL)
+SAVES = (Measure.SAVE, Measure.BESIDE)
+SMALL_FILES = (Measure.SMALL, Measure.OVERWRITE, *SAVES)
+# The two tables of the README, and the sides that users run. No measure has two of these sides.
+HEADLINES = ((*COMMITS, Measure.READ_RATE), (Measure.SMALL, *SAVES, Measure.LARGE, Measure.TREE))
+HEADLINE_SIDES = (CLUSTER, GATHERER, KEYS)
 
 
 @dataclass(frozen=True)
@@ -74,6 +84,7 @@ class Sample:
     lost: int = 0
     inspected: int = 0  # edits whose copies could be checked for unwritten pages
     durable: int = 0  # those of them that had none
+    times: Sequence[float] = ()  # the seconds of each edit that arrived
 
 
 @dataclass
@@ -92,20 +103,28 @@ class Results:
     def values(self, measure: Measure, side: str) -> list[float]:
         return [each.value for each in self.samples.get(measure, {}).get(side, []) if each.value is not None]
 
+    def times(self, measure: Measure, side: str) -> list[float]:
+        """Returns the seconds of each edit, over all turns."""
+        return [seconds for each in self.samples.get(measure, {}).get(side, []) for seconds in each.times]
+
     def median(self, measure: Measure, side: str) -> float | None:
+        """For small files, this is the median of all edits. Otherwise it is that of the turns."""
+        if measure in SMALL_FILES and (times := self.times(measure, side)):
+            return percentile(times, 50)
         values = self.values(measure, side)
         return statistics.median(values) if values else None
 
-    def headlines(self, *own_sides: str) -> "Results":
-        """Returns only the headline measures of these sides, with the samples of that side and of the peers."""
+    def subject(self, measure: Measure) -> str:
+        return self.titles[measure].removesuffix(", p50")
+
+    def headlines(self, *tables: Sequence[Measure]) -> "Results":
+        """Returns only these measures, for the peers and for the side that users run, which it names Lockstep."""
         samples = {}
-        for own in own_sides:
-            hidden = {*OWN_SIDES, BASELINE, FLOOR} - {own}
-            for measure in HEADLINES[own]:
-                if own in self.sides(measure):
-                    samples[measure] = {
-                        side: each for side, each in self.samples[measure].items() if side not in hidden
-                    }
+        for measure in itertools.chain(*tables):
+            by_side = self.samples.get(measure, {})
+            if own := {LOCKSTEP: each for side, each in by_side.items() if side in HEADLINE_SIDES}:
+                hidden = (*OWN_SIDES, BASELINE, FLOOR)
+                samples[measure] = own | {side: each for side, each in by_side.items() if side not in hidden}
         return replace(self, samples=samples)
 
 

@@ -12,7 +12,7 @@ import file_sides
 from options import TREE_ROWS, Options
 from processes import Failure
 from results import ALL_SPARES, BASELINE, CLUSTER, KEYS, LIBRAFT, LOCKSTEP, NO_SPARES, ON_LOOP, RSYNC, SYNCTHING
-from results import CP, TLS, TREE_FLOOR, TUNED, Results
+from results import CP, GATHERER, TLS, TREE_FLOOR, TUNED, Results
 
 # The Debian packages of each peer. The first gives its version.
 PACKAGES = {
@@ -60,6 +60,7 @@ def find(options: Options, directory: Path, results: Results) -> Sides:
     sides.commits[CLUSTER] = partial(commit_sides.embedded, [options.latency, "--node", "cluster"])
     sides.commits[ON_LOOP] = partial(commit_sides.embedded, [options.latency, "--node", "cluster-on-loop"])
     sides.commits[TLS] = partial(commit_sides.embedded_with_keys, [options.latency, "--node", "cluster-tls"])
+    sides.commits[GATHERER] = partial(commit_sides.embedded, [options.latency, "--node", "gatherer"])
     sides.reads[CLUSTER] = partial(commit_sides.embedded, [options.latency, "--node", "cluster"], verb="read")
     sides.files[LOCKSTEP] = partial(file_sides.lockstep, options.lockstep)
     if file_sides.lacks_option(options.lockstep, "--join"):

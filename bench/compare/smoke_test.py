@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from collections.abc import Callable
 from contextlib import closing
@@ -19,6 +20,7 @@ from xml.etree import ElementTree
 
 import file_sides
 import options
+import save_work
 import sides
 import table
 import tree_work
@@ -27,12 +29,12 @@ from arrivals import Arrival, Arrivals
 from commit_sides import Commits
 from file_work import directories_of, summary
 from processes import Failure, Processes
-from results import ALL_SPARES, BASELINE, CLUSTER, FLOOR, KEYS, LOCKSTEP, NO_SPARES, TREE_FLOOR, TUNED
+from results import ALL_SPARES, BASELINE, CLUSTER, FLOOR, GATHERER, KEYS, LOCKSTEP, NO_SPARES, TREE_FLOOR, TUNED
 from results import Measure, Results, Sample
 
 PROGRAM, PARENT, *LATENCY = sys.argv[1:]
 SKIPPED = 77
-TINY = "--turns=1 --seconds=0.1 --patience=120 --large=300K --base=400K --appended=4K --copies=2".split()
+TINY = "--turns=1 --seconds=0.1 --patience=120 --large=300K --base=400K --appended=4K --copies=2 --saves=3".split()
 TREE = f"--tree={Path(__file__).parents[1] / 'many_files'}"
 
 
@@ -77,10 +79,22 @@ class Program(InDirectory):
         own, floor = [LOCKSTEP, KEYS, BASELINE], [TREE_FLOOR] if shutil.which("rsync") else []
         rows = cells(done.stdout)
         self.assertEqual(rows[0][0], "cp -r of 2 × the tree")
-        self.assertEqual([row[1] for row in rows], own + floor + own + own + floor)
+        self.assertEqual([row[1] for row in rows], 2 * (own + floor))
         for *_, durable, lost in rows:
             self.assertNotEqual(durable, "no")
             self.assertRegex(lost, "^0 of [1-9]")
+
+    def test_saves_have_tails_and_histograms_at_rest_and_beside_a_tree(self) -> None:
+        with tempfile.NamedTemporaryFile(suffix=".svg") as plot:
+            done = self.compare("--rows=saves,beside", "--peers=none", f"--svg={plot.name}")
+            self.assertEqual((done.returncode, done.stderr), (0, ""))
+            outlines = [each.attrib["d"] for each in ElementTree.parse(plot.name).findall("{*}path")]
+        self.assertEqual([each[:1] for each in outlines], ["M", "M"])
+        rows = cells(done.stdout, 1)
+        self.assertEqual([row[0] for row in rows], ["saves of 1 KiB at rest", "saves of 1 KiB beside cp -r"])
+        for *_, longest, samples in rows:
+            self.assertRegex(longest, r"^[0-9.,]+ [µm]?s$")
+            self.assertGreaterEqual(int(samples), 3)
 
     def test_spares_show_in_the_bytes_on_a_node(self) -> None:
         done = self.compare("--rows=bytes", "--peers=none", "--large=8M")
@@ -108,7 +122,7 @@ class Program(InDirectory):
         wrong = (
             "--rows=x --large=0 --turns=0 --seconds=nan --lockstep=/ --svg=/none/x --directory=/dev/shm --tmpfs=/proc"
         )
-        for option in (*wrong.split(), "--copies=0", "--tree=/none", f"--tree={self.directory}"):
+        for option in (*wrong.split(), "--copies=0", "--saves=0", "--tree=/none", f"--tree={self.directory}"):
             with self.subTest(option):
                 done = self.compare("--rows=small,cpu,tree", option)
                 self.assertEqual((done.returncode, done.stdout), (2, ""))
@@ -150,8 +164,44 @@ class Judging(InDirectory):
                 for receiver, content in zip(receivers, (b"new", second)):
                     (receiver / "tree0").mkdir(parents=True)
                     (receiver / "tree0/file").write_bytes(content)
-                samples = tree_work.turn("tree", processes, given, flush, is_two_way=False)
+                samples = tree_work.turn("tree", processes, given, flush)
                 self.assertEqual([each.lost for each in samples], lost)
+
+    def test_saves_go_on_during_a_stall_and_count_only_with_both_copies(self) -> None:
+        given = options.parse([f"--lockstep={PROGRAM}", f"--directory={PARENT}", "--rows=saves", "--saves=1"])
+        processes = Processes(self.directory, 1)
+        source, first, second = directories_of(processes)
+        for directory in (source, first, second):
+            directory.mkdir()
+
+        def stall_and_copy() -> None:
+            while not (source / "save3").exists():
+                time.sleep(0.01)
+            (second / "save1").write_bytes(bytes(given.small))
+            for copy in (first / "save0", second / "save0", first / "save1", first / "save2"):
+                shutil.copy(source / copy.name, copy)
+
+        stalled, *others = save_work.beside(stall_and_copy, processes, given)
+        assert stalled is not None
+        self.assertGreaterEqual(stalled.seconds, 3 * save_work.INTERVAL_SECONDS)
+        self.assertEqual(set(others), {None})
+
+    def test_a_p99_needs_500_samples_over_all_turns(self) -> None:
+        results = Results({each: each.name for each in Measure})
+        results.add(KEYS, summary(Measure.SAVE, [Arrival(number / 1000, True) for number in range(1, 500)]))
+        self.assertEqual(cells(table.to_text(results), 1), [["SAVE", KEYS, "250 ms", "-", "499 ms", "499"]])
+        results.add(KEYS, summary(Measure.SAVE, [Arrival(2, True)]))
+        self.assertEqual([row[1] for row in cells(table.to_text(results), 2)], ["250 ms", "495 ms", "2.00 s", "500"])
+
+    def test_batches_are_compared_only_with_batches(self) -> None:
+        given = options.parse([f"--latency={PROGRAM}", f"--directory={self.directory}", "--rows=load", "--turns=1"])
+        played = sides.Sides()
+        for side, rate, in_batches in ((CLUSTER, 6, False), (GATHERER, 8, True), ("peer", 2, False), (TUNED, 4, True)):
+            played.commits[side] = mock.Mock(return_value=Commits(1, 1, rate, in_batches))
+        results = Results({each: each.name for each in Measure})
+        turns.take("load", played, given, self.directory, results)
+        ratios = [(row[1], row[4]) for row in cells(table.to_text(results))]
+        self.assertEqual(ratios[:2] + ratios[4:6], [(CLUSTER, ""), ("peer", "3.0"), (GATHERER, ""), (TUNED, "2.0")])
 
     def test_copies_without_fsync_are_not_durable(self) -> None:
         synced = self.arrival(b"new", b"new", os.fsync)
@@ -161,17 +211,19 @@ class Judging(InDirectory):
         attempts = (self.arrival(b"new", b"new", lambda _: None) for _ in range(100))
         self.assertTrue(any(each is not None and each.durable is not True for each in attempts))
 
-    def test_the_table_shows_ratios_losses_and_goals(self) -> None:
+    def test_the_table_shows_ratios_and_losses_and_goals_only_on_request(self) -> None:
         results = Results({each: each.name for each in Measure})
         results.add(LOCKSTEP, summary(Measure.SMALL, [Arrival(0.002, True)]))
         results.add("peer", summary(Measure.SMALL, [Arrival(0.008, True), None, Arrival(0.008, False)]))
-        for measure, own, peer in ((Measure.COMMIT, 3e-4, 2e-4), (Measure.RATE, 6e4, 1e4)):
-            results.add(CLUSTER, Sample(measure, own))
+        for measure, own, peer in ((Measure.BATCH_TAIL, 3e-4, 2e-4), (Measure.BATCH_RATE, 6e4, 1e4)):
+            results.add(GATHERER, Sample(measure, own))
             results.add(TUNED, Sample(measure, peer))
         text = table.to_text(results)
         self.assertEqual(cells(text)[0], ["SMALL", LOCKSTEP, "2.00 ms", "", "", "yes", "0 of 1"])
         self.assertEqual(cells(text)[1], ["", "peer", "8.00 ms", "", "0.25", "no", "1 of 3"])
-        self.assertEqual([goal[2:] for goal in cells(text, 1)[::2]], [["1.50 ×", "no"], ["6.00 ×", "yes"]])
+        self.assertNotIn("goal", text)
+        goals = cells(table.to_text(results, with_goals=True), 2)
+        self.assertEqual([goal[2:] for goal in goals], [["6.00 ×", "yes"], ["1.50 ×", "no"]])
 
     def test_headlines_show_the_medians_side_by_side(self) -> None:
         given = options.parse([f"--latency={PROGRAM}", f"--directory={self.directory}", "--rows=commit,load"])
@@ -181,7 +233,8 @@ class Judging(InDirectory):
         for row in given.rows:
             played = sides.Sides({CLUSTER: mock.Mock(side_effect=own), "peer": mock.Mock(side_effect=peer)})
             turns.take(row, played, given, self.directory, results)
-        self.assertEqual(cells(table.to_text(results), 2), [["COMMIT", "2.00 s", "4.00 s"], ["RATE", "20.0", "7.50"]])
+        rows = cells(table.to_text(results), 1)
+        self.assertEqual(rows[:2], [["COMMIT", "2.00 s", "4.00 s"], ["RATE", "20.0", "7.50"]])
 
     def test_a_missing_peer_is_named(self) -> None:
         given = options.parse([f"--lockstep={PROGRAM}", f"--directory={self.directory}", "--rows=small"])
@@ -206,8 +259,8 @@ class Peers(InDirectory):
         done = self.compare(f"--latency={LATENCY[0]}", "--seconds=0.5", "--rows=" + ",".join(timed))
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         medians = [row[2] for row in cells(done.stdout)]
-        # Commits, reads, files, budgets, floors, the tree, and edits during its copy.
-        self.assertEqual(len(medians), 3 * 7 + 2 * 2 + 8 * 5 + 4 * 2 + 2 + 2 * 5 + 3)
+        # Commits, reads, files, budgets, floors, the tree, and saves at rest and beside it.
+        self.assertEqual(len(medians), 7 + 2 * 8 + 2 * 2 + 8 * 5 + 4 * 2 + 2 + 2 * 5 + 4 + 3)
         self.assertNotIn("none arrived", medians)
 
 

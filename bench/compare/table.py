@@ -1,48 +1,12 @@
-"""The results as Markdown: tables of all figures, of Lockstep's goals, and of the README's headline figures."""
+"""The results as Markdown: tables of all figures, of the tails of small files, and of the README's headline figures."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 
-from results import BASELINE, CLUSTER, FLOOR, HEADLINES, LOCKSTEP, ON_LOOP, SYNCTHING, TLS, TUNED
-from results import NO_SPARES, RSYNC, TREE_FLOOR, Measure, Results, Sample, ratio, rounded, with_unit
+import goals
+from results import CLUSTER, COMMITS, FLOOR, GATHERER, HEADLINES, KEYS, LOCKSTEP, P99_SAMPLES_MIN, SAVES, SMALL_FILES
+from results import Measure, Results, Sample, percentile, ratio, rounded, with_unit
 
-COMMITS = (Measure.COMMIT, Measure.RATE, Measure.TAIL)
-
-
-@dataclass(frozen=True)
-class Goal:
-    """A bound on Lockstep's figure, as a multiple of the figure `beside` if there is one."""
-
-    text: str
-    measure: Measure
-    bound: float
-    beside: tuple[Measure, str] | None
-    side: str = LOCKSTEP
-
-
-GOALS = (
-    Goal("cluster: at most 1.35 × tuned libraft", Measure.COMMIT, 1.35, (Measure.COMMIT, TUNED), CLUSTER),
-    Goal("on the loop: at most 1.05 × tuned libraft", Measure.COMMIT, 1.05, (Measure.COMMIT, TUNED), ON_LOOP),
-    Goal("cluster: at least 1.2 × tuned libraft", Measure.RATE, 1.2, (Measure.RATE, TUNED), CLUSTER),
-    Goal("with TLS: ahead of tuned libraft", Measure.RATE, 1, (Measure.RATE, TUNED), TLS),
-    Goal("cluster: a third of tuned libraft", Measure.TAIL, 1 / 3, (Measure.TAIL, TUNED), CLUSTER),
-    Goal("at most 1.1 × the bare copies", Measure.LARGE, 1.1, (Measure.LARGE, FLOOR)),
-    Goal("at most 0.7 × Syncthing", Measure.LARGE, 0.7, (Measure.LARGE, SYNCTHING)),
-    Goal("no spares: at most 1.5 × lsyncd with rsync", Measure.LARGE, 1.5, (Measure.LARGE, RSYNC), NO_SPARES),
-    Goal("at most 2 × the bare copies", Measure.TMPFS, 2, (Measure.TMPFS, FLOOR)),
-    Goal("under 0.2 × the first copy", Measure.SECOND_APPEND, 0.2, (Measure.FIRST_COPY, LOCKSTEP)),
-    Goal("no spares: the same", Measure.SECOND_APPEND, 0.2, (Measure.FIRST_COPY, NO_SPARES), NO_SPARES),
-    Goal("no spares: at most 1.05", Measure.STORED, 1.05, None, NO_SPARES),
-    Goal("no spares: at most 1.1", Measure.WRITTEN, 1.1, None, NO_SPARES),
-    Goal("at most 1.05", Measure.STORED_XFS, 1.05, None),
-    Goal("at most 1.05", Measure.STORED_BTRFS, 1.05, None),
-    Goal("at most 1.05 × the baseline", Measure.CPU, 1.05, (Measure.CPU, BASELINE)),
-    Goal("at most 2.5 × rsync and sync", Measure.TREE, 2.5, (Measure.TREE, TREE_FLOOR)),
-    Goal("ahead of lsyncd with rsync", Measure.TREE, 1, (Measure.TREE, RSYNC)),
-    Goal("ahead of Syncthing", Measure.TREE, 1, (Measure.TREE, SYNCTHING)),
-    Goal("at most 0.6 × the copy by rsync and sync", Measure.TREE_REMOVAL, 0.6, (Measure.TREE, TREE_FLOOR)),
-    Goal("up to ten trees: at most 12 × one tree", Measure.TREES, 12, (Measure.TREE, LOCKSTEP)),
-)
+TAIL_COLUMNS = ("p50", "p99", "max", "samples")
 
 
 def durability(measure: Measure, samples: Sequence[Sample]) -> str:
@@ -68,7 +32,7 @@ def label(results: Results, measure: Measure, side: str) -> str:
 
 def _figures(results: Results) -> Iterator[list[str]]:
     for measure, by_side in results.samples.items():
-        own = CLUSTER if CLUSTER in by_side else LOCKSTEP
+        own = next((side for side in (CLUSTER, GATHERER, LOCKSTEP) if side in by_side), KEYS)
         for number, (side, samples) in enumerate(by_side.items()):
             median, values = results.median(measure, side), results.values(measure, side)
             relative = ratio(results.median(measure, own), median)
@@ -84,23 +48,32 @@ def _figures(results: Results) -> Iterator[list[str]]:
             ]
 
 
-def _goals(results: Results) -> Iterator[list[str]]:
-    for goal in (goal for goal in GOALS if goal.measure in results.samples):
-        value = ratio(results.median(goal.measure, goal.side), results.median(*goal.beside) if goal.beside else 1)
-        if value is None:
-            yield [results.titles[goal.measure], goal.text, "not measured", ""]
-            continue
-        is_met = value >= goal.bound if goal.measure.is_rate else value <= goal.bound
-        shown = f"{rounded(value)} ×"
-        yield [results.titles[goal.measure], goal.text, shown, "yes" if is_met else "no"]
+def tail(results: Results, measure: Measure, side: str) -> dict[str, str]:
+    """Returns a cell for each of TAIL_COLUMNS."""
+    times = results.times(measure, side)
+    return {
+        "p50": label(results, measure, side),
+        "p99": with_unit(measure, percentile(times, 99)) if len(times) >= P99_SAMPLES_MIN else "-",
+        "max": with_unit(measure, max(times)) if times else "-",
+        "samples": f"{len(times):,}",
+    }
+
+
+def _tails(results: Results) -> Iterator[list[str]]:
+    for measure in SMALL_FILES:
+        for number, side in enumerate(results.sides(measure)):
+            yield [results.subject(measure) if number == 0 else "", side, *tail(results, measure, side).values()]
 
 
 def _side_by_side(results: Results) -> str:
     sides = list(dict.fromkeys(side for by_side in results.samples.values() for side in by_side))
-    rows = [
-        [results.titles[measure], *(label(results, measure, side) if side in by_side else "" for side in sides)]
-        for measure, by_side in results.samples.items()
-    ]
+    rows = []
+    for measure, by_side in results.samples.items():
+        labels = (label(results, measure, side) if side in by_side else "" for side in sides)
+        rows.append([results.titles[measure], *labels])
+        if measure in SAVES:
+            tails = [tail(results, measure, side) if side in by_side else {} for side in sides]
+            rows += [[f"… {column}", *(each.get(column, "") for each in tails)] for column in TAIL_COLUMNS[1:]]
     return _markdown(["work", *sides], rows)
 
 
@@ -110,11 +83,13 @@ def _markdown(head: list[str], rows: list[list[str]]) -> str:
     return "\n".join("| " + " | ".join(map(str.ljust, line, widths)) + " |" for line in lines)
 
 
-def to_text(results: Results) -> str:
+def to_text(results: Results, with_goals: bool = False) -> str:
     head = ["work", "side", "median", "range of the turns", "Lockstep / side", "durable", "never arrived"]
     parts = [_markdown(head, list(_figures(results)))]
-    if goals := list(_goals(results)):
-        parts.append(_markdown(["work", "goal", "measured", "met"], goals))
+    if tails := list(_tails(results)):
+        parts.append(_markdown(["work", "side", *TAIL_COLUMNS], tails))
+    if with_goals:
+        parts.append(_markdown(["work", "goal", "measured", "met"], list(goals.rows(results))))
     parts += [_side_by_side(each) for each in map(results.headlines, HEADLINES) if each.samples]
     parts.append("\n".join(f"- {line}" for line in results.notes + [f"failed: {each}" for each in results.failures]))
     return "\n\n".join(parts)

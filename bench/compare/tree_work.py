@@ -1,16 +1,16 @@
 """The work on a source tree: copies it into the first directory, and removes it again."""
 
+import itertools
 import os
 import subprocess
-import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager, nullcontext
 from pathlib import Path
 
-from arrivals import Arrival, Arrivals, has_unwritten_pages, shows_unwritten_pages
-from file_work import SLOWEST_BYTES_PER_SECOND, Folders, directories_of, summary
+import save_work
+from arrivals import Arrival, has_unwritten_pages, shows_unwritten_pages
+from file_work import SLOWEST_BYTES_PER_SECOND, directories_of, summary
 from options import Options
 from processes import Failure, Processes
 from results import Measure, Sample
@@ -18,14 +18,13 @@ from results import Measure, Sample
 # Returns once the receivers have all changes. A side without such a command is polled.
 Flush = Callable[["Trees"], None]
 
-# For each row: the copy, an edit during the copy, and the removal.
+# For each row: the copy and the removal.
 MEASURES = {
-    "tree": (Measure.TREE, Measure.TREE_EDIT, Measure.TREE_REMOVAL),
-    "trees": (Measure.TREES, Measure.TREES_EDIT, Measure.TREES_REMOVAL),
+    "tree": (Measure.TREE, Measure.TREE_REMOVAL),
+    "trees": (Measure.TREES, Measure.TREES_REMOVAL),
 }
 SLOWEST_PATHS_PER_SECOND = 50  # a large tree gets more patience
 POLL_SECONDS = 0.02
-EDIT_PAUSE_SECONDS = 1
 
 
 class Trees:
@@ -36,12 +35,24 @@ class Trees:
         self._original = original.resolve()
         self._source, *self._receivers = directories_of(processes)
         self._names = [f"tree{number}" for number in range(count)]
-        self._received = [receiver / name for name in self._names for receiver in self._receivers]
         paths = [self._original, *self._original.rglob("*")]
         self._sizes = {str(path.relative_to(self._original)): _size_by_reading(path) for path in paths}
         size = sum(filter(None, self._sizes.values()))
         seconds_each = len(paths) / SLOWEST_PATHS_PER_SECOND + size / SLOWEST_BYTES_PER_SECOND
         self.patience_seconds = processes.patience_seconds + count * seconds_each
+
+    @property
+    def _received(self) -> list[Path]:
+        return [receiver / name for name in self._names for receiver in self._receivers]
+
+    def copy_as(self, name: str, flush: Flush | None) -> None:
+        """Makes a further copy, and forgets the earlier ones. It skips the checks, during which the side would rest."""
+        self._names = [name]
+        self._run("cp", "-r", self._original, self._source / name)
+        if flush is not None:
+            flush(self)
+        elif self._wait(None, self._missing()) is None:
+            raise Failure("the tree did not arrive")
 
     def copy(self, flush: Flush | None) -> Arrival | None:
         can_inspect = shows_unwritten_pages(self.processes.directory)
@@ -117,45 +128,23 @@ def _has_arrived(path: str, size: int | None) -> bool:
         return False
 
 
-@contextmanager
-def _edits_meanwhile(trees: Trees, size: int, outcomes: list[Arrival | None]) -> Iterator[None]:
-    """Adds small files to the second directory, one at a time and at least one."""
-    first, second, third = directories_of(trees.processes)
-    ended, abandoned = threading.Event(), threading.Event()
-
-    def check() -> None:
-        trees.processes.check()
-        if abandoned.is_set():
-            raise Failure("the turn was abandoned")
-
-    def edit(folders: Folders) -> None:
-        while not outcomes or not ended.wait(EDIT_PAUSE_SECONDS):
-            outcomes.append(folders.add(f"edit{len(outcomes)}", size))
-
-    with closing(Arrivals(second, [first, third], check)) as arrivals, ThreadPoolExecutor(1) as pool:
-        editing = pool.submit(edit, Folders(trees.processes, second, arrivals, trees.patience_seconds))
-        try:
-            yield
-            ended.set()
-            editing.result()
-        finally:
-            ended.set()
-            abandoned.set()
+def saves_beside(processes: Processes, options: Options, flush: Flush | None) -> Sample:
+    trees, numbers = Trees(processes, options.tree, 1), itertools.count()
+    outcomes = save_work.beside(lambda: trees.copy_as(f"tree{next(numbers)}", flush), processes, options)
+    if not trees.are_identical():
+        raise Failure("a copy of the tree differs")
+    return summary(Measure.BESIDE, outcomes)
 
 
-def turn(row: str, processes: Processes, options: Options, flush: Flush | None, is_two_way: bool) -> Iterator[Sample]:
-    copy, edit, removal = MEASURES[row]
+def turn(row: str, processes: Processes, options: Options, flush: Flush | None) -> Iterator[Sample]:
+    copy, removal = MEASURES[row]
     trees = Trees(processes, options.tree, options.copies if row == "trees" else 1)
-    edits: list[Arrival | None] = []
-    with _edits_meanwhile(trees, options.small, edits) if is_two_way else nullcontext():
-        copied = trees.copy(flush)
+    copied = trees.copy(flush)
     processes.settle()
     if copied is None or not trees.are_identical():
         yield summary(copy, [None])
         return
     yield summary(copy, [copied])
-    if edits:
-        yield summary(edit, edits, max)
     processes.settle()
     yield summary(removal, [trees.remove(flush)])
 
@@ -163,4 +152,4 @@ def turn(row: str, processes: Processes, options: Options, flush: Flush | None, 
 def floor(row: str, processes: Processes, options: Options) -> Iterator[Sample]:
     for directory in directories_of(processes):
         directory.mkdir()
-    return turn(row, processes, options, Trees.rsync_and_sync, is_two_way=False)
+    return turn(row, processes, options, Trees.rsync_and_sync)

@@ -8,12 +8,13 @@ from functools import partial
 from pathlib import Path
 
 import file_work
+import save_work
 import tree_work
 from commit_sides import CommitSide
 from file_sides import FileSide
 from options import TREE_ROWS, Options
 from processes import Failure, Processes
-from results import ALL_SPARES, BASELINE, CP, FLOOR, KEYS, LOCKSTEP, NO_SPARES, RSYNC, TREE_FLOOR
+from results import ALL_SPARES, BASELINE, CP, FLOOR, GATHERER, KEYS, LOCKSTEP, NO_SPARES, TREE_FLOOR
 from results import Measure, Results, Sample
 from sides import Sides
 
@@ -22,6 +23,7 @@ FileWork = Callable[[file_work.Folders, Options], list[Sample]]
 
 FILE_WORK: dict[str, FileWork] = {
     "small": file_work.small,
+    "saves": save_work.at_rest,
     "large": file_work.large,
     "tmpfs": file_work.large_on_tmpfs,
     "append": file_work.append,
@@ -37,6 +39,8 @@ MAX_KEPT_FILE_BYTES = 64 << 10
 
 def take(row: str, sides: Sides, options: Options, directory: Path, results: Results) -> None:
     turns = _turns_of(row, sides, options)
+    if row in ("saves", "beside") and KEYS in turns and BASELINE not in turns:
+        del turns[LOCKSTEP]  # these rows are long, and only a baseline needs an open cluster beside it
     names = list(turns)
     for number in range(options.turns):
         first = number % len(names)  # no side always follows the same work
@@ -61,7 +65,8 @@ def _turns_of(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
 
     def many_clients(side: CommitSide, processes: Processes) -> list[Sample]:
         commits = side(processes, 256, options.seconds)
-        return [Sample(Measure.RATE, commits.per_second), Sample(Measure.TAIL, commits.p99_seconds)]
+        rate, tail = (Measure.BATCH_RATE, Measure.BATCH_TAIL) if commits.in_batches else (Measure.RATE, Measure.TAIL)
+        return [Sample(rate, commits.per_second), Sample(tail, commits.p99_seconds)]
 
     def reads(side: CommitSide, processes: Processes) -> list[Sample]:
         if row == "read":
@@ -81,7 +86,7 @@ def _turns_of(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
         return {name: partial(reads, side) for name, side in sides.reads.items()}
     if row not in FILE_WORK:
         work = one_client if row == "commit" else many_clients
-        return {name: partial(work, side) for name, side in sides.commits.items()}
+        return {name: partial(work, side) for name, side in sides.commits.items() if _does(name, row)}
     turns: dict[str, Turn] = {name: partial(files, side) for name, side in sides.files.items() if _does(name, row)}
     return turns | {FLOOR: floor} if row in FLOORS else turns
 
@@ -93,15 +98,20 @@ def _tree_turns(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
         program = programs.get(name)
         flush = None if program is None else partial(tree_work.Trees.barrier, program=program)
         with file_work.started(sides.files[name], processes):
-            yield from tree_work.turn(row, processes, options, flush, is_two_way=name != RSYNC)
+            if row == "beside":
+                yield tree_work.saves_beside(processes, options, flush)
+            else:
+                yield from tree_work.turn(row, processes, options, flush)
 
     turns: dict[str, Turn] = {name: partial(tree, name) for name in sides.files if _does(name, row)}
-    if sides.has_rsync:
+    if sides.has_rsync and row != "beside":
         turns[TREE_FLOOR] = partial(tree_work.floor, row, options=options)
     return turns
 
 
 def _does(side: str, row: str) -> bool:
+    if side == GATHERER:
+        return row == "load"
     if row in ("bytes", *MOUNTED_ROWS):
         return side in (LOCKSTEP, NO_SPARES, ALL_SPARES)
     if row in TREE_ROWS and side == CP:

@@ -91,7 +91,7 @@ def measure_memory(cluster: Cluster) -> Figure:
 
 
 def shown(figure: Figure) -> Figure:
-    print(f"{figure.name:9} {'met   ' if figure.is_met else 'MISSED'} {figure.text}", flush=True)
+    print(f"{figure.name:9} {figure.text}", flush=True)
     return figure
 
 
@@ -134,7 +134,10 @@ def main() -> int:
     except (Failure, OSError) as error:
         print(f"bench/database: {error}", file=sys.stderr)
         return 1
-    return 0 if all(f.is_met or (f.depends_on_speed and arguments.busy_machine) for f in figures) else 1
+    missed = [f.name for f in figures if not f.is_met and not (f.depends_on_speed and arguments.busy_machine)]
+    if missed:
+        print(f"bench/database: beyond the limits in bench/README.md: {', '.join(missed)}", file=sys.stderr)
+    return 1 if missed else 0
 
 
 if __name__ == "__main__":

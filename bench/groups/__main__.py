@@ -1,4 +1,4 @@
-"""Measures many Raft groups on three hosts, and prints each figure beside its goal. See bench/README.md."""
+"""Measures many Raft groups on three hosts, and prints each figure beside its baseline. See bench/README.md."""
 
 import argparse
 import sys
@@ -22,6 +22,7 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--many", type=int, default=1000, help="groups in the rows nats and failover (default: 1000)")
     parser.add_argument("--program", type=Path, default=BUILD / "groups_host", help="the host program")
     parser.add_argument("--directory", type=Path, help="on the disk to measure (default: that of the program)")
+    parser.add_argument("--goals", action="store_true", help="also print the project's goal for each ratio")
     options = parser.parse_args()
     if unknown := [name for name in options.rows.split(",") if name not in ROWS]:
         parser.error(f"--rows: '{unknown[0]}' is not one of {', '.join(ROWS)}")
@@ -32,7 +33,7 @@ def read_options() -> argparse.Namespace:
     return options
 
 
-def measure(run: Run, names: list[str]) -> bool:
+def measure(run: Run, names: list[str], with_goals: bool) -> bool:
     """Prints the table, and returns whether all rows were measured."""
     timers = "a heartbeat every {:g} s, elections after {:g} to {:g} s".format(*run.timers())
     run.notes.append(f"Each figure is the median of {run.turns} turns, with their range")
@@ -45,7 +46,7 @@ def measure(run: Run, names: list[str]) -> bool:
         except Failure as failure:
             run.notes.append(f"The row {name} failed: {failure}")
         print(f"{name}: {time.monotonic() - began:.0f} s", file=sys.stderr)
-    print(markdown(rows), "", *(f"- {note}." for note in run.notes), sep="\n", flush=True)
+    print(markdown(rows, with_goals), "", *(f"- {note}." for note in run.notes), sep="\n", flush=True)
     return len(rows) == len(names)
 
 
@@ -54,7 +55,7 @@ def main() -> int:
     program = options.program.resolve()
     with TemporaryDirectory(prefix="groups-", dir=options.directory or program.parent) as top:
         run = Run(program, Path(top).resolve(), options.turns, options.seconds, options.some, options.many)
-        return 0 if measure(run, options.rows.split(",")) else 1
+        return 0 if measure(run, options.rows.split(","), options.goals) else 1
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The table of goals, as Markdown."""
+"""The table of figures, as Markdown."""
 
 import math
 from collections.abc import Sequence
@@ -38,10 +38,12 @@ def spread(values: Sequence[float]) -> str:
     return middle if low == high else f"{middle} ({low} to {high})"
 
 
-def markdown(rows: Sequence[tuple[str, Sequence[Goal]]]) -> str:
+def markdown(rows: Sequence[tuple[str, Sequence[Goal]]], with_goals: bool) -> str:
     lines = [["three hosts", "figure", "groups", "baseline", "ratio", "goal", "met"]]
     for title, goals in rows:
         lines += [[title if goal is goals[0] else "", *goal.cells()] for goal in goals]
+    if not with_goals:
+        lines = [line[: lines[0].index("goal")] for line in lines]
     widths = [max(map(len, column)) for column in zip(*lines)]
     lines.insert(1, ["-" * width for width in widths])
     return "\n".join("| " + " | ".join(map(str.ljust, line, widths)) + " |" for line in lines)

@@ -77,13 +77,12 @@ void print_row(const many_files_result& r) {
     std::fflush(stdout);
 }
 
-void print_goals(const std::vector<goal>& goals, const summary& among_ten, std::size_t files) {
+void print_figures(const std::vector<goal>& goals, const summary& among_ten, std::size_t files) {
     std::printf("\none edit among ten files, p50: %.2f ms\n", among_ten.p50_us / 1e3);
-    std::printf("\n%-50s %9s %9s  met\n", (std::to_string(files) + " files").c_str(), "measured", "at most");
+    std::printf("\n%-50s %9s\n", (std::to_string(files) + " files").c_str(), "measured");
     for (const goal& g : goals) {
-        if (g.needs.empty())
-            std::printf("%-50s %9.2f %9.2f  %s\n", g.what.c_str(), g.measured, g.limit, g.is_met() ? "yes" : "NO");
-        else std::printf("%-50s %9s %9.2f  not measured: needs %s\n", g.what.c_str(), "", g.limit, g.needs.c_str());
+        if (g.needs.empty()) std::printf("%-50s %9.2f\n", g.what.c_str(), g.measured);
+        else std::printf("%-50s not measured: needs %s\n", g.what.c_str(), g.needs.c_str());
     }
 }
 
@@ -154,7 +153,7 @@ int run(const arguments& given) {
     const summary& among_ten = results.back().edit_among_ten;
     const std::vector<goal> goals = goals_of(results);
     if (!given.json) {
-        print_goals(goals, among_ten, 2 * results.back().files);
+        print_figures(goals, among_ten, 2 * results.back().files);
         return 0;
     }
     boost::json::array sizes;

@@ -14,7 +14,25 @@
 namespace bench {
 namespace {
 
-bool holds(const std::filesystem::path& path, lockstep::byte_view wanted) {
+/// Calls `take(event, time)` for each event that is queued.
+template <class Take>
+void read_events(int inotify, Take take) {
+    alignas(inotify_event) char bytes[65536];
+    for (;;) {
+        const auto count = ::read(inotify, bytes, sizeof bytes);
+        if (count <= 0) return;
+        const auto now = clock::now();
+        for (ssize_t at = 0; at < count;) {
+            const auto* event = reinterpret_cast<const inotify_event*>(bytes + at);
+            at += static_cast<ssize_t>(sizeof(inotify_event) + event->len);
+            take(event, now);
+        }
+    }
+}
+
+}  // namespace
+
+bool file_holds(const std::filesystem::path& path, lockstep::byte_view wanted) {
     const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
     if (fd < 0) return false;
     struct stat status {};
@@ -28,8 +46,6 @@ bool holds(const std::filesystem::path& path, lockstep::byte_view wanted) {
     ::close(fd);
     return same;
 }
-
-}  // namespace
 
 arrivals::arrivals(std::vector<std::filesystem::path> directories)
     : directories_(std::move(directories)), inotify_(::inotify_init1(IN_CLOEXEC | IN_NONBLOCK)) {
@@ -76,38 +92,40 @@ std::string arrivals::missing() const {
                             : (directories_[missing_.begin()->first] / missing_.begin()->second).string();
 }
 
+std::vector<std::string> arrivals::changed_names(clock::duration limit) {
+    std::vector<std::string> names;
+    if (!wait_readable(inotify_, limit)) return names;
+    read_events(inotify_, [&](const inotify_event* event, clock::time_point) {
+        if ((event->mask & IN_Q_OVERFLOW) != 0) throw failure("inotify has lost events");
+        if (event->len != 0) names.emplace_back(event->name);
+    });
+    return names;
+}
+
 void arrivals::take_events() {
-    alignas(inotify_event) char bytes[65536];
-    for (;;) {
-        const auto count = ::read(inotify_, bytes, sizeof bytes);
-        if (count <= 0) return;
-        const auto now = clock::now();
-        for (ssize_t at = 0; at < count;) {
-            const auto* event = reinterpret_cast<const inotify_event*>(bytes + at);
-            at += static_cast<ssize_t>(sizeof(inotify_event) + event->len);
-            if ((event->mask & IN_Q_OVERFLOW) != 0) {
-                to_verify_.merge(missing_);
-                missing_.clear();
-                last_ = now;
-                continue;
-            }
-            const auto directory = watches_.find(event->wd);
-            if (contents_ == nullptr || directory == watches_.end() || event->len == 0) continue;
-            auto found = missing_.extract({directory->second, event->name});
-            if (found.empty()) {
-                if (!verified_.contains({directory->second, event->name})) continue;
-                to_verify_.emplace(directory->second, event->name);
-            } else {
-                to_verify_.insert(std::move(found));
-            }
+    read_events(inotify_, [this](const inotify_event* event, clock::time_point now) {
+        if ((event->mask & IN_Q_OVERFLOW) != 0) {
+            to_verify_.merge(missing_);
+            missing_.clear();
             last_ = now;
+            return;
         }
-    }
+        const auto directory = watches_.find(event->wd);
+        if (contents_ == nullptr || directory == watches_.end() || event->len == 0) return;
+        auto found = missing_.extract({directory->second, event->name});
+        if (found.empty()) {
+            if (!verified_.contains({directory->second, event->name})) return;
+            to_verify_.emplace(directory->second, event->name);
+        } else {
+            to_verify_.insert(std::move(found));
+        }
+        last_ = now;
+    });
 }
 
 void arrivals::verify() {
     for (const auto& file : std::exchange(to_verify_, {})) {
-        const bool same = holds(directories_[file.first] / file.second, contents_->at(file.second));
+        const bool same = file_holds(directories_[file.first] / file.second, contents_->at(file.second));
         (same ? verified_ : missing_).insert(file);
         if (!same) verified_.erase(file);
     }

@@ -15,6 +15,8 @@
 
 namespace bench {
 
+bool file_holds(const std::filesystem::path& path, lockstep::byte_view wanted);
+
 class arrivals {
 public:
     /// Watches `directories`, which must exist.
@@ -30,6 +32,9 @@ public:
     std::optional<clock::time_point> wait(clock::duration limit);
     /// The path of a file that was missing or different at the last check. Empty if there is none.
     std::string missing() const;
+
+    /// Instead of expect() and wait(): waits up to `limit` for events, and returns the names of their files.
+    std::vector<std::string> changed_names(clock::duration limit);
 
 private:
     void take_events();

@@ -3,6 +3,7 @@
 #include "node_loop.hpp"
 
 #include <lockstep/cluster.hpp>
+#include <lockstep/gatherer.hpp>
 #include <lockstep/tls_policies.hpp>
 
 #include <boost/json/object.hpp>
@@ -15,6 +16,8 @@
 #include <fstream>
 #include <map>
 #include <sstream>
+#include <type_traits>
+#include <vector>
 
 namespace bench {
 namespace {
@@ -39,6 +42,18 @@ struct table {
     void serialize(auto& ar) { ar(values, commands); }
 };
 
+struct batch_table : table {
+    using command = std::vector<table::command>;
+    using answer = std::vector<table::answer>;
+
+    answer apply(const command& batch) {
+        answer answers;
+        answers.reserve(batch.size());
+        for (const table::command& c : batch) answers.push_back(table::apply(c));
+        return answers;
+    }
+};
+
 /// The serialized command has `bytes` bytes.
 std::size_t value_bytes(std::size_t bytes) { return bytes - 2 * sizeof(std::uint64_t); }
 
@@ -49,7 +64,7 @@ std::uint64_t own_memory(const std::string& field) {
     return 0;
 }
 
-template <class Policies>
+template <class Machine, class Policies>
 class cluster_node {
 public:
     cluster_node(lockstep::asio_runtime& rt, const node_arguments& arguments)
@@ -85,6 +100,9 @@ public:
     }
 
 private:
+    using node_type = lockstep::cluster<Machine, Policies>;
+    static constexpr bool has_batches = std::is_same_v<Machine, batch_table>;
+
     struct load {
         std::size_t in_flight = 16;
         clock::duration time{};  ///< if not zero, the first tenth is warm-up
@@ -149,7 +167,7 @@ private:
         ++pending_;
         const auto done = [this, now](error_code error, const auto&) { answered(error, now); };
         const bool has_value = sent_ > 1;
-        if (!load_.reads || !has_value) return node_.async_apply(command_, done);
+        if (!load_.reads || !has_value) return commands_to_.async_apply(command_, done);
         node_.async_read([](const table& t) { return t.values.empty() ? std::string() : t.values.begin()->second; },
                          done);
     }
@@ -174,6 +192,7 @@ private:
                   {"max_us", all.max_us},
                   {"seconds", seconds},
                   {"per_second", static_cast<double>(all.count) / seconds},
+                  {"batches", has_batches},
                   {"elections", s.term - term_}});
         });
     }
@@ -199,13 +218,14 @@ private:
     clock::time_point counts_from_, until_;
     samples times_;
     error_code error_;
-    lockstep::cluster<table, Policies> node_;
+    node_type node_;
+    std::conditional_t<has_batches, lockstep::gatherer<batch_table, Policies>, node_type&> commands_to_{node_};
 };
 
-template <class Policies>
+template <class Policies, class Machine = table>
 int run(const node_arguments& arguments) {
     lockstep::asio_runtime rt;
-    cluster_node<Policies> node(rt, arguments);
+    cluster_node<Machine, Policies> node(rt, arguments);
     const orders input(rt, [&](const std::string& line) { node.order(line); });
     rt.run();
     return 0;
@@ -217,6 +237,7 @@ int run_cluster_node(const std::string& role, const std::vector<std::string>& ar
     const node_arguments given = read_node_arguments(arguments);
     if (role == "cluster-on-loop") return run<lockstep::on_loop_policies<>>(given);
     if (role == "cluster-tls") return run<lockstep::tls_policies>(given);
+    if (role == "gatherer") return run<lockstep::standard_policies, batch_table>(given);
     return run<lockstep::standard_policies>(given);
 }
 

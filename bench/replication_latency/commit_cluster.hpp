@@ -14,7 +14,7 @@ namespace bench {
 
 class commit_cluster {
 public:
-    /// `role` is "commit" or "cluster".
+    /// `role` is "commit", "cluster" or "gatherer".
     commit_cluster(const std::string& role, const std::filesystem::path& directory) : nodes_(3) {
         const auto ports = free_ports(3);
         for (std::size_t id = 1; id <= 3; ++id) {

@@ -9,8 +9,8 @@
 namespace bench {
 
 std::vector<commit_case> commit_cases() {
-    return {{"commit/1", 1},     {"commit/16", 16}, {"commit/64", 64},
-            {"commit/256", 256}, {"cluster/1", 1},  {"cluster/256", 256}};
+    return {{"commit/1", 1},  {"commit/16", 16},    {"commit/64", 64},    {"commit/256", 256},
+            {"cluster/1", 1}, {"cluster/256", 256}, {"gatherer/256", 256}};
 }
 
 std::vector<case_result> measure_commits(const std::vector<commit_case>& cases, clock::duration time, int floor_times,

@@ -1,5 +1,5 @@
 // The commit benchmark: three replica processes with the real transport, log and event loop, without folders.
-// The cases "cluster/N" do the same through lockstep::cluster, with answers.
+// The cases "cluster/N" do the same through lockstep::cluster, with answers. "gatherer/N" sends batches.
 #pragma once
 
 #include "floor.hpp"
@@ -30,7 +30,7 @@ tls_cost measure_tls_commit(std::string name, std::size_t turns, clock::duration
 
 /// Runs a node process. Arguments: ID DIRECTORY LISTEN PEER..., where PEER is ID=HOST:PORT.
 int run_commit_node(const std::vector<std::string>& arguments);
-/// `role` is "cluster", "cluster-on-loop" or "cluster-tls".
+/// `role` is "cluster", "cluster-on-loop", "cluster-tls" or "gatherer".
 int run_cluster_node(const std::string& role, const std::vector<std::string>& arguments);
 
 }  // namespace bench

@@ -1,16 +1,15 @@
 #include "files.hpp"
 
 #include "arrivals.hpp"
+#include "contents.hpp"
+#include "saves.hpp"
 
 #include <lockstep/base/random.hpp>
 
 #include <boost/json/parse.hpp>
 
-#include <fcntl.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <cstring>
 #include <map>
 #include <memory>
 #include <utility>
@@ -121,30 +120,6 @@ private:
     std::vector<std::unique_ptr<child>> nodes_;
 };
 
-/// Returns new random bytes, so that deduplication cannot save any work.
-lockstep::byte_buffer fresh_bytes(std::size_t count, lockstep::random_generator& random) {
-    lockstep::byte_buffer bytes(count);
-    for (std::size_t at = 0; at < count; at += sizeof(std::uint64_t)) {
-        const std::uint64_t word = random();
-        std::memcpy(bytes.data() + at, &word, std::min(sizeof word, count - at));
-    }
-    return bytes;
-}
-
-/// Writes the file without a sync, as an editor would.
-void write_file(const std::filesystem::path& path, lockstep::byte_view bytes) {
-    const int fd = ::open(path.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, 0644);
-    bool good = fd >= 0;
-    for (std::size_t at = 0; good && at < bytes.size();) {
-        const auto done = ::write(fd, bytes.data() + at, bytes.size() - at);
-        good = done > 0;
-        if (good) at += static_cast<std::size_t>(done);
-    }
-    const int error = errno;
-    if (fd >= 0) ::close(fd);
-    if (!good) throw failure("cannot write " + path.string() + ": " + std::strerror(error));
-}
-
 class file_run {
 public:
     file_run(file_cluster& cluster, const file_case& wanted, lockstep::random_generator& random)
@@ -166,8 +141,8 @@ public:
         const double cpu_before = cluster_.cpu_us();
         std::optional<clock::time_point> closed;
         for (const auto& [name, bytes] : contents) {
-            write_file(cluster_.root(origin) / directory_ / name, bytes);
-            if (!closed) closed = clock::now();
+            const auto at = write_file(cluster_.root(origin) / directory_ / name, bytes);
+            if (!closed) closed = at;
         }
         const auto until = clock::now() + arrival_limit;
         std::optional<clock::time_point> arrived;
@@ -186,6 +161,22 @@ public:
         if (wanted_.bytes >= removed_from) clear(origin, contents);
         cluster_.barrier(origin);
         return true;
+    }
+
+    /// Takes all samples on the first node, while that node gets one tree after the other.
+    void sample_beside_trees(case_result& result) {
+        int trees = 0;
+        const auto copy_tree = [&] {
+            write_tree(cluster_.root(0) / ("tree" + std::to_string(++trees)), wanted_.tree_files, random_);
+            cluster_.barrier(0);
+        };
+        times_ = time_saves({.source = cluster_.root(0) / directory_,
+                             .copies = {cluster_.root(1) / directory_, cluster_.root(2) / directory_},
+                             .bytes_each = wanted_.bytes,
+                             .saves_min = static_cast<std::size_t>(wanted_.times),
+                             .work = copy_tree,
+                             .barrier = [&] { cluster_.barrier(0); }});
+        result.outcome = case_result::measured_text;
     }
 
     samples& times() noexcept { return times_; }
@@ -215,19 +206,18 @@ std::vector<file_case> file_cases(bool quick) {
         return {{"file/1KiB", 1, kib, 6, 1},
                 {"file/64KiB", 1, 64 * kib, 3, 1},
                 {"file/16MiB", 1, 16 * mib, 1, 1},
-                {"file/100x4KiB", 100, 4 * kib, 1, 1}};
-    return {{"file/1KiB", 1, kib, 300, 2},
-            {"file/64KiB", 1, 64 * kib, 150, 2},
-            {"file/16MiB", 1, 16 * mib, 9, 2},
-            {"file/1000x4KiB", 1000, 4 * kib, 6, 2},
-            {"file/256MiB", 1, 256 * mib, 3, 2}};
+                {"file/100x4KiB", 100, 4 * kib, 1, 1},
+                {"file/beside-tree", 1, kib, 3, 1, 100}};
+    return {{"file/1KiB", 1, kib, 1000, 5},      {"file/64KiB", 1, 64 * kib, 500, 5},
+            {"file/16MiB", 1, 16 * mib, 9, 2},   {"file/1000x4KiB", 1000, 4 * kib, 6, 2},
+            {"file/256MiB", 1, 256 * mib, 3, 2}, {"file/beside-tree", 1, kib, 500, 5, 5000}};
 }
 
 std::vector<case_result> measure_files(const std::vector<file_case>& cases, const std::filesystem::path& directory,
                                        floor_probe& probe) {
     std::vector<case_result> results;
     file_cluster cluster(directory);
-    lockstep::random_generator random(static_cast<std::uint64_t>(clock::now().time_since_epoch().count()));
+    lockstep::random_generator random = fresh_generator();
     for (const auto& wanted : cases) {
         case_result r;
         r.name = wanted.name;
@@ -240,8 +230,10 @@ std::vector<case_result> measure_files(const std::vector<file_case>& cases, cons
                 probe.durable_message(floor, wanted.bytes * wanted.files, 1);
                 probe.three_copies(floor, wanted.bytes, wanted.files, 1);
             }
-            if (!run.sample(i, r)) break;
+            if (wanted.tree_files == 0 && !run.sample(i, r)) break;
         }
+        if (wanted.tree_files != 0) run.sample_beside_trees(r);
+        r.each_us = run.times().values();
         r.times = summarise(run.times());
         if (r.measured()) {
             r.per_second = static_cast<double>(wanted.files * run.times().count()) * 1e6 / run.times().sum();
@@ -256,7 +248,7 @@ std::vector<case_result> measure_files(const std::vector<file_case>& cases, cons
 tls_cost measure_tls_file(std::string name, std::size_t turns, std::size_t bytes,
                           const std::filesystem::path& directory) {
     file_cluster open(directory / "open"), keyed(directory / "keyed", true);
-    lockstep::random_generator random(static_cast<std::uint64_t>(clock::now().time_since_epoch().count()));
+    lockstep::random_generator random = fresh_generator();
     const file_case wanted{name, 1, bytes};
     file_run clear(open, wanted, random), tls(keyed, wanted, random);
     return in_turns(std::move(name), turns, [&](bool encrypted) {

@@ -15,7 +15,8 @@ struct file_case {
     std::size_t files = 1;  ///< files per sample, written in sequence
     std::size_t bytes = 0;  ///< size of each file
     int times = 1;
-    int floor_every = 1;  ///< samples per measurement of the floor
+    int floor_every = 1;         ///< samples per measurement of the floor
+    std::size_t tree_files = 0;  ///< if not 0, the samples are taken beside copies of a tree of this size
 };
 
 std::vector<file_case> file_cases(bool quick);

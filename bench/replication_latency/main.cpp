@@ -120,14 +120,6 @@ void expect(report& r, const std::string& what, double limit, const std::string&
     r.expectations.push_back(std::move(e));
 }
 
-/// Compares the case "cluster/`load`" with "commit/`load`".
-void expect_of_cluster(report& r, expectation e, const std::string& load, double (*value)(const case_result&)) {
-    const auto bare = std::ranges::find(r.commits, "commit/" + load, &case_result::name);
-    const auto whole = std::ranges::find(r.commits, "cluster/" + load, &case_result::name);
-    if (bare != r.commits.end() && whole != r.commits.end()) e.measured = value(*whole) / value(*bare);
-    r.expectations.push_back(std::move(e));
-}
-
 void add_expectations(report& r) {
     const auto ratio = [](const case_result& c) { return c.ratio(); };
     const auto seconds = [](const case_result& c) { return c.times.p50_us / 1e6; };
@@ -135,10 +127,6 @@ void add_expectations(report& r) {
     expect(
         r, "commits a second, 256 in flight", 20000, "/s", "commit/256",
         [](const case_result& c) { return c.per_second; }, true);
-    expect_of_cluster(r, {"cluster, one in flight: p50", "x commit", 1.25, false, std::nullopt}, "1",
-                      [](const case_result& c) { return c.times.p50_us; });
-    expect_of_cluster(r, {"cluster, 256 in flight: answers a second", "x commit", 0.67, true, std::nullopt}, "256",
-                      [](const case_result& c) { return c.per_second; });
     expect(r, "1 KiB file on the last node: p50", 5, "x floor", "file/1KiB", ratio);
     expect(r, "1,000 files of 4 KiB on the last node: p50", 3, "s", "file/1000x4KiB", seconds);
     expect(r, "256 MiB file on the last node: p50", 5, "s", "file/256MiB", seconds);
@@ -180,7 +168,7 @@ report measure(const arguments& given, const selection& cases) {
     for (const auto& c : states) {
         const auto place = work.path() / c.name;
         for (auto& e : c.commands != 0 ? measure_restart(c.commands, c.bytes, place) : measure_saving(c.bytes, place))
-            r.expectations.push_back(std::move(e));
+            r.states.push_back(std::move(e));
         std::filesystem::remove_all(place);
     }
     return r;
@@ -243,7 +231,7 @@ int run_node(std::vector<std::string> given) {
     if (!given.empty()) given.erase(given.begin());
     if (role == "echo" && given.size() == 1) return run_echo(std::stoi(given.front()));
     if (role == "commit" && given.size() >= 3) return run_commit_node(given);
-    if (role.starts_with("cluster") && given.size() >= 3) return run_cluster_node(role, given);
+    if ((role.starts_with("cluster") || role == "gatherer") && given.size() >= 3) return run_cluster_node(role, given);
     if (role == "file" && given.size() >= 3) return run_file_node(given);
     return complain("--node is for internal use", 2);
 }

@@ -39,6 +39,7 @@ public:
         sorted_ = false;
     }
     std::size_t count() const noexcept { return values_.size(); }
+    const std::vector<double>& values() const noexcept { return values_; }
     double sum() const {
         double all = 0;
         for (const double v : values_) all += v;
@@ -58,11 +59,15 @@ private:
     bool sorted_ = false;
 };
 
+/// With fewer samples, a p99 would rest on less than five of them.
+inline constexpr std::size_t p99_samples_min = 500;
+
 struct summary {
     std::size_t count = 0;
     double p50_us = 0;
     double p99_us = 0;
     double max_us = 0;
+    bool has_p99() const noexcept { return count >= p99_samples_min; }
 };
 
 inline summary summarise(samples& s) { return {s.count(), s.percentile(50), s.percentile(99), s.percentile(100)}; }
@@ -83,7 +88,8 @@ struct case_result {
     std::string outcome;  ///< "measured", or why there are no times
     std::string why;      ///< the node's reason for skipping a file, or the missing path
     summary times;
-    double per_second = 0;  ///< commits or files per second
+    std::vector<double> each_us;  ///< all samples; file cases only
+    double per_second = 0;        ///< commits or files per second
     double bytes_per_second = 0;
     floor_times floor;
 
@@ -157,7 +163,8 @@ struct report {
     std::vector<case_result> commits;
     std::vector<case_result> files;
     std::vector<tls_cost> tls;
-    std::vector<expectation> expectations;
+    std::vector<expectation> states;        ///< the figures of the cases "state/..."
+    std::vector<expectation> expectations;  ///< of the other cases; only the JSON has them
 };
 
 }  // namespace bench

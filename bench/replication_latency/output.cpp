@@ -5,6 +5,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
+#include <range/v3/view/concat.hpp>
 
 #include <cstdarg>
 #include <cstdio>
@@ -24,33 +25,35 @@ namespace {
 std::string count_text(double value) { return print(value < 10 ? "%.2f" : value < 100 ? "%.1f" : "%.0f", value); }
 
 void add_case(std::string& out, const case_result& r) {
-    out += print("  %-15s", r.name.c_str());
+    out += print("  %-17s", r.name.c_str());
     if (!r.measured()) {
         out += r.outcome + (r.why.empty() ? "" : ": " + r.why) +
                print(" (floor %s)\n", time_text(r.floor.total_us()).c_str());
         return;
     }
     out += print("%8zu %9s %9s %9s %11s %9s %8.1f\n", r.times.count, time_text(r.times.p50_us).c_str(),
-                 time_text(r.times.p99_us).c_str(), time_text(r.times.max_us).c_str(), count_text(r.per_second).c_str(),
-                 time_text(r.floor.total_us()).c_str(), r.ratio());
+                 r.times.has_p99() ? time_text(r.times.p99_us).c_str() : "-", time_text(r.times.max_us).c_str(),
+                 count_text(r.per_second).c_str(), time_text(r.floor.total_us()).c_str(), r.ratio());
 }
 
 void add_cases(std::string& out, const char* title, const char* rate, const std::vector<case_result>& cases) {
     if (cases.empty()) return;
     out += std::string(title) + "\n" +
-           print("  %-15s%8s %9s %9s %9s %11s %9s %8s\n", "case", "samples", "p50", "p99", "max", rate, "floor",
+           print("  %-17s%8s %9s %9s %9s %11s %9s %8s\n", "case", "samples", "p50", "p99", "max", rate, "floor",
                  "p50/floor");
     for (const auto& r : cases) add_case(out, r);
+    if (std::ranges::any_of(cases, [](const case_result& r) { return !r.times.has_p99(); }))
+        out += print("  a p99 needs %zu samples\n", p99_samples_min);
     out += "\n";
 }
 
 void add_tls_costs(std::string& out, const std::vector<tls_cost>& costs) {
     if (costs.empty()) return;
     out += "the cost of encryption, with clear and TLS links in turns; CPU is that of all nodes\n" +
-           print("  %-15s%8s %9s %9s %9s %11s %9s %9s\n", "case", "turns", "clear", "TLS", "cost", "CPU clear",
+           print("  %-17s%8s %9s %9s %9s %11s %9s %9s\n", "case", "turns", "clear", "TLS", "cost", "CPU clear",
                  "CPU TLS", "cost");
     for (const auto& c : costs)
-        out += print("  %-15s%8zu %9s %9s %+7.1f %% %11s %9s %+7.1f %%\n", c.name.c_str(), c.turns,
+        out += print("  %-17s%8zu %9s %9s %+7.1f %% %11s %9s %+7.1f %%\n", c.name.c_str(), c.turns,
                      time_text(c.clear.us).c_str(), time_text(c.tls.us).c_str(), c.percent(),
                      time_text(c.clear.cpu_us).c_str(), time_text(c.tls.cpu_us).c_str(), c.cpu_percent());
     out += "\n";
@@ -89,16 +92,14 @@ std::string time_text(double us) {
 std::string to_table(const report& r) {
     std::string out = print("three nodes as processes on %zu cores, %s, in %s (%s)\n\n", r.cores, r.kernel.c_str(),
                             r.directory.c_str(), r.file_system.c_str());
-    add_cases(out, "commits of 256-byte entries, from proposing to applied on the leader", "commits/s", r.commits);
+    add_cases(out,
+              "commits of 256-byte entries, from proposing to applied on the leader; only gatherer calls with batches",
+              "commits/s", r.commits);
     add_cases(out, "files, from the close of the first to the same bytes on the last node", "files/s", r.files);
     add_tls_costs(out, r.tls);
-    if (!r.expectations.empty()) out += "expected\n";
-    for (const auto& e : r.expectations) {
-        out +=
-            print("  %-44s %s %g %-10s", e.what.c_str(), e.at_least ? "at least" : "under   ", e.limit, e.unit.c_str());
-        out += e.measured ? print("%10s  %s\n", count_text(*e.measured).c_str(), e.met() ? "met" : "NOT met")
-                          : print("%10s  not measured\n", "-");
-    }
+    if (!r.states.empty()) out += "a large state machine\n";
+    for (const auto& e : r.states)
+        out += print("  %-44s %10s %s\n", e.what.c_str(), count_text(e.measured.value()).c_str(), e.unit.c_str());
     return out;
 }
 
@@ -115,7 +116,7 @@ std::string to_json(const report& r) {
                                           {"clear_cpu_us", c.clear.cpu_us},
                                           {"tls_cpu_us", c.tls.cpu_us},
                                           {"cpu_percent", c.cpu_percent()}});
-    for (const auto& e : r.expectations)
+    for (const auto& e : ranges::views::concat(r.expectations, r.states))
         expectations.push_back(boost::json::object{
             {"what", e.what},
             {"limit", e.limit},

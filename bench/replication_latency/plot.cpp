@@ -1,15 +1,17 @@
 // Draws the SVG plot, with one row per case on a logarithmic time axis. Each row shows the floor as a bar, and marks
-// the median, the 99th percentile and the maximum.
+// the median, the 99th percentile and the maximum. A row of files also has a histogram of its samples.
 #include "output.hpp"
 
 #include <cmath>
 #include <cstdio>
+#include <map>
 
 namespace bench {
 namespace {
 
-constexpr double left = 150, right = 760, row_height = 30, top = 92, width = 960;
+constexpr double left = 150, right = 760, row_height = 40, top = 92, width = 1010;
 constexpr double axis_min_us = 10;
+constexpr double bin_width = 4, bin_height_min = 3, bin_height_max = 26;
 
 std::string number(double v) {
     char text[32];
@@ -113,22 +115,39 @@ private:
         x += 62;
         line(x, 62, x, 74, "#1f5fa8", 2);
         text(x + 8, 73, "max", "start", "#333333");
-        text(right + 90, 73, "p50 / floor", "end", "#333333");
+        x += 62;
+        box(x, 62, bin_width, 12, "#8fb8e6");
+        text(x + 10, 73, "distribution", "start", "#333333");
+        text(right + 50, 73, "samples", "end", "#333333");
+        text(right + 140, 73, "p50 / floor", "end", "#333333");
         text(width - 16, 73, "per second", "end", "#333333");
     }
 
+    /// A bin has a least height, so that a single slow sample shows.
+    void histogram(const std::vector<double>& each_us, double y) {
+        std::map<double, double> counts;
+        double most = 0;
+        for (const double us : each_us) most = std::max(most, ++counts[std::floor(at(us) / bin_width)]);
+        for (const auto& [bin, count] : counts) {
+            const double height = std::max(bin_height_min, bin_height_max * count / most);
+            box(bin * bin_width, y - 1 - height, bin_width, height, "#8fb8e6");
+        }
+    }
+
     void row(const case_result& c, double y) {
-        text(left - 12, y + 5, c.name.substr(c.name.find('/') + 1), "end", "#111111");
+        text(left - 12, y + 5, c.name, "end", "#111111");
         box(left, y - 6, at(c.floor.total_us()) - left, 12, "#c9c9c9");
         if (!c.measured()) {
             text(at(c.floor.total_us()) + 10, y + 5, c.outcome, "start", "#a04000");
             return;
         }
+        histogram(c.each_us, y);
         line(at(c.times.p50_us), y, at(c.times.max_us), y, "#1f5fa8", 2);
         line(at(c.times.max_us), y - 6, at(c.times.max_us), y + 6, "#1f5fa8", 2);
-        dot(at(c.times.p99_us), y, "#ffffff");
+        if (c.times.has_p99()) dot(at(c.times.p99_us), y, "#ffffff");
         dot(at(c.times.p50_us), y, "#1f5fa8");
-        text(right + 90, y + 5, number(c.ratio()) + " x", "end", "#111111");
+        text(right + 50, y + 5, std::to_string(c.times.count), "end", "#111111");
+        text(right + 140, y + 5, number(c.ratio()) + " x", "end", "#111111");
         text(width - 16, y + 5, c.per_second < 100 ? number(c.per_second) : std::to_string(std::lround(c.per_second)),
              "end", "#111111");
     }

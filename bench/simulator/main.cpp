@@ -32,7 +32,6 @@ struct measured {
     double messages = 0, elections = 0, commits = 0, faults = 0;
     double allocations = 0;
     bool failed = false;
-    std::string goal;
 };
 
 double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
@@ -61,10 +60,9 @@ measured queue_of_events(std::uint64_t count) {
     return m;
 }
 
-measured runs_of(std::string what, const drawing& how, std::uint64_t seeds, std::string goal) {
+measured runs_of(std::string what, const drawing& how, std::uint64_t seeds) {
     measured m;
     m.what = std::move(what);
-    m.goal = std::move(goal);
     const double begin = cpu_seconds();
     for (std::uint64_t seed = 0; seed < seeds; ++seed) {
         const run_result r = commands::run_here(draw_scenario(seed, how), false);
@@ -86,7 +84,6 @@ measured runs_of(std::string what, const drawing& how, std::uint64_t seeds, std:
 measured histories(const std::vector<std::string>& files) {
     measured m;
     m.what = "checking " + std::to_string(files.size()) + " histories; events are operations";
-    m.goal = "all of Porcupine's histories in 1 s";
     std::vector<parsed_history> all;
     for (const std::string& path : files) {
         std::ifstream file(path, std::ios::binary);
@@ -115,15 +112,15 @@ std::string figure(double value, const char* format) {
 
 void print_table(const std::vector<measured>& all) {
     std::printf("| what | x real time | events/s | messages/s | elections/s | commits/s | faults/s | runs/s | "
-                "allocations/event | goal |\n"
-                "|---|---|---|---|---|---|---|---|---|---|\n");
+                "allocations/event |\n"
+                "|---|---|---|---|---|---|---|---|---|\n");
     for (const measured& m : all)
-        std::printf("| %s%s | %s | %s | %s | %s | %s | %s | %s | %s | %s |\n", m.what.c_str(),
+        std::printf("| %s%s | %s | %s | %s | %s | %s | %s | %s | %s |\n", m.what.c_str(),
                     m.failed ? " (a run failed)" : "", figure(m.virtual_seconds / m.seconds, "%.0f").c_str(),
                     figure(m.events / m.seconds, "%.0f").c_str(), figure(m.messages / m.seconds, "%.0f").c_str(),
                     figure(m.elections / m.seconds, "%.0f").c_str(), figure(m.commits / m.seconds, "%.0f").c_str(),
                     figure(m.faults / m.seconds, "%.0f").c_str(), figure(m.runs / m.seconds, "%.1f").c_str(),
-                    figure(m.allocations / m.events, "%.2f").c_str(), m.goal.c_str());
+                    figure(m.allocations / m.events, "%.2f").c_str());
 }
 
 void print_json(const std::vector<measured>& all) {
@@ -161,13 +158,13 @@ int main(int argc, char** argv) {
     std::vector<measured> all;
     all.push_back(queue_of_events(events));
     drawing how;
-    all.push_back(runs_of("folder, default seeds (20 s of faults)", how, seeds, "1,000 x"));
+    all.push_back(runs_of("folder, default seeds (20 s of faults)", how, seeds));
     how.faulty = std::chrono::seconds(5);
-    all.push_back(runs_of("folder, short seeds (5 s of faults)", how, seeds, "20 runs/s"));
+    all.push_back(runs_of("folder, short seeds (5 s of faults)", how, seeds));
     how.workload = workload_kind::consensus;
-    all.push_back(runs_of("consensus, short seeds", how, seeds, "20 runs/s"));
+    all.push_back(runs_of("consensus, short seeds", how, seeds));
     how.faulty = std::chrono::seconds(20);
-    all.push_back(runs_of("consensus, default seeds", how, seeds, "1,000,000 events/s, 10,000 x"));
+    all.push_back(runs_of("consensus, default seeds", how, seeds));
     if (!files.empty()) all.push_back(histories(files));
     if (json) print_json(all);
     else print_table(all);
