@@ -81,6 +81,7 @@ public:
     void edits_beside_burst() { s_ = draw_edits_beside_burst(world_.seed()); }
 
     void thin_files() {
+        if (world_.fork("slow return").one_in(8)) return slow_return();
         begin_folder(one_of(random_, std::array{2u, 3u, 3u, 3u, 3u, 5u}));
         s_.tuned.state_apart = random_.one_in(5);
         if (random_.one_in(6)) s_.tuned.mounts = random_.between(1, s_.nodes);
@@ -88,6 +89,23 @@ public:
         if (s_.tuned.mounts != 0 || random_.one_in(3)) add_edits(1s);
         if (random_.one_in(5)) ranges::push_back(s_.edits, draw_rotting_files(world_, s_.nodes, s_.tuned, s_.faulty));
         add_faults({part::transfers, part::spares});
+    }
+
+    /// A node returns over slow links to large files that were committed without it. Then any node crashes.
+    void slow_return() {
+        begin_quiet_folder(3);
+        tunables& t = s_.tuned;
+        t.links.bytes_per_second = 125'000;
+        t.node.spares.thin_bytes_min = 1000;
+        t.few_spares = 123;
+        t.spare_max = random_.between(200'000, 800'000);
+        t.disks_without_clones = 3;
+        add_fault(s_, 3s, fault_kind::crash, node_id(3), 8s);
+        add_copy(4s, node_id(1), 2, random_.between(150'000, 250'000));
+        for (auto at = 10s; at < s_.faulty; at += 1s)
+            add_edit(at, any_node(), {edit_verb::write, "note" + std::to_string(at.count()), {}, 100});
+        const duration crash_at = draw(random_, 11s, 15s);
+        add_fault(s_, crash_at, fault_kind::crash, any_node(), 1s);
     }
 
     /// Users write through mappings, as on tmpfs. Others replace, move and remove the same files.
