@@ -24,17 +24,22 @@ public:
     flowing_log(world& w, node_id node, std::uint64_t large_bytes_min, duration limit)
         : world_(w), node_(node), large_bytes_min_(large_bytes_min), limit_(limit) {}
 
-    /// Call with each append that the node receives. `is_held_up`: earlier appends wait there, without an excuse.
-    void heard(term of_leader, const raft::append_request& append, const durable_log& log, bool is_held_up) {
+    /// Call with each append that the node receives.
+    void heard(term of_leader, const raft::append_request& append) {
         if (of_leader < offer_.of_leader) return;
         if (of_leader > offer_.of_leader) offer_ = {.of_leader = of_leader};
         offer_.commit = std::max(offer_.commit, append.commit);
         for (const raft::entry& e : append.entries) note(e);
+    }
 
+    /// Call after each event if no append waits on the node, or if the node has an excuse.
+    void rest() noexcept { offer_.due = never; }
+    /// Call after each other event.
+    void check(const durable_log& log) {
         const bool must_flow =
             !log.holds(offer_.last_large) && offer_.last_large.index <= offer_.commit && log.holds(offer_.last_other);
         if (must_flow) world_.judged(checker_id::flowing_log);
-        if (!must_flow || !is_held_up || logged_ != log.last()) offer_.due = never;
+        if (!must_flow || logged_ != log.last()) offer_.due = never;
         else offer_.due = std::min(offer_.due, world_.now() + limit_);
         logged_ = log.last();
         if (world_.now() <= offer_.due) return;

@@ -91,8 +91,8 @@ public:
     void heard(const seen_message& m) override {
         const auto* const append = m.get<raft::append_request>();
         const node_id id = m.what.to;
-        if (!append || !is_thin_run_ || !machines_.contains(id) || !node_(id)) return;
-        machines_.at(id).flow->heard(m.what.term, *append, members_.record().log(id), is_held_up(id));
+        if (!append || !is_thin_run_ || !machines_.contains(id)) return;
+        machines_.at(id).flow->heard(m.what.term, *append);
     }
     void said_other(node_id from, node_id to, const envelope_body& what) override {
         if (is_thin_run_ && sound_member(from)) machines_.at(from).answers->said(to, what);
@@ -107,7 +107,12 @@ public:
 
     void after_event(world& w) override {
         on_majority_.after_event(w);
-        if (is_thin_run_) authors_.after_event(w);
+        if (!is_thin_run_) return;
+        authors_.after_event(w);
+        for (auto& [id, node] : machines_) {
+            if (is_held_up(id)) node.flow->check(members_.record().log(id));
+            else node.flow->rest();
+        }
     }
     void at_end(world& w) override {
         on_majority_.at_end(w);
@@ -256,8 +261,9 @@ private:
     }
     /// Whether appends wait on a sound node with a budget.
     bool is_held_up(node_id id) const {
+        if (!node_(id) || node_(id)->gate().waiting_bytes() == 0) return false;
         if (atlas_.is_damaged(id) || faults_.troubles(id, world_.now() - disk_time_max())) return false;
-        return node_(id)->gate().waiting() != 0 && node_(id)->spares().status().spare_max.has_value();
+        return node_(id)->spares().status().spare_max.has_value();
     }
     /// For the few jobs that let an entry pass, and those before them in their lanes.
     duration disk_time_max() const {
