@@ -63,12 +63,13 @@ struct mirror_context {
     mirror_reports reports{root.native_path, node};
     proposal_log<Runtime, FileSystem, Journal> proposals{rt, fs, root, journal, node, reports};
 
+    static constexpr duration short_turns_for = std::chrono::seconds(1);
     time_point short_turns_until{};
 
     time_point now() const { return rt.now(); }
 
-    /// Call when an edit meets bulk work. More are likely to follow, and each has to wait for the end of a turn.
-    void shorten_turns() { short_turns_until = now() + std::chrono::seconds(1); }
+    /// Call when several users are at work. Each of their edits has to wait for the end of a turn.
+    void shorten_turns() { short_turns_until = now() + short_turns_for; }
     std::size_t turn_size(std::size_t usual) const {
         return now() < short_turns_until ? sync::detail::short_turn(usual) : usual;
     }

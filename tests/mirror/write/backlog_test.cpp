@@ -10,6 +10,7 @@ namespace {
 
 entry_id entry(std::uint64_t number) { return {{node_id(1), 1}, number}; }
 using ids = std::vector<entry_id>;
+bool none_keeps_place(entry_id) { return false; }
 
 }  // namespace
 
@@ -78,7 +79,7 @@ TEST_CASE("a backlog keeps its invariants through any order of calls") {
             case 5:
                 for (const entry_id taken : b.take(2)) REQUIRE(b.since(taken));
                 break;
-            case 6: (void)b.take_overtaking(2); break;
+            case 6: (void)b.take_overtaking(2, none_keeps_place); break;
             default: b.add(id, index, {{node_id(index.value % 3), entry(random.below(2))}});
         }
         b.check_invariants();
@@ -103,8 +104,9 @@ TEST_CASE("an edit overtakes a tree only if it has another author or another top
     b.add(entry(101), log_index{101}, copying);
     b.add(entry(102), log_index{102}, {{node_id(2), copying.top}});
     b.add(entry(103), log_index{103}, {{copying.author, entry(1001)}});
-    CHECK(b.take_overtaking(8) == ids{entry(102), entry(103)});
-    CHECK(b.take_overtaking(8).empty());
+    CHECK(b.take_overtaking(8, [](entry_id) { return true; }).empty());
+    CHECK(b.take_overtaking(8, none_keeps_place) == ids{entry(102), entry(103)});
+    CHECK(b.take_overtaking(8, none_keeps_place).empty());
     CHECK(b.take(2) == ids{entry(1), entry(2)});
 }
 
@@ -112,14 +114,14 @@ TEST_CASE("an author's many small directories leave room for another author") {
     backlog b;
     for (std::uint64_t n = 1; n <= 100; ++n) b.add(entry(n), log_index{n}, {{node_id(1), entry(n)}});
     for (std::uint64_t n = 101; n <= 103; ++n) b.add(entry(n), log_index{n}, {{node_id(2), root_entry}});
-    CHECK(b.take_overtaking(4) == ids{entry(2), entry(3), entry(101), entry(102)});
+    CHECK(b.take_overtaking(4, none_keeps_place) == ids{entry(2), entry(3), entry(101), entry(102)});
 }
 
 TEST_CASE("no edit overtakes what a snapshot has brought to its directory") {
     backlog b = with_tree({no_node, copying.top});
     b.add(entry(101), log_index{101}, copying);
     b.add(entry(102), log_index{102}, {{copying.author, root_entry}});
-    CHECK(b.take_overtaking(8) == ids{entry(102)});
+    CHECK(b.take_overtaking(8, none_keeps_place) == ids{entry(102)});
 }
 
 TEST_CASE("a file that two authors have changed keeps its place among the edits of both") {
@@ -127,7 +129,7 @@ TEST_CASE("a file that two authors have changed keeps its place among the edits 
     const sync::write_flow other{node_id(2), copying.top};
     b.add(entry(50), log_index{101}, other);
     b.add(entry(102), log_index{102}, other);
-    CHECK(b.take_overtaking(8).empty());
+    CHECK(b.take_overtaking(8, none_keeps_place).empty());
     CHECK(b.take(50).back() == entry(50));
-    CHECK(b.take_overtaking(8) == ids{entry(102)});
+    CHECK(b.take_overtaking(8, none_keeps_place) == ids{entry(102)});
 }

@@ -12,7 +12,9 @@
 namespace lockstep::sync::detail {
 
 /// The size of a turn for which others wait.
-constexpr std::size_t short_turn(std::size_t usual) noexcept { return std::max<std::size_t>(1, usual / 8); }
+constexpr std::size_t short_turn(std::size_t usual) noexcept {
+    return std::min(usual, std::max<std::size_t>(4, usual / 8));
+}
 
 /// The smallest `Item` of a flow is its oldest. An item may be in several flows.
 template <class Flow, class Item>

@@ -31,7 +31,7 @@ public:
         if (context_.scans.idle() || room == 0) return std::nullopt;
         // With less room, most findings of a usual turn could not be proposed, and would need another scan.
         const bool has_room = room >= limit / 4;
-        const std::size_t reserve = sync::detail::short_turn(std::min(limit, names_max));
+        const std::size_t reserve = std::clamp<std::size_t>(limit / 8, 1, names_min);
         const bool is_due = !std::exchange(has_overtaken_, false) || !has_room;
         if (is_due && allows_overtaking()) {
             auto scans = context_.scans.take_overtaking(std::min(room, reserve),

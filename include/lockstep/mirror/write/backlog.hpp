@@ -79,12 +79,15 @@ public:
 
     /// Like take(), from the shortest flows of each author. The authors share `count_max`, and each gets at least one.
     /// Takes nothing from the flow of the oldest entry, and nothing if take() would get all entries.
-    std::vector<entry_id> take_overtaking(std::size_t count_max) {
+    /// An entry for which `keeps_place(id)` is true holds the rest of its flow back.
+    template <class F>
+    std::vector<entry_id> take_overtaking(std::size_t count_max, F keeps_place) {
         if (ready_.size() <= count_max) return {};
-        const auto may_overtake = [this](const key& k) {
+        const auto may_overtake = [&](const key& k) {
+            if (k == *ready_.begin() || keeps_place(k.second)) return false;
             const std::vector<write_flow>& flows = entries_.at(k.second).flows;
             const auto is_head_of = [&](const write_flow& f) { return by_author_.at(f.author).oldest(f.top) == k; };
-            return k != *ready_.begin() && (flows.size() == 1 || std::ranges::all_of(flows, is_head_of));
+            return flows.size() == 1 || std::ranges::all_of(flows, is_head_of);
         };
         std::set<key> taken;
         for (const auto& [author, queues] : by_author_) {

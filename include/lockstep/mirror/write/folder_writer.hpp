@@ -61,7 +61,9 @@ public:
         if (backlog_.empty()) progress_at_ = context_.now();
         const sync::write_flow flow{author, sync::top_directory_of(id, committed_, tracker_.local())};
         const bool is_other_user = author != no_node && last_flow_ != flow && backlog_.ready_in(flow) < short_batch();
-        if (is_other_user && has_bulk_work()) context_.shorten_turns();
+        if (is_other_user && (has_bulk_work() || context_.now() < last_change_at_ + Context::short_turns_for))
+            context_.shorten_turns();
+        last_change_at_ = context_.now();
         last_flow_ = flow;
         backlog_.add(id, index, flow);
     }
@@ -119,14 +121,18 @@ public:
         // Short flows get every other batch, and the oldest entries get the rest.
         if (!std::exchange(has_overtaken_, false)) {
             // The entries of the last such batch are among these, and need no step.
-            auto batch = plan_some(backlog_.take_overtaking(2 * short_batch()), short_batch());
+            auto entries = backlog_.take_overtaking(2 * short_batch(), [this](entry_id id) {
+                return sync::yields_name_to_other_flow(id, committed_, tracker_.local());
+            });
+            auto batch = plan_some(std::move(entries), short_batch());
             has_overtaken_ = !batch.empty();
             sometimes(probe::write_overtook, has_overtaken_);
             if (has_overtaken_) return batch;
         }
-        // Many entries need no step, so plan four batches' worth at a time. More would waste work: the excess is
+        // Many entries need no step, so plan several batches' worth at a time. More would waste work: the excess is
         // planned again. If a round yields no step, go on with the next entries, about once through the backlog.
-        const std::size_t steps_max = context_.turn_size(options_.batch_actions_max), planned_max = 4 * steps_max;
+        const std::size_t steps_max = context_.turn_size(options_.batch_actions_max);
+        const std::size_t planned_max = (steps_max < options_.batch_actions_max ? 2 : 4) * steps_max;
         for (auto rounds = backlog_.size() / planned_max + 2; rounds > 0 && backlog_.has_ready(); --rounds)
             if (auto batch = plan_some(backlog_.take(planned_max), steps_max); !batch.empty()) return batch;
         return {};
@@ -669,7 +675,8 @@ private:
     time_point progress_at_{};              // when a step last succeeded, or the backlog was last empty
     time_point retry_ends_at_{};            // until then, barriers wait for the result of retry_now()
     sync::write_flow last_flow_;            // of the latest committed change
-    bool has_overtaken_ = false;            // the latest batch
+    time_point last_change_at_{};
+    bool has_overtaken_ = false;  // the latest batch
     time_point retry_at_ = never;
     time_point write_again_at_ = never;
     std::uint64_t nonce_;
