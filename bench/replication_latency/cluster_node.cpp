@@ -10,6 +10,7 @@
 #include <boost/json/serialize.hpp>
 #include <cereal/types/map.hpp>
 #include <cereal/types/string.hpp>
+#include <cereal/types/vector.hpp>
 
 #include <algorithm>
 #include <cstring>

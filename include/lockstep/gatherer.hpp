@@ -5,7 +5,6 @@
 #include <lockstep/embed/gathered_calls.hpp>
 
 #include <boost/asio/async_result.hpp>
-#include <cereal/types/vector.hpp>
 
 #include <algorithm>
 #include <cstddef>
