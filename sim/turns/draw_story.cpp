@@ -230,6 +230,18 @@ private:
         out_.crash(node, replaces_link ? outage::keeping_names : outage::process);
     }
 
+    /// A draft is committed while it is empty, as after `mktemp`.
+    void fill_draft(node_id node) {
+        using enum edit_verb;
+        lay_out(node);
+        edit(node, {write, "w", {}, 0});
+        out_.barrier(node);
+        out_.wait(50ms);
+        edit(node, {write, "w", {}, 40});
+        edit(node, {move, "w", "x"});
+        out_.crash(node, outage::keeping_names);
+    }
+
     /// The second edit of a file waits for the first, which has no majority.
     void edit_twice_offline(node_id node) {
         using enum edit_verb;
@@ -269,7 +281,7 @@ private:
 
     void episode() {
         const node_id node = any_node();
-        switch (random_.below(16)) {
+        switch (random_.below(18)) {
             case 0: return race(node);
             case 1: edit_offline(node); break;
             case 2: stop_and_reboot(node); break;
@@ -279,6 +291,7 @@ private:
             case 6: edit_twice_offline(node); break;
             case 7:
             case 8: cut_in_commit(node); break;
+            case 9: fill_draft(node); break;
             default: crash_in_turn(node);
         }
         if (!random_.one_in(6)) move_on_without(node);

@@ -75,6 +75,7 @@ TEST_CASE("bytes are whole if the node has read them from the same inode") {
     finding found;
     found.disk = {.type = file_type::regular, .inode = 8};
     found.hash = sha256(as_bytes("new"));
+    found.disk.size = 3;
     journal_state state;
     CHECK_FALSE(sync::detail::torn_files(state).is_whole(found, page, state.synced));
     SECTION("as an edit that had to wait") { state.read[page.id] = {page.id, 8, found.hash}; }

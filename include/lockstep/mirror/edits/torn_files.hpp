@@ -6,7 +6,7 @@
 #include <lockstep/mirror/local/scan_types.hpp>
 
 #include <cstdint>
-#include <set>
+#include <map>
 #include <utility>
 
 namespace lockstep::sync::detail {
@@ -15,20 +15,25 @@ class torn_files {
 public:
     torn_files() = default;
     explicit torn_files(const journal_state& state) : boot_(state.boot) {
-        for (const auto& [entry, read] : state.read) whole_.emplace(read.inode, read.hash);
+        for (const auto& [entry, read] : state.read) whole_[{read.inode, read.hash}] = read.mtime_ns;
     }
 
     /// Call before a record is erased, or gets another inode. A scan may still find the old one elsewhere.
     void replaced(const local_record& old) {
-        if (old.doubted && old.content_version != log_index{}) whole_.emplace(old.disk.inode, old.hash);
+        if (old.doubted && old.content_version != log_index{}) whole_[{old.disk.inode, old.hash}] = old.disk.mtime_ns;
     }
 
     /// Whether this node has read these bytes from this inode before, maybe under another name.
     bool is_whole(const finding& found, const local_record& old, const local_tree& local) const {
-        if (whole_.contains({found.disk.inode, found.hash})) return true;
+        // Each file begins empty. One that was written since the read has lost its bytes.
+        const auto is_as_read = [&](std::int64_t mtime_ns) {
+            return found.disk.size != 0 || found.disk.mtime_ns == mtime_ns;
+        };
+        const auto read = whole_.find({found.disk.inode, found.hash});
+        if (read != whole_.end() && is_as_read(read->second)) return true;
         const known_record moved = local.find_inode(found.disk, old.where.parent);
         return moved && !same_inode(old.disk, found.disk) && moved->hash == found.hash &&
-               moved->content_version != log_index{};
+               moved->content_version != log_index{} && is_as_read(moved->disk.mtime_ns);
     }
 
     /// For new bytes that are not known to be whole, at the path of `old`: a doubted file, or a link.
@@ -52,7 +57,7 @@ private:
     }
 
     boot_times boot_;
-    std::set<std::pair<std::uint64_t, content_hash>> whole_;  ///< inode numbers and their contents
+    std::map<std::pair<std::uint64_t, content_hash>, std::int64_t> whole_;  ///< mtimes, by inode number and content
 };
 
 }  // namespace lockstep::sync::detail

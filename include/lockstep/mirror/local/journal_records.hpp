@@ -63,6 +63,7 @@ struct whole_record {
     entry_id entry;
     std::uint64_t inode = 0;
     content_hash hash;
+    std::int64_t mtime_ns = 0;
 };
 
 /// Written and fsynced before a read-only directory is briefly made writable, so that recovery can restore its mode.

@@ -66,7 +66,7 @@ private:
             // A file that has left its name may have another one by now.
             if (const known_record& old = states.front();
                 old && !(states.back() && same_inode(old->disk, states.back()->disk)))
-                disk_.out.state.read.try_emplace(id, whole_record{id, old->disk.inode, old->hash});
+                disk_.out.state.read.try_emplace(id, whole_record{id, old->disk.inode, old->hash, old->disk.mtime_ns});
             // A removal was durable before it was proposed.
             if (const known_record found = states.back() ? under_known_name(states) : std::nullopt) claim(*found);
         }

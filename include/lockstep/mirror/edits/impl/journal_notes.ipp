@@ -28,12 +28,12 @@ LOCKSTEP_DECL void edit_tracker::note_read(const finding& found, std::optional<e
     const known_record known = local_.find_path(found.path);
     // If the move or removal that freed the path is lost in a crash, the new file becomes an edit of the old one.
     if (!known && committed_there && has_edit(*committed_there))
-        notes_.emplace_back(whole_record{*committed_there, found.disk.inode, found.hash});
+        notes_.emplace_back(whole_record{*committed_there, found.disk.inode, found.hash, found.disk.mtime_ns});
     if (!known || found.disk.type != file_type::regular || found.hash == known->hash) return;
     finding changed = found;
     compare_with(changed, *known, /*content_changed=*/true);
     if (flaw_of(changed, *known) == flaw::none)
-        notes_.emplace_back(whole_record{known->id, found.disk.inode, found.hash});
+        notes_.emplace_back(whole_record{known->id, found.disk.inode, found.hash, found.disk.mtime_ns});
 }
 
 }  // namespace lockstep::sync

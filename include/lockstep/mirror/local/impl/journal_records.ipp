@@ -259,6 +259,7 @@ struct record_writer {
         write(to, r.entry);
         append_le(to, r.inode);
         append_bytes(to, std::as_bytes(std::span(r.hash.bytes)));
+        append_le(to, static_cast<std::uint64_t>(r.mtime_ns));
     }
     void head(tag t, std::uint8_t version = 1) const {
         append_le(to, version);
@@ -294,7 +295,8 @@ LOCKSTEP_DECL result<journal_record> decode_record(byte_view bytes) {
             break;
         case detail::tag::recorded: record = edit_recorded{detail::read_entry_id(from)}; break;
         case detail::tag::whole:
-            record = whole_record{detail::read_entry_id(from), from.number<std::uint64_t>(), detail::read_hash(from)};
+            record = whole_record{detail::read_entry_id(from), from.number<std::uint64_t>(), detail::read_hash(from),
+                                  from.signed_number()};
             break;
         default: from.fail();
     }

@@ -63,8 +63,8 @@ private:
                 if (id != edit.entry) add_state(edit.entry, std::nullopt);
                 add_state(id, std::move(record));
             } else if (has_whole_content(edit)) {
-                state_.read.try_emplace(edit.entry,
-                                        whole_record{edit.entry, edit.record->disk.inode, edit.record->hash});
+                state_.read.try_emplace(edit.entry, whole_record{edit.entry, edit.record->disk.inode, edit.record->hash,
+                                                                 edit.record->disk.mtime_ns});
             }
         }
     }
