@@ -169,11 +169,15 @@ bool open_edits::is_copy(const std::string& path) const { return !paths_.contain
 
 bool open_edits::allows(const std::string& path, const item& found) const {
     const bool is_file = found.type == item_type::file;
-    const bool is_whole = !is_file || has_bytes_of(all_states(), found);
     const bool has_remained = is_file && has_bytes_of(remains_ | ranges::views::values, found);
     if (is_copy(path)) return has_remained;
     const past of = paths_.contains(path) ? paths_.at(path) : past{{item{}}};
     if (of.has(found)) return true;
+    // A file from another path that was empty once, and has been written since, is torn if it is empty again.
+    const auto was_empty_then = [&](const item& it) { return it.bytes.empty() && it.mtime_ns == found.mtime_ns; };
+    const bool is_emptied =
+        found.bytes.empty() && !has_bytes_of(of.states, found) && !ranges::any_of(all_states(), was_empty_then);
+    const bool is_whole = !is_file || (has_bytes_of(all_states(), found) && !is_emptied);
     if (!is_whole) return has_remained && (of.has(item{}) || (was_stopped_ && !looks_torn(found)));
     // A file was written and moved, maybe with its directory. The move counts, and the unproven bytes are a conflict copy.
     const auto was_moved_here = [&](const auto& from) {
