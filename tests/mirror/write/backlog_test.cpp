@@ -10,7 +10,7 @@ namespace {
 
 entry_id entry(std::uint64_t number) { return {{node_id(1), 1}, number}; }
 using ids = std::vector<entry_id>;
-bool none_keeps_place(entry_id) { return false; }
+bool none_keeps_place(entry_id, const sync::write_flow&) { return false; }
 
 }  // namespace
 
@@ -104,7 +104,7 @@ TEST_CASE("an edit overtakes a tree only if it has another author or another top
     b.add(entry(101), log_index{101}, copying);
     b.add(entry(102), log_index{102}, {{node_id(2), copying.top}});
     b.add(entry(103), log_index{103}, {{copying.author, entry(1001)}});
-    CHECK(b.take_overtaking(8, [](entry_id) { return true; }).empty());
+    CHECK(b.take_overtaking(8, [](entry_id, const sync::write_flow&) { return true; }).empty());
     CHECK(b.take_overtaking(8, none_keeps_place) == ids{entry(102), entry(103)});
     CHECK(b.take_overtaking(8, none_keeps_place).empty());
     CHECK(b.take(2) == ids{entry(1), entry(2)});

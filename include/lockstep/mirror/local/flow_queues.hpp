@@ -21,19 +21,17 @@ template <class Flow, class Item>
 class flow_queues {
 public:
     void insert(const Flow& flow, const Item& item) {
-        std::set<Item>& queue = queues_[flow];
-        by_length_.erase({queue.size(), flow});
-        queue.insert(item);
-        by_length_.emplace(queue.size(), flow);
+        change(flow, [&](std::set<Item>& queue) { queue.insert(item); });
     }
     void erase(const Flow& flow, const Item& item) {
-        const auto at = queues_.find(flow);
-        if (at == queues_.end() || at->second.erase(item) == 0) return;
-        by_length_.erase({at->second.size() + 1, flow});
-        if (at->second.empty()) queues_.erase(at);
-        else by_length_.emplace(at->second.size(), flow);
+        change(flow, [&](std::set<Item>& queue) { queue.erase(item); });
     }
 
+    /// Whether a flow other than `except` has an older item.
+    bool has_older(const Item& item, const Flow& except) const {
+        const auto head = std::ranges::find_if(heads_, [&](const auto& h) { return h.second != except; });
+        return head != heads_.end() && head->first < item;
+    }
     bool empty() const noexcept { return queues_.empty(); }
     std::size_t length(const Flow& flow) const { return queues_.contains(flow) ? queues_.at(flow).size() : 0; }
     /// Precondition: the flow has an item.
@@ -57,8 +55,26 @@ public:
     }
 
 private:
+    template <class F>
+    void change(const Flow& flow, F edit) {
+        const auto at = queues_.try_emplace(flow).first;
+        std::set<Item>& queue = at->second;
+        if (!queue.empty()) {
+            by_length_.erase({queue.size(), flow});
+            heads_.erase({*queue.begin(), flow});
+        }
+        edit(queue);
+        if (queue.empty()) {
+            queues_.erase(at);
+            return;
+        }
+        by_length_.emplace(queue.size(), flow);
+        heads_.emplace(*queue.begin(), flow);
+    }
+
     std::map<Flow, std::set<Item>> queues_;
     std::set<std::pair<std::size_t, Flow>> by_length_;
+    std::set<std::pair<Item, Flow>> heads_;
 };
 
 }  // namespace lockstep::sync::detail

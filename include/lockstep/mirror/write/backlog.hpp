@@ -79,13 +79,13 @@ public:
 
     /// Like take(), from the shortest flows of each author. The authors share `count_max`, and each gets at least one.
     /// Takes nothing from the flow of the oldest entry, and nothing if take() would get all entries.
-    /// An entry for which `keeps_place(id)` is true holds the rest of its flow back.
+    /// An entry for which `keeps_place(id, flow)` is true holds the rest of its flow back.
     template <class F>
     std::vector<entry_id> take_overtaking(std::size_t count_max, F keeps_place) {
         if (ready_.size() <= count_max) return {};
         const auto may_overtake = [&](const key& k) {
-            if (k == *ready_.begin() || keeps_place(k.second)) return false;
             const std::vector<write_flow>& flows = entries_.at(k.second).flows;
+            if (k == *ready_.begin() || keeps_place(k.second, flows.back())) return false;
             const auto is_head_of = [&](const write_flow& f) { return by_author_.at(f.author).oldest(f.top) == k; };
             return flows.size() == 1 || std::ranges::all_of(flows, is_head_of);
         };
@@ -103,6 +103,14 @@ public:
         return ids;
     }
 
+    /// Whether an older entry than `id` is ready in another flow that may be of the same author.
+    bool has_older_elsewhere(entry_id id, const write_flow& flow) const {
+        const auto has_older = [&](node_id author) {
+            return by_author_.contains(author) && by_author_.at(author).has_older({*since(id), id}, flow.top);
+        };
+        return has_older(flow.author) || has_older(no_node);
+    }
+    std::size_t ready() const noexcept { return ready_.size(); }
     std::size_t ready_in(const write_flow& flow) const {
         const auto at = by_author_.find(flow.author);
         return at == by_author_.end() ? 0 : at->second.length(flow.top);

@@ -27,6 +27,7 @@
 #include <lockstep/mirror/write/unwritable.hpp>
 #include <lockstep/mirror/write/write_job.hpp>
 #include <lockstep/mirror/write/write_obstacles.hpp>
+#include <lockstep/mirror/write/write_turns.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -60,11 +61,7 @@ public:
     void add(entry_id id, log_index index, node_id author = no_node) {
         if (backlog_.empty()) progress_at_ = context_.now();
         const sync::write_flow flow{author, sync::top_directory_of(id, committed_, tracker_.local())};
-        const bool is_other_user = author != no_node && last_flow_ != flow && backlog_.ready_in(flow) < short_batch();
-        if (is_other_user && (has_bulk_work() || context_.now() < last_change_at_ + Context::short_turns_for))
-            context_.shorten_turns();
-        last_change_at_ = context_.now();
-        last_flow_ = flow;
+        if (author != no_node) turns_.changed(flow);
         backlog_.add(id, index, flow);
     }
     /// Symlink changes and directory renames that are delayed until the files they expose are on this disk.
@@ -120,11 +117,7 @@ public:
         names_.free(tracker_.local(), [this](entry_id id) { plan_again(id); });
         // Short flows get every other batch, and the oldest entries get the rest.
         if (!std::exchange(has_overtaken_, false)) {
-            // The entries of the last such batch are among these, and need no step.
-            auto entries = backlog_.take_overtaking(2 * short_batch(), [this](entry_id id) {
-                return sync::yields_name_to_other_flow(id, committed_, tracker_.local());
-            });
-            auto batch = plan_some(std::move(entries), short_batch());
+            auto batch = plan_some(turns_.take_overtaking(), turns_.short_batch());
             has_overtaken_ = !batch.empty();
             sometimes(probe::write_overtook, has_overtaken_);
             if (has_overtaken_) return batch;
@@ -231,9 +224,6 @@ private:
         const folder::entry* const e = committed_.find(id);
         return e && e->type == folder::entry_type::directory && (e->mode & 0300) != 0300;
     }
-
-    std::size_t short_batch() const { return sync::detail::short_turn(options_.batch_actions_max); }
-    bool has_bulk_work() const { return backlog_.size() + context_.scans.size() > options_.batch_actions_max; }
 
     bool is_retrying() const {
         return context_.now() < retry_ends_at_ && (is_writing_ || backlog_.has_ready() || !builder_.idle());
@@ -477,7 +467,7 @@ private:
         sync::disk_request request{context_.root, std::move(actions), nonce_++, volume_};
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
         if (const auto top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
-        request.leaves_removed = has_bulk_work() && sweeper_.has_room(volume_);
+        request.leaves_removed = backlog_.size() > options_.batch_actions_max && sweeper_.has_room(volume_);
         auto copy = std::make_shared<std::vector<sync::disk_action>>();
         context_.own_renames.clear();
         for (const auto& action : request.actions) {
@@ -658,6 +648,7 @@ private:
     static constexpr duration publication_wait_max = std::chrono::seconds(10);
 
     sync::backlog backlog_;
+    detail::write_turns<Context> turns_{context_, backlog_};
     sync::publications publications_{committed_, tracker_.local(), backlog_, context_.link_targets};
     detail::record_syncs<Context> records_{context_};
     detail::staging_sweeper<Context> sweeper_{context_};
@@ -674,9 +665,7 @@ private:
     bool is_writing_ = false;               // a batch is in progress; on a busy disk, it takes seconds
     time_point progress_at_{};              // when a step last succeeded, or the backlog was last empty
     time_point retry_ends_at_{};            // until then, barriers wait for the result of retry_now()
-    sync::write_flow last_flow_;            // of the latest committed change
-    time_point last_change_at_{};
-    bool has_overtaken_ = false;  // the latest batch
+    bool has_overtaken_ = false;            // the latest batch
     time_point retry_at_ = never;
     time_point write_again_at_ = never;
     std::uint64_t nonce_;

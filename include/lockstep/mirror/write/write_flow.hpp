@@ -24,11 +24,4 @@ inline entry_id top_directory_of(entry_id id, const folder::tree& committed, con
     return top;
 }
 
-/// After `mv site old; mv new site`, the first move must not overtake: the name would be missing until the second.
-inline bool yields_name_to_other_flow(entry_id id, const folder::tree& committed, const local_tree& local) {
-    const known_record here = local.find(id);
-    const auto successor = here ? committed.child(here->where.parent, here->where.name) : std::nullopt;
-    return successor && top_directory_of(*successor, committed, local) != top_directory_of(id, committed, local);
-}
-
 }  // namespace lockstep::sync

@@ -10,8 +10,8 @@
 
 namespace lockstep::sync {
 
-/// Fsyncs the file `name`; does nothing for directories, links and files that were synced beforehand. On an error, or if the file's inode differs from
-/// `known`, ends the step and returns false.
+/// Fsyncs the file `name`; does nothing for directories, links and files that were synced beforehand. On an error, or
+/// if the file's inode differs from `known`, ends the step and returns false.
 template <file_system FileSystem, class Journal>
 bool sync_content(disk_batch<FileSystem, Journal>& batch, disk_step& step, typename FileSystem::directory& parent,
                   const std::string& name, const file_status& known) {
