@@ -340,6 +340,27 @@ TEST_CASE("compaction limits the size of a journal and keeps its meaning") {
     CHECK(said(found.records) == wanted);
 }
 
+TEST_CASE("a compaction in steps keeps the records that are appended between them") {
+    world w;
+    REQUIRE_FALSE(w.reopen().error.code);
+    w.it->compact_with(above(4096));
+    CHECK_FALSE(w.it->begin_compaction());
+    while (w.it->bytes() <= 4096) REQUIRE(w.it->append({set_key(0, 0), set_key(1, 1)}, false).has_value());
+    auto begun = w.it->begin_compaction();
+    REQUIRE(begun);
+    CHECK_FALSE(w.it->begin_compaction());
+    REQUIRE(w.it->append({set_key(1, 2)}, true).has_value());
+    w.it->prepare_compaction(*begun);
+    REQUIRE(w.it->append({set_key(2, 3)}, true).has_value());
+    SECTION("if it ends") {
+        REQUIRE(w.it->finish_compaction(std::move(*begun)).has_value());
+        CHECK(w.it->records() == 4);
+    }
+    SECTION("if it never ends") { CHECK(w.it->bytes() > 4096); }
+    REQUIRE(w.it->append({set_key(3, 4)}, true).has_value());
+    CHECK(said(w.reopen().records) == said({set_key(0, 0), set_key(1, 2), set_key(2, 3), set_key(3, 4)}));
+}
+
 TEST_CASE("a journal is not rewritten before a third of it is obsolete") {
     world w;
     REQUIRE_FALSE(w.reopen().error.code);

@@ -48,6 +48,20 @@ public:
     using directory = typename FileSystem::directory;
     using file = typename FileSystem::file;
 
+    struct new_file {
+        file handle;
+        std::uint64_t salt;
+        std::uint64_t size;
+        std::uint64_t records;
+    };
+    /// A compaction in progress.
+    struct shortening {
+        std::uint64_t salt = 0;
+        std::uint64_t end = 0;  ///< the size of the journal when it began
+        std::uint64_t measure_at = 0;
+        std::optional<new_file> shorter{};
+    };
+
     /// Uses the file `name` in `dir`, and `name`.new while rewriting it. `path` is its name in error messages.
     journal(FileSystem& fs, directory dir, std::string name, std::string path)
         : fs_(fs), dir_(std::move(dir)), name_(std::move(name)), path_(std::move(path)) {}
@@ -132,8 +146,35 @@ public:
             if (auto synced = fs_.sync_data(*file_); !synced) return fail(synced.error());
             durable_ = records_;
         }
-        if (compaction_.needed && size_ > measure_at_) compact();
-        return failed_ ? result<>(failed_) : result<>();
+        if (auto due = begin_above(is_compacted_aside_ ? 2 * measure_at_ : measure_at_)) {
+            copy_needed(*file_, *due);
+            return finish_compaction(std::move(*due));
+        }
+        return {};
+    }
+
+    /// The first of three steps of a compaction that holds up no append. Returns nothing if none is due. From the first
+    /// call on, append() compacts only at twice the usual size. Do not call rewrite() before the last step.
+    std::optional<shortening> begin_compaction() {
+        is_compacted_aside_ = true;
+        return begin_above(measure_at_);
+    }
+    /// The long step. Thread safety: may run beside append().
+    void prepare_compaction(shortening& begun) {
+        if (auto own = fs_.open_file(dir_, name_, open_mode::read, 0)) copy_needed(*own, begun);
+    }
+    /// Adds the records that were appended meanwhile, and installs the shorter file. The records stay, whether that
+    /// succeeds or not. Only a failure during or after the rename is an error, and all later calls fail too.
+    result<> finish_compaction(shortening prepared) {
+        is_compacting_ = false;
+        measure_at_ = prepared.measure_at;
+        if (!prepared.shorter) return {};
+        const record_list later = stored(*file_, salt_, prepared.end, size_);
+        if (!failed_ && (prepared.end == size_ || extend(*prepared.shorter, later)))
+            return install(std::move(*prepared.shorter));
+        (void)fs_.remove_file(dir_, unfinished());
+        measure_at_ = 2 * size_;
+        return {};
     }
 
     /// Calls `write`, which calls append() or rewrite(). While the disk is full, draws on the reserve in the journal's
@@ -151,21 +192,13 @@ public:
     /// nothing has changed and a later call may succeed.
     result<> rewrite(const record_list& records) {
         if (failed_) return failed_;
+        LOCKSTEP_ASSERT(!is_compacting_);
         auto made = make_file(records);
         if (!made) {
             (void)fs_.remove_file(dir_, unfinished());
             return made.error();
         }
-        if (auto renamed = fs_.rename(dir_, unfinished(), dir_, name_, rename_mode::replace); !renamed) {
-            return fail(renamed.error());
-        }
-        if (auto synced = fs_.sync_directory(dir_); !synced) return fail(synced.error());
-        file_.emplace(std::move(made->handle));
-        salt_ = made->salt;
-        size_ = made->size;
-        records_ = durable_ = made->records;
-        measure_at_ = std::max(compaction_.bytes_min, 2 * size_);
-        return {};
+        return install(std::move(*made));
     }
 
     /// Whether another program has removed, replaced or shortened the file.
@@ -183,12 +216,6 @@ public:
 
 private:
     static constexpr std::size_t salvaged_piece = 512;  ///< size of a sector
-    struct new_file {
-        file handle;
-        std::uint64_t salt;
-        std::uint64_t size;
-        std::uint64_t records;
-    };
 
     std::string unfinished() const { return name_ + ".new"; }
 
@@ -205,30 +232,49 @@ private:
         return fail(error);
     }
 
-    /// Tries to shorten the file. The appended records stay, whether this succeeds or not. A failure is fatal only
-    /// during or after the rename that installs the shorter file.
-    void compact() {
-        measure_at_ = 2 * size_;  // retry later if the file cannot be shortened now
-        const auto needed = compaction_.needed(stored());
+    std::optional<shortening> begin_above(std::uint64_t bytes) {
+        if (!compaction_.needed || failed_ || is_compacting_ || size_ <= bytes) return std::nullopt;
+        is_compacting_ = true;
+        return shortening{salt_, size_, 2 * size_};  // retry later if the file cannot be shortened now
+    }
+
+    void copy_needed(file& from, shortening& job) {
+        const record_list all = stored(from, job.salt, journal_format::header_size, job.end);
+        const auto needed = compaction_.needed(all);
         if (!needed) return;  // if the file is damaged, the next open() will report it
-        const record_list shorter = stored().only(*needed);
+        const record_list shorter = all.only(*needed);
         std::uint64_t live = journal_format::header_size;
         const auto measured = shorter.for_each([&live](byte_view record) {
             live += journal_format::record_size(record.size());
             return result<>();
         });
         if (!measured) return;
-        measure_at_ = std::max(compaction_.bytes_min, 2 * live);
-        // A file just below `measure_at_` is rewritten too. Otherwise the next few appends would measure it again.
-        if (4 * size_ > 3 * measure_at_ && !rewrite(shorter)) measure_at_ = 2 * size_;
+        const std::uint64_t limit = std::max(compaction_.bytes_min, 2 * live);
+        // A file just below the limit is rewritten too. Otherwise the next few appends would measure it again.
+        if (4 * job.end <= 3 * limit) job.measure_at = limit;
+        else if (auto made = make_file(shorter)) job.shorter.emplace(std::move(*made));
+        else (void)fs_.remove_file(dir_, unfinished());
     }
 
-    /// The records in the file.
-    record_list stored() {
-        return record_list([this](const record_sink& sink) -> result<> {
-            journal_reader<FileSystem> reader(fs_, *file_, size_);
-            for (std::uint64_t at = journal_format::header_size; at < size_;) {
-                const auto record = reader.record_at(at, salt_);
+    result<> install(new_file made) {
+        if (auto renamed = fs_.rename(dir_, unfinished(), dir_, name_, rename_mode::replace); !renamed) {
+            return fail(renamed.error());
+        }
+        if (auto synced = fs_.sync_directory(dir_); !synced) return fail(synced.error());
+        file_.emplace(std::move(made.handle));
+        salt_ = made.salt;
+        size_ = made.size;
+        records_ = durable_ = made.records;
+        measure_at_ = std::max(compaction_.bytes_min, 2 * size_);
+        return {};
+    }
+
+    /// The records between two offsets.
+    record_list stored(file& from, std::uint64_t salt, std::uint64_t begin, std::uint64_t end) {
+        return record_list([this, &from, salt, begin, end](const record_sink& sink) -> result<> {
+            journal_reader<FileSystem> reader(fs_, from, end);
+            for (std::uint64_t at = begin; at < end;) {
+                const auto record = reader.record_at(at, salt);
                 if (!record) return record.error();
                 if (!*record) return make_error_code(errc::corrupt);
                 LOCKSTEP_TRY(sink((*record)->data));
@@ -251,24 +297,30 @@ private:
         byte_buffer seed;
         append_le(seed, static_cast<std::uint64_t>(fs_.clock_ns()));
         append_le(seed, status->inode);
-        const std::uint64_t salt = checksum(seed);
-        byte_buffer bytes = journal_format::encode_header(salt);
-        std::uint64_t written = 0, number = 0;
+        new_file fresh{std::move(*made), checksum(seed), 0, 0};
+        LOCKSTEP_TRY(extend(fresh, records));
+        return fresh;
+    }
+
+    /// Writes records, and fsyncs them. An empty file gets its header first.
+    result<> extend(new_file& to, const record_list& records) {
+        byte_buffer bytes = to.size == 0 ? journal_format::encode_header(to.salt) : byte_buffer();
+        const auto write = [&]() -> result<> {
+            LOCKSTEP_TRY(fs_.write_at(to.handle, to.size, bytes));
+            to.size += bytes.size();
+            bytes.clear();
+            return {};
+        };
         const auto add = [&](byte_view record) -> result<> {
             if (record.size() > journal_format::record_max) return make_error_code(errc::too_large);
-            if (bytes.size() >= journal_piece_bytes) {
-                LOCKSTEP_TRY(fs_.write_at(*made, written, bytes));
-                written += bytes.size();
-                bytes.clear();
-            }
-            ++number;
-            journal_format::append_record(bytes, written + bytes.size(), salt, number, number - 1, record);
+            if (bytes.size() >= journal_piece_bytes) LOCKSTEP_TRY(write());
+            ++to.records;
+            journal_format::append_record(bytes, to.size + bytes.size(), to.salt, to.records, to.records - 1, record);
             return {};
         };
         LOCKSTEP_TRY(records.for_each(add));
-        LOCKSTEP_TRY(fs_.write_at(*made, written, bytes));
-        LOCKSTEP_TRY(fs_.sync_file(*made));
-        return new_file{std::move(*made), salt, written + bytes.size(), number};
+        LOCKSTEP_TRY(write());
+        return fs_.sync_file(to.handle);
     }
 
     opened_journal recover(file& f, const std::function<void(byte_view)>& found_record) {
@@ -353,6 +405,8 @@ private:
     std::uint64_t durable_ = 0;  ///< number of records known to be fsynced
     journal_compaction compaction_;
     std::uint64_t measure_at_ = 0;  ///< compaction is tried when the file is larger than this
+    bool is_compacting_ = false;
+    bool is_compacted_aside_ = false;
     error_code failed_;
 };
 

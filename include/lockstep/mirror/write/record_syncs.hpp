@@ -6,6 +6,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/result.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/mirror/write/journal_compactor.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -44,12 +45,14 @@ public:
                 if (number == begun_) syncing_ = none;
                 context_.node.progress();
             }));
+        compactor_.compact_if_due();
     }
 
 private:
     static constexpr log_index none{~std::uint64_t{0}};
 
     Context& context_;
+    journal_compactor<Context> compactor_{context_};
     log_index unsynced_ = none;  ///< the first change whose record waits for the next sync
     log_index syncing_ = none;   ///< the same for the syncs in progress
     std::uint64_t begun_ = 0;
