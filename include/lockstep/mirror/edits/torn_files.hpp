@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 
 namespace lockstep::sync::detail {
@@ -21,6 +22,16 @@ public:
     /// Call before a record is erased, or gets another inode. A scan may still find the old one elsewhere.
     void replaced(const local_record& old) {
         if (old.doubted && old.content_version != log_index{}) whole_[{old.disk.inode, old.hash}] = old.disk.mtime_ns;
+    }
+
+    /// A content other than that of `known` that an earlier run has read from its inode.
+    std::optional<whole_record> unsent_content(const local_record& known) const {
+        for (auto at = whole_.lower_bound({known.disk.inode, {}}); at != whole_.end(); ++at) {
+            const auto& [inode, hash] = at->first;
+            if (inode != known.disk.inode) break;
+            if (hash != known.hash) return whole_record{known.id, inode, hash, at->second};
+        }
+        return std::nullopt;
     }
 
     /// Whether this node has read these bytes from this inode before, maybe under another name.

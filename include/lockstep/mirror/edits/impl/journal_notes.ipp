@@ -10,8 +10,11 @@ LOCKSTEP_DECL void edit_tracker::note_proposal(const folder::command& command, e
     known_record record = local_.find(entry);
     // A delayed move is not proposed yet. After a crash, a scan must find it again.
     if (record && delayed_.contains(entry)) record->where = delayed_.place(entry);
+    // In the journal, a proposal supersedes what was read. A move must not.
+    const auto unsent = record && record->doubted ? torn_.unsent_content(*record) : std::nullopt;
     notes_.emplace_back(proposed_edit{command.session, command.sequence, command.what, entry, command.content_base,
                                       command.placement_base, std::move(record)});
+    if (unsent) notes_.emplace_back(*unsent);
 }
 
 /// Call when an entry's id or parent has changed without a command.
