@@ -227,6 +227,7 @@ TEST_CASE("a shortened journal of random records replays to the same state") {
         for (auto left = any(60); left > 0; --left) {
             auto some = record(any(6), "f" + std::to_string(any(4)));
             some.parked = any(5) == 1;
+            some.doubted = any(3) == 1;
             const std::string staged = "new-" + std::to_string(any(4)) + "-0";
             switch (any(11)) {
                 case 1: records.push_back(sync::erased_record{id(any(6))}); break;

@@ -26,7 +26,7 @@ inline void replay(journal_state& state, const local_record& r) {
         state.synced.erase(*other);
     state.synced.put(r);
     state.proposed.erase(r.id);
-    state.read.erase(r.id);
+    if (!r.doubted) state.read.erase(r.id);  // otherwise the record says nothing about the bytes
 }
 inline void replay(journal_state& state, const proposed_edit& r) {
     if (!r.staged.empty()) {
@@ -78,6 +78,7 @@ private:
     enum class role : std::uint8_t {
         states,  ///< supersedes all earlier records of its subject
         ends,    ///< likewise, but is not needed itself
+        doubts,  ///< like `states`, but a remark stays
         proposes,
         ends_proposals,
         remarks,  ///< a later remark or proposal supersedes it
@@ -90,25 +91,24 @@ private:
 
     struct later_records {
         bool has_state = false;
-        bool has_remark = false;
+        bool has_remark = false;  ///< or a record that supersedes remarks
         std::size_t proposals = 0;
 
         /// Takes the next older record of the subject, and returns whether it is needed.
         bool admit(role older) {
+            if (older == role::remarks) return !std::exchange(has_remark, true);
+            has_remark = has_remark || (older != role::doubts && older != role::ends_proposals);
             if (has_state) return false;
-            has_state = older == role::states || older == role::ends;
-            if (older == role::ends_proposals) proposals = proposals_of_entry_max;
-            const bool is_newest_word = !has_remark;
-            has_remark = has_remark || older == role::proposes || older == role::remarks;
             if (older == role::proposes) return ++proposals <= proposals_of_entry_max;
-            if (older == role::remarks) return is_newest_word;
-            return older == role::states;
+            proposals = proposals_of_entry_max;
+            has_state = older != role::ends_proposals;
+            return older == role::states || older == role::doubts;
         }
     };
 
     role note(const local_record& r) {
         if (!r.parked) note(role::states, subject::place, r.where.parent, r.where.name);
-        return note(role::states, subject::entry, r.id);
+        return note(r.doubted ? role::doubts : role::states, subject::entry, r.id);
     }
     role note(const erased_record& r) { return note(role::ends, subject::entry, r.entry); }
     role note(const proposed_edit& r) {
