@@ -47,6 +47,15 @@ public:
         auto found = occupant(record);
         return found && same_inode(found->disk, record.disk) ? found : std::nullopt;
     }
+    /// Whether the record's inode has lost the record's name. False if the node lacks the right to look.
+    bool has_left(const local_record& record) {
+        if (in_place(record)) return false;
+        const auto path = disk_.out.state.synced.path_of(record.id);
+        if (!path) return true;
+        auto parent = disk_.fs.open_directory_at(*disk_.root, split_path(*path).parent);
+        const error_code why = parent ? disk_.fs.status_at(*parent, record.where.name).error() : parent.error();
+        return why != errc::permission_denied;
+    }
     /// The record's inode under any name.
     std::optional<sighting> find(const local_record& record) {
         auto found = in_place(record);

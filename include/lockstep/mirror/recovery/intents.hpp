@@ -47,7 +47,7 @@ public:
             // The local record is newer than the intent, and stays. Only the old file in staging needs a check, below.
         } else if (!intent.removal) {
             find_built(intent, at_path, /*has_exchanged=*/in_staging.has_value());
-        } else if (known && (in_staging || !finder_.in_place(*known))) {
+        } else if (known && (in_staging || finder_.has_left(*known))) {
             sometimes(probe::copied_move_unrecorded, !disk_.staging_volume.empty());
             records_.erase(known->id);
         }

@@ -114,7 +114,7 @@ private:
     /// removal by mistake, having seen only the old path. So the record is erased: a scan then finds the moved file as
     /// a new one, and it is not deleted.
     void forget_if_elsewhere(const local_record& record) {
-        if (finder_.in_place(record)) return;
+        if (!finder_.has_left(record)) return;
         sometimes(probe::removed_elsewhere_while_down);
         // Otherwise a power failure could bring the name back, without a record.
         if (const auto path = finder_.path_of(record.where)) disk_.unsynced.insert(split_path(*path).parent);
