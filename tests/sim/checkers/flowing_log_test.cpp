@@ -19,6 +19,7 @@ TEST_CASE("a log may wait for a large file only until the file is committed") {
     file.where = {root_entry, "f"};
     file.chunked = true;
     file.size = 100;
+    file.hash = sha256(as_bytes("ab"));
     const std::vector<content::chunk_ref> chunks{{sha256(as_bytes("a")), 60}, {sha256(as_bytes("b")), 40}};
     file.content = shared_bytes(content::encode(content::build_manifest(chunks).value().what));
     raft::append_request append;
