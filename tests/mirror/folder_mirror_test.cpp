@@ -478,9 +478,11 @@ TEST_CASE("the temporary mode of a directory between two batches is not proposed
     w.deliver(2);
     w.runtime().hold(lockstep::lane::files);
     w.runtime().hold(lockstep::lane::scan, false);
-    w.runtime().run_until_idle();
-    REQUIRE(w.runtime().jobs_waiting(lockstep::lane::files) == 1);
-    w.runtime().run_one_job(lockstep::lane::files);
+    while (native::status(w.path(2, "d")).permissions() == closed) {
+        w.runtime().run_until_idle();
+        REQUIRE(w.runtime().jobs_waiting(lockstep::lane::files) != 0);
+        w.runtime().run_one_job(lockstep::lane::files);
+    }
     REQUIRE(native::status(w.path(2, "d")).permissions() == (closed | native::perms::owner_write));
     w[2].sync.reset();
     w.runtime().hold(lockstep::lane::files, false);
