@@ -57,6 +57,9 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
 /// Proposes the removal of a large directory in parts, since all later edits of this node queue behind a command.
 /// Returns false if what is left of it is for propose_removal().
 LOCKSTEP_DECL bool edit_tracker::remove_part_of(const finding& directory, absence& gone, std::uint64_t generation) {
+    // A directory that has made room for another is gone under a name that it never had on the disk.
+    const local_record known = *local_.find(directory.entry);
+    if (delayed_.contains(known.id) || name_before_temporary(known.where.name)) return false;
     if (!by_entry_.contains(gone.part_ends)) {
         constexpr std::size_t parts_max = 256;  // each part lists a directory
         const std::size_t count = std::max(options_.removals_at_once, local_.size() / parts_max);
