@@ -1,5 +1,5 @@
 // Deletes the old files that a large removal has left in staging. Freeing their blocks is the slowest part of a removal,
-// so it runs beside the batches. After a crash or an error, the next start deletes what is left.
+// so it runs beside the batches. After a crash or an error, the next start deletes the remaining files.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
