@@ -10,7 +10,7 @@ LOCKSTEP_DECL void edit_tracker::note_proposal(const folder::command& command, e
     known_record record = local_.find(entry);
     // A delayed move is not proposed yet. After a crash, a scan must find it again.
     if (record && delayed_.contains(entry)) record->where = delayed_.place(entry);
-    // In the journal, a proposal supersedes what was read. A move must not.
+    // A proposal ends the entry's whole_record in the journal. Repeat that record if its content is still unsent.
     const auto unsent = record && record->doubted ? torn_.unsent_content(*record) : std::nullopt;
     notes_.emplace_back(proposed_edit{command.session, command.sequence, command.what, entry, command.content_base,
                                       command.placement_base, std::move(record)});

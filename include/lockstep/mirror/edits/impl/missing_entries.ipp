@@ -55,7 +55,7 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
 }
 
 /// Proposes the removal of a large directory in parts, since all later edits of this node queue behind a command.
-/// Returns false if what is left of it is for propose_removal().
+/// Returns false if propose_removal() must remove the directory and its remaining entries at once.
 LOCKSTEP_DECL bool edit_tracker::remove_part_of(const finding& directory, absence& gone, std::uint64_t generation) {
     // A directory that has made room for another is gone under a name that it never had on the disk.
     const local_record known = *local_.find(directory.entry);
