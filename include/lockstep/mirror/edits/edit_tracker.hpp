@@ -476,7 +476,7 @@ private:
     std::map<std::string, skip_reason> skipped_;  // by path
     std::set<entry_id> with_ignored_;
     opened_directories opened_;
-    std::map<entry_id, std::uint32_t> closed_modes_;  // of directories, before a step gave their owner access
+    std::map<entry_id, std::uint32_t> closed_modes_;  // of directories that a step has opened, or whose chmod waits
     gone_versions gone_;
     detail::torn_files torn_;
 

@@ -357,6 +357,7 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
     }
     if (is_directory && old.disk.mode != found.disk.mode) {
         record.disk.mode = old.disk.mode;  // keep the old mode, so that the next scan reports the chmod
+        closed_modes_[old.id] = record_of(found, old.id, *where).mode;
         scan_when_decided(old.id, found.path, generation);
     }
     put(record);
