@@ -32,13 +32,17 @@ public:
         // With less room, most findings of a usual turn could not be proposed, and would need another scan.
         const bool has_room = room >= limit / 4;
         const std::size_t reserve = std::clamp<std::size_t>(limit / 8, 1, names_min);
+        if (std::exchange(latest_room_, room) != room || has_room) fruitless_turns_ = 0;
         const bool is_due = !std::exchange(has_overtaken_, false) || !has_room;
-        if (is_due && allows_overtaking()) {
+        if (is_due && fruitless_turns_ < fruitless_turns_max && allows_overtaking()) {
             auto scans = context_.scans.take_overtaking(std::min(room, reserve),
                                                         [this](const auto& target) { return may_overtake(target); });
             has_overtaken_ = !scans.targets.empty();
             sometimes(probe::scan_overtook, has_overtaken_);
-            if (has_overtaken_) return turn{std::move(scans), names_min};
+            if (has_overtaken_) {
+                ++fruitless_turns_;
+                return turn{std::move(scans), names_min};
+            }
         }
         if (!has_room) return std::nullopt;
         const std::size_t names = std::clamp(room - reserve, names_min, context_.turn_size(names_max));
@@ -49,6 +53,9 @@ private:
     static constexpr std::size_t names_max = 512;
     /// Most names are unchanged, and tiny scans are slow. Findings beyond the limit of proposals are scanned again.
     static constexpr std::size_t names_min = sync::detail::short_turn(names_max);
+    /// A scan may request itself again until an older one has run, and that one may wait for room as long as the node
+    /// has no majority.
+    static constexpr unsigned fruitless_turns_max = 256;
 
     /// Only events show which files have left their names. And new ignore rules hold for all later changes.
     bool allows_overtaking() const {
@@ -65,6 +72,8 @@ private:
 
     Context& context_;
     bool has_overtaken_ = false;  ///< the latest turn
+    std::size_t latest_room_ = 0;
+    unsigned fruitless_turns_ = 0;  ///< since an edit was last proposed or decided
 };
 
 }  // namespace lockstep::detail
