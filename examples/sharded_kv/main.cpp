@@ -49,6 +49,14 @@ asio::awaitable<response> replace_member(shard_node& node, const request& r) {
     co_return reply(204);
 }
 
+asio::awaitable<response> show_metrics(lockstep::group_host<>& host, const request& r) {
+    if (r.method() != http::verb::get) co_return reply(405);
+    const lockstep::host_metrics metrics = co_await host.async_metrics(use_awaitable);
+    response answer = reply(200, lockstep::metrics_text(metrics));
+    answer.set(http::field::content_type, "text/plain; version=0.0.4");
+    co_return answer;
+}
+
 /// False for a newcomer that waits to be added, and for a node that was replaced or has failed.
 asio::awaitable<bool> is_member(shard_node* node) {
     if (node == nullptr) co_return false;
@@ -101,6 +109,7 @@ struct server {
 
     asio::awaitable<response> operator()(const request& r) try {
         const std::string path(r.target());
+        if (path == "/metrics") co_return co_await show_metrics(mine.host(), r);
         if (path.starts_with("/keys/")) co_return co_await on_key(r, path.substr(6));
         if (!path.starts_with("/shards/")) co_return reply(404);
         co_return co_await on_shard(r, group_id(number("shard", path.substr(8), shard_count)));

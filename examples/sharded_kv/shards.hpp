@@ -44,6 +44,8 @@ class shards {
 public:
     explicit shards(lockstep::group_host<>& host) : host_(host) {}
 
+    lockstep::group_host<>& host() const noexcept { return host_; }
+
     /// Starts the members that the host has stored. So a move needs no record of its own.
     asio::awaitable<void> reopen() {
         const std::vector<lockstep::stored_group> stored = co_await host_.async_groups(use_awaitable);

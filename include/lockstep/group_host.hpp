@@ -66,6 +66,16 @@ public:
             std::forward<Token>(token));
     }
 
+    /// Completes with `(error_code, host_metrics)`, for the host and all its groups. It waits for no disk or machine.
+    template <class Token>
+    auto async_metrics(Token&& token) {
+        return on_node<void(error_code, host_metrics), host_metrics>(
+            [](embed::node_host&, embed::hosted_groups& host, const embed::call_ptr<host_metrics>& c) {
+                host.metrics(c);
+            },
+            std::forward<Token>(token));
+    }
+
 private:
     template <embed::names_commands, class>
     friend class cluster;

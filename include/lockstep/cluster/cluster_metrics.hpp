@@ -8,6 +8,7 @@
 #include <lockstep/version.hpp>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace lockstep {
@@ -25,6 +26,7 @@ struct cluster_metrics {
     duration_histogram apply_time{};     ///< of each batch of log entries
     duration_histogram log_sync_time{};  ///< until a write to the log is durable
     cluster_status status{};
+    std::optional<group_id> group{};  ///< set on a group_host; the text has it as a label
 };
 
 namespace detail {
@@ -45,14 +47,14 @@ inline void write_status(metrics_writer& out, const cluster_status& s) {
         if (m.id != s.id && s.leader == s.id) out.sample("peer", std::to_string(m.id.value), m.lag);
 }
 
-}  // namespace detail
-
-/// Serve it as `text/plain; version=0.0.4`.
-inline std::string metrics_text(const cluster_metrics& m) {
-    detail::metrics_writer out;
+inline void write_library_version(metrics_writer& out) {
     out.begin("gauge", "build_info", "Always 1. The label has the version of the library.");
     out.sample("version", library_version, 1u);
-    detail::write_status(out, m.status);
+}
+
+inline void write_member(metrics_writer& out, const cluster_metrics& m) {
+    if (m.group) out.label_all("group", std::to_string(m.group->value));
+    write_status(out, m.status);
     out.counter("commands_total", "Applied commands.", m.commands_applied);
     out.counter("calls_failed_total", "Commands and reads that failed without an effect.", m.calls_failed);
     out.counter("calls_unknown_total", "Commands whose outcome is unknown.", m.calls_unknown);
@@ -63,6 +65,15 @@ inline std::string metrics_text(const cluster_metrics& m) {
     out.histogram("commit_duration_seconds", "Time from the call of a command to its answer.", m.commit_time);
     out.histogram("apply_duration_seconds", "Time to apply one batch of log entries.", m.apply_time);
     out.histogram("log_sync_duration_seconds", "Time until a write to the Raft log is durable.", m.log_sync_time);
+}
+
+}  // namespace detail
+
+/// Serve it as `text/plain; version=0.0.4`.
+inline std::string metrics_text(const cluster_metrics& m) {
+    detail::metrics_writer out;
+    detail::write_library_version(out);
+    detail::write_member(out, m);
     return out.take();
 }
 

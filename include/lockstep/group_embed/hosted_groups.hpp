@@ -3,6 +3,7 @@
 
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/embed/hosted_cluster.hpp>
+#include <lockstep/groups/host_metrics.hpp>
 #include <lockstep/groups/shared_parts.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/os/asio_runtime.hpp>
@@ -23,6 +24,7 @@ class hosted_group : public hosted_cluster {
 public:
     /// In place of stop() and abandon_calls(), while the host goes on. `ended` may destroy the group.
     virtual void end(task ended) = 0;
+    virtual bool has_started() const = 0;
 };
 
 class hosted_groups : public hosted_service {
@@ -31,6 +33,7 @@ public:
     virtual void erase(group_id group, call_ptr<> pending) = 0;
     virtual error_code set_hosts(std::vector<peer_address> hosts) = 0;
     virtual result<public_key> key() const = 0;
+    virtual void metrics(const call_ptr<host_metrics>& pending) = 0;
 
     virtual start_result refusal_of(group_id group) const = 0;
     /// The host keeps `guest` until leave(), and ends it before it ends itself.

@@ -68,12 +68,22 @@ public:
     void start(unique_function<void(error_code, std::string)> started) override {
         this->parts().group.start([this, tell = std::move(started)](start_result r) {
             r.text = with_group_advice(r.text, r.kind);
+            has_started_ = !r.code;
             this->end_start(r, tell);
         });
     }
     void stop() override { this->parts().group.stop(); }
     void end(task ended) override { this->parts().group.end(std::move(ended)); }
     error_code failure() const override { return this->parts().group.failure(); }
+    bool has_started() const override { return has_started_; }
+    cluster_metrics metrics() override {
+        cluster_metrics m = this->parts().node.metrics();
+        m.group = this->parts().group.rt().group();
+        return m;
+    }
+
+private:
+    bool has_started_ = false;
 };
 
 template <class Policies, bool TakesStores = true>

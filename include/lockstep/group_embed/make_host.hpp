@@ -41,7 +41,7 @@ class real_host final : public hosted_groups {
 public:
     real_host(asio_runtime& rt, report_handler reports, const group_host_options& options)
         : rt_(rt), streams_(rt), observer_{std::move(reports)}, workers_(rt, options),
-          node_(options, rt, fs_, streams_, workers_, observer_) {}
+          node_(options, rt, fs_, streams_, workers_, observer_), hosts_(options.hosts) {}
 
     void start(unique_function<void(error_code, std::string)> started) override {
         node_.start([tell = std::move(started)](const start_result& r) { tell_start(r, "hosts", tell); });
@@ -80,6 +80,7 @@ public:
             observer_.observe({report::level::warning, "a list of hosts is refused: " + wrong});
             return errc::invalid_argument;
         }
+        hosts_ = changed.hosts;
         node_.set_hosts(std::move(changed.hosts));
         return {};
     }
@@ -87,6 +88,17 @@ public:
         if (!node_.is_open()) return make_error_code(errc::halted);
         if (node_.key().empty()) return make_error_code(errc::unsupported);
         return node_.key();
+    }
+    void metrics(const call_ptr<host_metrics>& pending) override {
+        if (!node_.is_open()) return pending->fail(errc::halted);
+        host_metrics m = own_metrics();
+        for (const auto& [group, guest] : guests_) {
+            auto* const member = static_cast<hosted_group*>(guest->node());
+            const bool runs = member != nullptr && member->has_started();
+            m.running[group] = runs;
+            if (runs) m.groups.push_back(member->metrics());
+        }
+        pending->complete({}, std::move(m));
     }
 
     start_result refusal_of(group_id group) const override { return node_.refusal_of(group); }
@@ -99,6 +111,24 @@ public:
 
 private:
     static constexpr duration watch_interval = std::chrono::seconds(1);
+
+    /// As if no group ran.
+    host_metrics own_metrics() {
+        const lent_parts& shared = parts();
+        const transport_counters traffic = node_.traffic();
+        host_metrics m{.log_bytes = node_.log_bytes(),
+                       .bytes_sent = traffic.bytes_sent,
+                       .bytes_received = traffic.bytes_received,
+                       .starts_waiting = shared.starts.waiting(),
+                       .catch_ups_waiting = shared.catch_ups.waiting()};
+        for (const peer_address& host : hosts_)
+            if (host.node != shared.options.id) m.connected[host.node] = shared.links.reaches(host.node);
+        for (const group_id group : shared.log.groups()) {
+            m.log_live_bytes += shared.log.live_bytes(group);
+            m.running[group] = false;
+        }
+        return m;
+    }
 
     void watch_workers() {
         rt_.schedule(rt_.now() + watch_interval, [this] { watch_workers(); });
@@ -114,6 +144,7 @@ private:
     handler_observer observer_;
     lockstep::detail::host_workers workers_;
     lockstep::detail::host_node<P> node_;
+    std::vector<peer_address> hosts_;  ///< as last listed
     std::map<group_id, std::shared_ptr<borrowing_host>> guests_;
     task after_guests_;
     std::string blockage_;  ///< as last reported

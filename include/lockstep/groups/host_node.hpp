@@ -75,6 +75,8 @@ public:
         return {errc::would_block, "groups_max: this host runs " + std::to_string(options_.groups_max) + " groups"};
     }
     parts_type& parts() noexcept { return parts_; }
+    std::uint64_t log_bytes() const { return any_log_.bytes(); }
+    transport_counters traffic() const { return transport_.counters(); }
 
     // --- calls, which require is_open() ------------------------------------------------------------------------------
 

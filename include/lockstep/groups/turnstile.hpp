@@ -38,6 +38,7 @@ public:
     }
 
     bool is_inside(group_id group) const { return inside_.contains(group); }
+    std::size_t waiting() const noexcept { return waiting_.size(); }
 
 private:
     struct waiter {
