@@ -24,6 +24,12 @@ add_test(NAME released_kv_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kv_upgrade
 set_tests_properties(released_kv_upgrade PROPERTIES TIMEOUT 900 LABELS released)
 add_to_suites(thorough released_kv_upgrade NEEDS lockstep-kv)
 
+add_test(NAME released_hosts_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/hosts_upgrade.sh
+    a4af00e9 $<TARGET_FILE:lockstep-sharded-kv> ${CMAKE_CURRENT_BINARY_DIR}/hosts_upgrade
+    ${CMAKE_CXX_COMPILER} -I${Boost_INCLUDE_DIRS} -I${CEREAL_INCLUDE_DIR} -I${XXHASH_INCLUDE_DIR})
+set_tests_properties(released_hosts_upgrade PROPERTIES TIMEOUT 1800 LABELS "released;groups")
+add_to_suites(thorough released_hosts_upgrade NEEDS lockstep-sharded-kv)
+
 if(NOT LOCKSTEP_INSTALL)
     return()
 endif()
