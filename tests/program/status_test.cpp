@@ -62,6 +62,19 @@ TEST_CASE("the status begins with whether all nodes hold the same files") {
     CHECK(sentence(status) == "In sync: 3 of 3 nodes hold the same file");
 }
 
+TEST_CASE("the status and the members name the preferred leader, and say if it cannot lead") {
+    object status = status_with_learners();
+    CHECK(count(text(status), "preferred") == 0);
+    for (const auto& [id, line] : {std::pair(1, "\nNode 1 is the preferred leader.\n"),
+                                   std::pair(2, "\nNode 2 is the preferred leader, but does not vote.\n"),
+                                   std::pair(7, "\nNode 7 is the preferred leader, but is not a member.\n")}) {
+        status["preferred_leader"] = id;
+        CHECK(count(text(status), line) == 1);
+        CHECK(count(program::members_text(status, std::chrono::system_clock::now()), line) == 1);
+        CHECK(boost::json::parse(program::members_json(status)).at("preferred_leader").as_int64() == id);
+    }
+}
+
 TEST_CASE("the status says which node is out of sync, why, and since when") {
     object status = good_status();
     SECTION("an unreachable node") {

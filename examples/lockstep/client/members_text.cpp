@@ -93,7 +93,8 @@ std::string members_text(const object& status, wall_time now) {
                         (progress.contains(id) ? progress[id].text : "not known here") +
                             (id == number_of(status, "id") ? " (this node)" : "")});
     }
-    return table_text(rows) + "\n" + missing_links_text(all) + failures_text(all) + " " + links_text(status) + "\n";
+    return table_text(rows) + "\n" + preference_text(status) + missing_links_text(all) + failures_text(all) + " " +
+           links_text(status) + "\n";
 }
 
 std::string members_json(const object& status) {
@@ -110,6 +111,7 @@ std::string members_json(const object& status) {
     }
     return boost::json::serialize(object{{"id", number_of(status, "id")},
                                          {"leader", number_of(status, "leader")},
+                                         {"preferred_leader", number_of(status, "preferred_leader")},
                                          {"encrypted", is_true(status, "encrypted")},
                                          {"may_fail", may_fail(status)},
                                          {"members", std::move(members)}});

@@ -126,8 +126,8 @@ std::string node_lines(const cluster& all, wall_time now) {
     if (all.members.empty()) return text;
     const object& self = all.member(number_of(all.status, "id"));
     const bool has_key = is_true(all.status, "encrypted") && self.contains("key");
-    return text + "\n" + links_text(all.status) + (has_key ? " This node's key is " + text_of(self, "key") + "." : "") +
-           "\n";
+    return text + "\n" + preference_text(all.status) + links_text(all.status) +
+           (has_key ? " This node's key is " + text_of(self, "key") + "." : "") + "\n";
 }
 
 /// Returns a text such as "film: sending, 3.0 MiB of 24.0 MiB, 480.0 KiB/s, 45 s left".
@@ -187,6 +187,17 @@ std::string details_of(const object& status) {
 
 std::string links_text(const object& status) {
     return is_true(status, "encrypted") ? "Links are encrypted." : "Links are open: not encrypted, not authenticated.";
+}
+
+std::string preference_text(const object& status) {
+    const std::uint64_t id = number_of(status, "preferred_leader");
+    if (id == 0) return {};
+    const cluster all(status);
+    const object& member = all.member(id);
+    const std::string text = "Node " + std::to_string(id) + " is the preferred leader";
+    if (member.empty()) return text + ", but is not a member.\n";
+    if (is_a(lockstep::member_kind::witness, member)) return text + ", but is a witness.\n";
+    return text + (is_true(member, "voter") && is_true(member, "counts") ? ".\n" : ", but does not vote.\n");
 }
 
 std::string status_text(const object& status, wall_time now, bool with_details) {

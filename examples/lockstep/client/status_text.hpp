@@ -16,4 +16,7 @@ std::string status_text(const boost::json::object& status, std::chrono::system_c
 /// A sentence that says whether the links between the nodes are encrypted.
 std::string links_text(const boost::json::object& status);
 
+/// A line that names the preferred leader. Empty without that option.
+std::string preference_text(const boost::json::object& status);
+
 }  // namespace program

@@ -36,6 +36,7 @@ struct cluster_status {
     log_index diverged{};  ///< where this run first saw that another member's state differs; 0 if it has not
     /// This run has applied all that the cluster had committed when the run began. It stays true without a leader.
     bool caught_up = false;
+    node_id preferred_leader{};  ///< this node's option
     friend bool operator==(const cluster_status&, const cluster_status&) = default;
 };
 

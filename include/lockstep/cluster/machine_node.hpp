@@ -207,6 +207,7 @@ public:
         cluster_status s;
         s.id = options_.id;
         s.leader = member_.leader();
+        s.preferred_leader = options_.preferred_leader;
         if (const raft::core* const running = member_.core()) {
             s.term = running->current_term();
             s.log_end = {running->last_index(), running->term_at(running->last_index()).value_or(term{})};

@@ -185,6 +185,7 @@ inline std::string to_json(const node_status& s) {
         {"kind", to_string(s.kind)},
         {"on_one_disk", s.on_one_disk},
         {"may_fail", s.members.may_fail},
+        {"preferred_leader", s.members.preferred_leader.value},
         {"machine", detail::json_text(s.machine)},
     };
     if (s.spare_max) out["spare_max"] = *s.spare_max;

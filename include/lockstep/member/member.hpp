@@ -208,9 +208,11 @@ public:
         return changes_.invitations().invite(secret, replaces, lifetime, rt_.now(), role);
     }
     members_status status_of_members() const {
-        return links_.with_reached_addresses(lockstep::status_of_members(
+        members_status all = links_.with_reached_addresses(lockstep::status_of_members(
             membership_, [this](node_id peer) { return links_.is_connected(peer); },
             [this](node_id node) { return standings_.of(node); }));
+        all.preferred_leader = options_.preferred_leader;
+        return all;
     }
     readiness_report readiness(const readiness_query& query) {
         if (query.key) make_key();

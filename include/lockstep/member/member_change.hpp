@@ -69,6 +69,7 @@ struct members_status {
     bool encrypted = false;
     /// How many more voters may fail while edits go on, whichever they are. Negative if this node reaches no majority.
     int may_fail = 0;
+    node_id preferred_leader{};  ///< this node's option
 };
 
 }  // namespace lockstep

@@ -17,7 +17,7 @@ inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
  * @typedef {Named & {why: string}} Problem
  * @typedef {Named & {node: number, original?: string, original_base64?: string}} Conflict
  * @typedef {{id: number, kind: string, state: string, waiting_for: string, leader: number, commit: number,
- *   applied: number,
+ *   applied: number, preferred_leader: number,
  *   synced: number, files: number, bytes: number, encrypted: boolean, may_fail: number, peers: Peer[],
  *   members: Member[], transfers: Transfer[], held: Problem[], skipped: Problem[], unwritable: Problem[],
  *   conflict_copies: Conflict[], left_over: Problem[], ignore_error: string, warnings: string[], machine: string,

@@ -52,7 +52,8 @@ function roles(status, id) {
   const name = member && member.kind !== "data" ? capitalised(member.kind) : withData;
   const role = id === status.leader ? badge("busy", "Leader") : badge("unknown", name);
   if (member?.joining) return [role, badge("busy", "Joining")];
-  return member?.leaving ? [role, badge("warn", "Leaving")] : [role];
+  if (member?.leaving) return [role, badge("warn", "Leaving")];
+  return id === status.preferred_leader ? [role, badge("unknown", "Preferred")] : [role];
 }
 
 /** @type {(status: Status, synced: number) => string} */
