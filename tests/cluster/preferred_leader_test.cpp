@@ -28,6 +28,7 @@ TEST_CASE("the preferred leader takes over under load, once its machine keeps up
     apply_gate.await_visitors(1);
     CHECK(!leads_within(17s));
     CHECK(!n.reported("handing over"));
+    CHECK(!n.reported("does not prepare"));
 
     apply_gate.open();
     get(std::move(long_read));
@@ -45,4 +46,35 @@ TEST_CASE("a preferred leader that is no member is reported, and the cluster wor
     for (int looks = 0; looks < 6000 && !has_warned(); ++looks) std::this_thread::sleep_for(10ms);
     CHECK(has_warned());
     CHECK(n.write(1, "line") == 1);
+}
+
+TEST_CASE("a transfer warns if the preferred leader will undo it") {
+    nodes n(3);
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+        cluster_options o = led_by_first(n, id);
+        o.preferred_leader = node_id(3);
+        n.start(o);
+    }
+    for (std::uint64_t id = 1; id <= 3; ++id) lines_of(n[id]);
+    CHECK(n.status(2).preferred_leader == node_id(3));
+    make_leader(n[3]);
+    lines_of(n[1]);
+    lines_of(n[2]);
+    CHECK(!n.reported("will not last"));
+
+    const node_id target = GENERATE(node_id(2), no_node);
+    get(n[1].async_transfer_leadership(target, use_future));
+    CHECK(n.reported("this transfer will not last: node 3 is the preferred leader"));
+}
+
+TEST_CASE("a node that only itself prefers says that the leader lacks the option") {
+    nodes n(3);
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+        cluster_options o = led_by_first(n, id);
+        if (id == 3) o.preferred_leader = node_id(3);
+        n.start(o);
+    }
+    const auto has_warned = [&n] { return n.reported("but node 1 does not prepare to hand over"); };
+    for (int looks = 0; looks < 6000 && !has_warned(); ++looks) std::this_thread::sleep_for(10ms);
+    CHECK(has_warned());
 }

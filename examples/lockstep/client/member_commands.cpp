@@ -103,6 +103,14 @@ void warn_of_few_voters(const node_target& node) {
     if (voters == 2) complain("two voters are left: edits stop if either of them fails");
 }
 
+/// For a transfer that has ended without the new leader's answer, which would have had the warning.
+void warn_of_preference(const node_target& node) {
+    const answer got = ask_status(node);
+    const std::uint64_t preferred = number_of(got.body, "preferred_leader");
+    if (preferred != 0 && preferred != number_of(got.body, "leader"))
+        complain("this transfer may not last: node " + std::to_string(preferred) + " is the preferred leader");
+}
+
 int report_keys(const node_target& node) {
     const answer got = ask_status(node);
     if (!got.problem.empty()) return complain("the cluster has keys, but they cannot be shown: " + got.problem);
@@ -181,7 +189,10 @@ int change_members(const node_target& node, lockstep::member_change change, std:
         if (got.status == 200) return report_change(node, change);
         if (got.status != 504) return complain(unexpected_answer_text(node, got));
         const std::uint64_t leader = old_leader == 0 ? 0 : known_leader(node);
-        if (leader != 0 && leader != old_leader) return report_change(node, change);
+        if (leader != 0 && leader != old_leader) {
+            warn_of_preference(node);
+            return report_change(node, change);
+        }
         const std::string waits = name + " waits for " + text_of(got.body, "waiting_for");
         if (steady_clock::now() >= deadline)
             return complain("timed out: " + waits + (goes_on ? ". Give the command again to wait longer" : ""));

@@ -74,7 +74,8 @@ public:
     auto async_demote(node_id member, Token&& token) {
         return change({.kind = member_change::what::demote, .node = member}, std::forward<Token>(token));
     }
-    /// With `no_node`, the other voter that lacks the fewest entries takes over.
+    /// With `no_node`, a random one of the other voters that keep up takes over. If `preferred_leader` will undo the
+    /// transfer, the report handler gets a warning before the call completes.
     template <class Token>
     auto async_transfer_leadership(node_id to, Token&& token) {
         return change({.kind = member_change::what::transfer, .node = to}, std::forward<Token>(token));

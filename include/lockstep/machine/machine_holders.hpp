@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <tuple>
 #include <vector>
 
 namespace lockstep {
@@ -27,7 +28,8 @@ public:
         lacks_until_[peer] = now + notice_lifetime;
     }
 
-    /// The ids above this node's come first. So a series of successors reaches every member.
+    /// In the order of their disk ids, beginning above this node's. So a series of successors reaches every member,
+    /// and each group of a host has another order.
     std::vector<node_id> all(time_point now) const {
         std::vector<node_id> holders;
         for (const node_id peer : member_.members().data_peers()) {
@@ -35,7 +37,11 @@ public:
             if (!lacks && member_.links().is_connected(peer) && !member_.gives_snapshot_to(peer))
                 holders.push_back(peer);
         }
-        std::rotate(holders.begin(), std::ranges::upper_bound(holders, member_.id()), holders.end());
+        const auto place = [this](node_id peer) {
+            const disk_id disk = member_.members().disk_of(peer);
+            return std::tuple(disk < member_.members().disk_of(member_.id()), disk, peer);
+        };
+        std::ranges::sort(holders, {}, place);
         return holders;
     }
 

@@ -97,11 +97,16 @@ LOCKSTEP_DECL void node_host::await_end(call_ptr<> ended) {
 LOCKSTEP_DECL void node_host::change_members(hosted_node& member, const member_change& change, call_ptr<> changed) {
     call& pending = *changed;
     pending.has_effect = [] { return true; };
-    const auto number = member.change_members(change, [this, changed = std::move(changed)](const change_result& r) {
-        if (r.outcome == change_result::what::done) return changed->complete({});
-        observe({report::level::warning, "a change of members is refused: " + r.text});
-        changed->fail(errc::refused);
-    });
+    const bool is_transfer = change.kind == member_change::what::transfer;
+    auto ended = [this, is_transfer, changed = std::move(changed)](const change_result& r) {
+        if (r.outcome != change_result::what::done) {
+            observe({report::level::warning, "a change of members is refused: " + r.text});
+            return changed->fail(errc::refused);
+        }
+        if (is_transfer && !r.text.empty()) observe({report::level::warning, r.text});
+        changed->complete({});
+    };
+    const auto number = member.change_members(change, std::move(ended));
     pending.on_cancel = [&member, number] { member.give_up_change(number); };
 }
 

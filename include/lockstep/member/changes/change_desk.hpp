@@ -50,9 +50,8 @@ public:
         advance();  // the leader's own report may have been the last one missing
     }
 
-    /// Precondition: this node leads.
+    /// Precondition: this node leads, and the request is no transfer.
     change_answer decide(const change_request& request) {
-        if (request.kind == change_request::what::transfer) return transfer(request);
         if (request.kind == change_request::what::secure) return secure(request);
         if (is_done(request)) {
             if (request.known == core().committed_configuration().index)
@@ -256,35 +255,6 @@ private:
         if (!granted.waits_for.empty()) return {request.id, outcome::waiting, std::move(granted.waits_for)};
         if (request.known != core().committed_configuration().index) return {request.id, outcome::waiting, agreement};
         return {request.id, outcome::done, {}};
-    }
-
-    change_answer transfer(const change_request& request) {
-        const bool to_any = request.node == no_node;
-        if (to_any ? request.seen != member_.id() : request.node == member_.id())
-            return {request.id, outcome::done, {}};
-        const node_id target = to_any ? successor() : request.node;
-        if (target == no_node) return {request.id, outcome::refused, "no other voter can lead"};
-        if (const char* const why = why_not_leader(target))
-            return {request.id, outcome::refused, node_text(target) + why};
-        if (core().transferee() == no_node) member_.step(raft::input::transfer_leadership{target});
-        return {request.id, outcome::waiting, node_text(target) + " to take over"};
-    }
-
-    /// The voter that could lead, and lacks the fewest entries.
-    node_id successor() const {
-        const raft::progress* best = nullptr;
-        for (const raft::progress& peer : core().peers())
-            if (!why_not_leader(peer.id) && (!best || peer.match > best->match)) best = &peer;
-        return best ? best->id : no_node;
-    }
-
-    const char* why_not_leader(node_id node) const {
-        if (!present().members.contains(node)) return " is not a member";
-        if (present().is_of_kind(node, member_kind::reader)) return " is a reader";
-        if (present().is_of_kind(node, member_kind::witness)) return " is a witness";
-        if (!member_.links().reachable().contains(node)) return " does not answer";
-        if (!present().voters.contains(node) || !member_.members().proven(node)) return " does not vote";
-        return member_.members().reads_configurations(node) ? nullptr : " runs an older program";
     }
 
     Member& member_;

@@ -30,6 +30,7 @@ public:
         if (preferred_ == no_node) return;
         if (member_.leader() == preferred_) timer_.preferred_leads(rt_.now());
         if (member_.is_leader()) warn_unless_voter();
+        if (member_.id() == preferred_) warn_if_overlooked();
         if (may_take_over()) ask();
         else timer_.restart();
     }
@@ -45,6 +46,9 @@ public:
         member_.step(raft::input::transfer_leadership{preferred_});
     }
 
+    /// Call for each readiness_query.
+    void was_asked() noexcept { unasked_since_ = never; }
+
     /// Call when a peer connects or is dropped.
     void forget(node_id peer) {
         if (peer == preferred_) timer_.restart();
@@ -52,6 +56,7 @@ public:
 
 private:
     static constexpr duration ask_interval = std::chrono::seconds(1);
+    static constexpr duration unasked_max = 10 * ask_interval;
 
     const raft::configuration& configuration() const { return member_.core()->configuration().value; }
     bool is_data_voter() const {
@@ -66,12 +71,12 @@ private:
         return keeps_vote && member_.core()->may_change_configuration() && can_serve_all();
     }
 
-    /// A leader that reaches fewer members than this one would leave some without entries.
+    /// A leader that reaches fewer members than the present one would leave some without entries.
     bool can_serve_all() const {
-        const auto own = member_.standings().of(member_.id());
+        const auto leader = member_.standings().of(member_.leader());
         const auto said = member_.standings().of(preferred_);
         const auto is_served = [&](node_id peer) { return peer == preferred_ || reaches(said, peer); };
-        return said && !said->disk_hangs && std::ranges::all_of(own->linked, is_served);
+        return leader && said && !said->disk_hangs && std::ranges::all_of(leader->linked, is_served);
     }
 
     bool keeps_up(const readiness_report& answer) const {
@@ -95,6 +100,22 @@ private:
                         node_text(preferred_) + " is the preferred leader, but " + why + ": other nodes lead");
     }
 
+    /// On the preferred node: whether a leader with the same option would be asking it.
+    bool expects_questions() const {
+        if (member_.leader() == no_node || member_.is_leader()) return false;
+        return member_.core()->is_voter() && is_data_voter() && can_serve_all();
+    }
+
+    /// Warns once in each term.
+    void warn_if_overlooked() {
+        unasked_since_ = expects_questions() ? std::min(unasked_since_, rt_.now()) : never;
+        if (unasked_since_ > rt_.now() - unasked_max || overlooked_in_ == member_.current_term()) return;
+        overlooked_in_ = member_.current_term();
+        member_.observe(report::level::warning,
+                        "this node is the preferred leader, but " + node_text(member_.leader()) +
+                            " does not prepare to hand over: give every node the same preferred leader");
+    }
+
     Member& member_;
     Runtime& rt_;
     node_id preferred_;
@@ -102,6 +123,8 @@ private:
     time_point ask_at_{};
     log_index sampled_commit_;  ///< the commit index at the last question
     bool has_warned_ = false;
+    time_point unasked_since_ = never;
+    term overlooked_in_;
 };
 
 }  // namespace lockstep::detail

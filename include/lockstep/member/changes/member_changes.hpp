@@ -1,5 +1,5 @@
 // Connects the parts with which a member takes part in changes of members: its own requests, its invitations, the
-// leader's desk, and the preference for another leader.
+// leader's desks, and the preference for another leader.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -9,6 +9,7 @@
 #include <lockstep/member/changes/inviter.hpp>
 #include <lockstep/member/changes/leader_preference.hpp>
 #include <lockstep/member/changes/open_changes.hpp>
+#include <lockstep/member/changes/transfer_desk.hpp>
 #include <lockstep/member/member_concepts.hpp>
 #include <lockstep/member/start/start_checks.hpp>
 
@@ -40,7 +41,7 @@ public:
     /// A leader gives up a transfer after `transfer_timeout` and three round trips.
     member_changes(Member& member, Runtime& rt, group_id group, duration transfer_timeout)
         : member_(member), rt_(rt), group_(group), transfer_timeout_(transfer_timeout), desk_(member),
-          requests_(member), inviter_(member), preference_(member, rt) {
+          transfers_(member), requests_(member), inviter_(member), preference_(member, rt) {
         static_assert(detail::offers_core<Member> && detail::offers_membership<Member> &&
                       detail::offers_changes<Member>);
     }
@@ -62,14 +63,15 @@ public:
     }
     /// Stops asking for a change. One that has begun goes on. `done` is not called, unless the change has just ended.
     void give_up(std::uint64_t number) { requests_.give_up(number); }
-    /// Lets another voter lead, if this member leads and one can. Calls `done` within about an election timeout.
+    /// Lets another voter lead, if this member leads and one can. Calls `done` within about two election timeouts.
     void hand_over(unique_function<void()> done) {
         if (!member_.is_leader()) return rt_.post(alive_.guard(std::move(done)));
         // The last acknowledgement, the order to stand and the election take a round trip each.
         duration longest{};
         for (const node_id peer : member_.members().data_peers())
             longest = std::max(longest, member_.links().round_trip(peer));
-        request({.kind = change_request::what::transfer}, transfer_timeout_ + 3 * longest,
+        const duration choosing = detail::transfer_desk<Member>::turns_to_choose * member_.options().turn_interval;
+        request({.kind = change_request::what::transfer}, choosing + transfer_timeout_ + 3 * longest,
                 [done = std::move(done)](const change_result&) { done(); });
     }
 
@@ -101,6 +103,7 @@ public:
         } else if (const auto* answer = std::get_if<change_answer>(&body)) {
             requests_.handle(*answer);
         } else if (const auto* query = std::get_if<readiness_query>(&body)) {
+            preference_.was_asked();
             readiness_report mine = member_.readiness(*query);
             if (member_.kind() != member_kind::reader) mine.leader_address = member_.members().known().address_of(from);
             tell(from, std::move(mine));
@@ -143,8 +146,9 @@ private:
     /// A deposed leader may have outdated roles, its own included. So a majority confirms the leader before it answers
     /// that a member has the requested role.
     void reply(node_id to, const change_request& request) {
-        const change_answer answer = desk_.decide(request);
-        const bool names_leader = request.kind == change_request::what::transfer && request.node != no_node;
+        const bool is_transfer = request.kind == change_request::what::transfer;
+        const change_answer answer = is_transfer ? transfers_.decide(request, rt_.now()) : desk_.decide(request);
+        const bool names_leader = is_transfer && request.node != no_node;
         const bool asks_for_role = request.changes_role() || names_leader;
         if (answer.outcome != change_answer::what::done || !asks_for_role) return tell(to, answer);
         member_.read_barrier(alive_.guard([this, to, answer](bool is_confirmed, log_index) {
@@ -192,6 +196,7 @@ private:
     group_id group_;
     duration transfer_timeout_;
     change_desk<Member> desk_;
+    detail::transfer_desk<Member> transfers_;
     open_changes<Member> requests_;
     inviter<Member> inviter_;
     detail::leader_preference<Member, Runtime> preference_;

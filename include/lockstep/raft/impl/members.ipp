@@ -149,11 +149,15 @@ LOCKSTEP_DECL void core::write_configuration(const raft::configuration& c) {
 }
 
 /// A leader that is no voter leads until that configuration is committed. It then asks the voter with the longest log
-/// to stand at once, which spares the cluster an election timeout.
+/// to stand at once, which spares the cluster an election timeout. Disk ids break a tie: they are random, so the groups
+/// of a host choose different successors.
 LOCKSTEP_DECL void core::step_down_if_demoted() {
     if (votes_ || commit_ < configuration().index) return;
     const auto fitness = [](const progress& p) { return std::pair(p.counts && p.kind == member_kind::data, p.match); };
-    send(std::ranges::max_element(peers_, {}, fitness)->id, timeout_now{});
+    const auto is_worse = [&](const progress& a, const progress& b) {
+        return fitness(a) != fitness(b) ? fitness(a) < fitness(b) : disk_of(a.id) > disk_of(b.id);
+    };
+    send(std::ranges::max_element(peers_, is_worse)->id, timeout_now{});
     become_follower(hard_.term, no_node);
 }
 
