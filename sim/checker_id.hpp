@@ -45,10 +45,12 @@ namespace lockstep::sim {
     X(flowing_log)                                                                                                     \
     X(follower_commit)                                                                                                 \
     X(frame_routes)                                                                                                    \
+    X(full_hosts)                                                                                                      \
     X(honest_answers)                                                                                                  \
     X(honest_time)                                                                                                     \
     X(idle_cluster)                                                                                                    \
     X(ignored_files)                                                                                                   \
+    X(kept_votes)                                                                                                      \
     X(lasting_reads)                                                                                                   \
     X(leader_completeness)                                                                                             \
     X(leader_work)                                                                                                     \

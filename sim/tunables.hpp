@@ -333,6 +333,7 @@ void for_each_tunable(T& t, F f) {
 
     number("host-groups", t.hosts.groups, 1, 9);
     number("host-starts", t.hosts.starts_max, 1, 16);
+    number("host-workers", t.hosts.workers, 1, 4);
     number("host-catch-ups", t.hosts.catch_ups_max, 1, 8);
     number("host-log-slack", t.hosts.log.slack_bytes, 1, 64 << 20);
     number("host-log-piece", t.hosts.log.piece_bytes, 1, 2 << 20);

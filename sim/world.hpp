@@ -177,6 +177,8 @@ public:
         file.remove_prefix(file.rfind('/') + 1);
         failure_ = failure{what, std::move(text), std::string(file.substr(0, file.find('.'))), std::move(kind)};
     }
+    /// Adds what the checker could not know to the text of the failure. Precondition: failed().
+    void locate_failure(const std::string& where) { failure_->text += ", in " + where; }
     const std::optional<failure>& failed() const noexcept { return failure_; }
     /// A checker calls this when it has a case before it that nothing excuses.
     void judged(checker_id by) noexcept { judged_[static_cast<std::size_t>(by)] = 1; }

@@ -82,21 +82,40 @@ public:
     void watch(machine& m, const std::string& state) {
         const node_id id = m.id();
         watched& w = machines_[id];
-        w.box = &m;
         w.log = std::make_unique<wal_image>(m.disk(), state + "/wal",
                                             [this, id](const durable_write& what) { seen_.persisted(id, what); });
-        w.snapshot = std::make_unique<snapshot_image>(m.disk(), state,
-                                                      [this, id](log_position at) { seen_.snapshot_kept(id, at); });
+        place(id, m, state);
         w.ledger = std::make_unique<log_ledger>([this, id](const durable_write& what) { seen_.persisted(id, what); },
                                                 [this, id](const std::string& what) { seen_.wrong(id, what); });
         m.set_ledger(w.ledger.get());
-        m.set_taps({[this](node_id from, node_id to, const shared_bytes& frame) { seen_.said(from, to, frame); },
-                    [this](node_id from, node_id to, const shared_bytes& frame) { seen_.refused(from, to, frame); },
-                    [this](node_id from, node_id to, const shared_bytes& frame) { seen_.heard(from, to, frame); },
-                    [this](node_id node, node_id peer, duration told) { seen_.told_round_trip(node, peer, told); },
-                    [this](node_id node, node_id peer, time_point told) { seen_.told_arrival(node, peer, told); },
-                    [this](node_id node, node_id peer, disk_id disk) { seen_.connected(node, peer, disk); }});
+        m.set_taps(taps());
         m.set_watch([this, id](machine_event e) { befell(id, e); });
+    }
+
+    /// Instead of watch(), for a node that shares its machine. The caller reports its writes, frames and events.
+    void place(node_id id, machine& m, const std::string& state) {
+        seen_.add_spare(id);
+        watched& w = machines_[id];
+        w.box = &m;
+        w.snapshot = std::make_unique<snapshot_image>(m.disk(), state,
+                                                      [this, id](log_position at) { seen_.snapshot_kept(id, at); });
+    }
+    log_position snapshot_of(node_id id) const { return machines_.at(id).snapshot->found(); }
+
+    void befell(node_id id, machine_event e) {
+        watched& w = machines_.at(id);
+        switch (e) {
+            case machine_event::starts: return seen_.started(id, w.snapshot->found());
+            case machine_event::ended: w.disks.insert(disk_of(w)); return seen_.ended(id);
+            case machine_event::power_lost:
+                if (w.log) w.log->power_lost();
+                return w.snapshot->power_lost();
+            case machine_event::wiped:
+                w.wiped = w.disks;
+                if (w.log) w.log->wiped();
+                if (w.ledger) w.ledger->wiped();
+                return seen_.wiped(id);
+        }
     }
 
 private:
@@ -122,18 +141,13 @@ private:
         return w.wiped.contains(disk) ? disk_id{} : disk;
     }
 
-    void befell(node_id id, machine_event e) {
-        watched& w = machines_.at(id);
-        switch (e) {
-            case machine_event::starts: return seen_.started(id, w.snapshot->found());
-            case machine_event::ended: w.disks.insert(disk_of(w)); return seen_.ended(id);
-            case machine_event::power_lost: w.log->power_lost(); return w.snapshot->power_lost();
-            case machine_event::wiped:
-                w.wiped = w.disks;
-                w.log->wiped();
-                w.ledger->wiped();
-                return seen_.wiped(id);
-        }
+    sim_streams::frame_taps taps() {
+        return {[this](node_id from, node_id to, const shared_bytes& frame) { seen_.said(from, to, frame); },
+                [this](node_id from, node_id to, const shared_bytes& frame) { seen_.refused(from, to, frame); },
+                [this](node_id from, node_id to, const shared_bytes& frame) { seen_.heard(from, to, frame); },
+                [this](node_id node, node_id peer, duration told) { seen_.told_round_trip(node, peer, told); },
+                [this](node_id node, node_id peer, time_point told) { seen_.told_arrival(node, peer, told); },
+                [this](node_id node, node_id peer, disk_id disk) { seen_.connected(node, peer, disk); }};
     }
 
     observations seen_;

@@ -27,6 +27,7 @@ public:
     void add(onlooker& w) { onlookers_.push_back(&w); }
     const raft_record& record() const noexcept { return record_; }
 
+    void add_spare(node_id node) { record_.add_spare(node); }
     blank_entries& blanks() noexcept { return blanks_; }
     /// Hides a forged frame from the onlookers, which expect honest senders. They see what its receiver does.
     void overlook(const shared_bytes& frame) { forged_.insert(checksum(frame.view())); }

@@ -17,6 +17,17 @@
 
 namespace lockstep::sim {
 
+inline durable_write write_of(const log_batch& batch) {
+    const log_index first = batch.records.empty() ? log_index() : batch.records.front().index;
+    durable_write w{batch.term, batch.voted_for, first, {}, std::nullopt, false};
+    for (const log_record& r : batch.records) {
+        w.entries.push_back(mark_of(r.term, r.kind, r.data.view()));
+        if (r.kind != static_cast<std::uint8_t>(raft::entry_kind::configuration)) continue;
+        if (const auto value = raft::decode_configuration(r.data.view())) w.configurations[r.index] = *value;
+    }
+    return w;
+}
+
 /// The log writes requested on one disk, across all restarts of its node. Must outlive the logs that use it.
 class log_ledger {
 public:
@@ -86,9 +97,7 @@ public:
         });
     }
     void append(log_batch batch, unique_function<void(storage_error)> done) {
-        durable_write w{batch.term, batch.voted_for, batch.records.empty() ? log_index() : batch.records.front().index,
-                        {},         std::nullopt,    false};
-        for (const log_record& r : batch.records) w.entries.push_back(mark_of(r.term, r.kind, r.data.view()));
+        durable_write w = write_of(batch);
         write(
             std::move(w), [&](auto told) { log_.append(std::move(batch), std::move(told)); }, std::move(done));
     }

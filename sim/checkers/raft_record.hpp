@@ -22,6 +22,7 @@ public:
         for (const auto* nodes : {&founders, &spares})
             for (const node_id id : *nodes) members_.emplace(id, member{});
     }
+    void add_spare(node_id node) { members_.emplace(node, member{}); }
     /// `disk` returns the disk id that a wiped node has taken since, or an empty one.
     void set_new_disks(std::function<disk_id(node_id)> disk) { new_disk_ = std::move(disk); }
 

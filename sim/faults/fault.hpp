@@ -76,6 +76,12 @@ enum class fault_kind : std::uint8_t {
     fail_group,      ///< that member throws an exception, and is started again
     move_group,      ///< a newcomer on another host replaces that member, which is then erased
     erase_group,     ///< all hosts erase group `by`, and found it again after `lasts`
+    desert_group,    ///< a host stops its member of group `by`, until all other members have moved
+    wipe_host,       ///< a host stops, and starts with an empty directory
+    restore_host,    ///< a host is restored from a backup of age `lasts`; if `by` is 1, only its log is
+    copy_host,       ///< a host stops, and goes on with a copy of its directory
+    damage_host,     ///< a stored bit of a host's log flips; `by` selects the bit
+    fill_host,       ///< a disk has `by` bytes left; after `lasts`, the operator erases groups to make room
 };
 
 /// Whether this kind of fault is aimed at a step of a change of members (change_faults.hpp).
@@ -109,7 +115,7 @@ inline bool is_of_folders(fault_kind kind) noexcept {
 inline bool is_of_machines(fault_kind kind) noexcept {
     return !is_of_folders(kind) || damages(kind) || (kind >= fault_kind::invite && kind <= fault_kind::hand_over) ||
            kind == fault_kind::promote || kind == fault_kind::demote || kind == fault_kind::readdress ||
-           kind == fault_kind::lose_store || waits_for_change(kind);
+           kind == fault_kind::lose_store || kind == fault_kind::restore || waits_for_change(kind);
 }
 
 inline bool is_of_groups(fault_kind kind) noexcept { return kind >= fault_kind::stop_group; }
@@ -184,6 +190,12 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "fail-group", .by = true, .low = 2, .high = 9},
     {.name = "move-group", .by = true, .low = 2, .high = 9},
     {.name = "erase-group", .by = true, .lasts = true, .anybody = true, .low = 2, .high = 9},
+    {.name = "desert-group", .by = true, .low = 2, .high = 9},
+    {.name = "wipe-host"},
+    {.name = "restore-host", .by = true, .lasts = true, .low = 0, .high = 1},
+    {.name = "copy-host"},
+    {.name = "damage-host", .by = true, .low = 1, .high = any_number},
+    {.name = "fill-host", .by = true, .lasts = true, .low = 0, .high = std::int64_t{1} << 32},
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 

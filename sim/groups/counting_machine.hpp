@@ -37,7 +37,7 @@ public:
         watch_.pass(throw_site::apply);
         const std::uint64_t position = numbers_.size();
         numbers_.push_back(number_in(bytes.view()));
-        watch_.commands->applied(numbers_.back(), position);
+        watch_.group.commands().applied(numbers_.back(), position);
         answer.write(bytes_le(position));
     }
     std::uint64_t digest() const override { return 0; }
@@ -51,7 +51,7 @@ public:
     }
     void load(byte_source& from, std::uint32_t) override {
         for (std::uint64_t left = read_number(from); left > 0; --left) numbers_.push_back(read_number(from));
-        watch_.commands->loaded(numbers_);
+        watch_.group.commands().loaded(numbers_);
     }
 
 private:

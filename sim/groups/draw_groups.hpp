@@ -30,6 +30,7 @@ inline void draw_host_limits(const world& w, tunables& t) {
     if (random.one_in(3)) h.ballast = std::chrono::seconds(random.between(2, 10));
     if (random.one_in(2)) t.runtime.job_time_max = std::chrono::milliseconds(random.between(2, 8));  // fuller batches
     t.policies.log.segment_size = random.between(12, 24) << 10;
+    h.workers = random.between(1, 4);
     t.messages = false;  // links need connections that lose no frame
     t.runtime.lends_loop = false;
     t.upgraded_max = duration::zero();
@@ -57,7 +58,7 @@ inline std::vector<fault> draw_group_faults(const world& w, std::uint64_t hosts,
     using enum fault_kind;
     using std::chrono::milliseconds;
     constexpr fault_kind kinds[] = {stop_group, stop_group, stop_group, stall_group, fail_group,
-                                    fail_group, move_group, move_group, erase_group};
+                                    fail_group, move_group, move_group, erase_group, desert_group};
     random_generator random = w.fork("group faults");
     const duration gap_max = milliseconds(random.between(300, 1500));
     std::vector<fault> faults;
@@ -75,6 +76,37 @@ inline std::vector<fault> draw_group_faults(const world& w, std::uint64_t hosts,
     }
     std::erase_if(faults, [end](const fault& f) { return f.at >= end; });
     return faults;
+}
+
+/// Half of the runs lose or damage stored data, mostly on one host. A third of the others fill a disk.
+inline void add_host_faults(const world& w, std::uint64_t hosts, duration end, std::vector<fault>& faults) {
+    using enum fault_kind;
+    constexpr fault_kind kinds[] = {wipe_host, restore_host, restore_host, copy_host, damage_host, damage_host};
+    constexpr std::int64_t by_max = 20'000;
+    random_generator random = w.fork("host faults");
+    node_id host(random.between(1, hosts));
+    const auto add = [&](fault_kind kind) {
+        fault f;
+        f.at = draw(random, end / 8, end * 5 / 8);
+        f.kind = kind;
+        f.who.ids = {host};
+        const fault_grammar& grammar = fault_grammars[static_cast<std::size_t>(kind)];
+        const auto most = static_cast<std::uint64_t>(std::min(grammar.high, by_max));
+        f.by = static_cast<std::int64_t>(random.between(static_cast<std::uint64_t>(grammar.low), most));
+        if (grammar.lasts) f.lasts = duration(1) + draw(random, end / 32, end / 4);
+        faults.push_back(f);
+        f.at += f.lasts;
+        if (kind == damage_host || random.one_in(3)) faults.push_back(detail::draw_crash_after(random, f, host));
+    };
+    if (random.one_in(2)) {
+        for (std::uint64_t left = random.between(1, 3); left > 0; --left) {
+            add(kinds[random.below(std::size(kinds))]);
+            if (random.one_in(4)) host = node_id(random.between(1, hosts));
+        }
+    } else if (random.one_in(3)) {
+        add(fill_host);
+    }
+    std::erase_if(faults, [end](const fault& f) { return f.at >= end; });
 }
 
 }  // namespace lockstep::sim

@@ -53,11 +53,11 @@ private:
 
     void send(hosted_member& m, std::size_t padding_bytes, std::optional<std::uint64_t> operation) {
         const std::uint64_t number = begin_call(m);
-        m.watch.commands->sent(number);
+        m.watch.group.commands().sent(number);
         auto done = [this, &m, number, operation](error_code error, const machine_answer& answer) {
             end_call(m, error, operation);
-            if (!error) m.watch.commands->answered(number, counting_machine::number_in(answer.bytes.view()));
-            else if (error != errc::outcome_unknown) m.watch.commands->refused(number);
+            if (!error) m.watch.group.commands().answered(number, counting_machine::number_in(answer.bytes.view()));
+            else if (error != errc::outcome_unknown) m.watch.group.commands().refused(number);
         };
         const duration timeout = operation ? what_.tuned.clients.timeout : cluster_options().timeout;
         m.group.node().apply({.bytes = counting_machine::command(number, padding_bytes)}, timeout, done);
@@ -65,7 +65,8 @@ private:
 
     void read(hosted_member& m, std::uint64_t operation) {
         begin_call(m);
-        auto reader = [commands = m.watch.commands, visible = m.watch.commands->visible()](const void* state) {
+        auto reader = [commands = &m.watch.group.commands(),
+                       visible = m.watch.group.commands().visible()](const void* state) {
             commands->was_read(static_cast<const counting_machine::state*>(state)->size(), visible);
             return true;
         };

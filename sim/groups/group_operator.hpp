@@ -1,15 +1,15 @@
-// Simulates the program around each host. It starts, ends, moves and erases members until the hosts follow the plan of
-// each group. The faults of groups change those plans, or trouble one member.
+// Simulates the program around each host. It starts, ends, moves, promotes and erases members until the hosts follow the
+// plan of each group. The faults of groups change those plans, or trouble one member.
 #pragma once
 
-#include <sim/groups/group_plan.hpp>
+#include <sim/groups/group_planner.hpp>
 #include <sim/groups/host_program.hpp>
+#include <sim/groups/older_log_guard.hpp>
 
 #include <algorithm>
 #include <chrono>
 #include <functional>
 #include <map>
-#include <memory>
 #include <utility>
 
 namespace lockstep::sim {
@@ -20,20 +20,16 @@ public:
     using phase = hosted_member::phase;
 
     /// `made` gets each new member before its start. `reported` gets its reports; a refused start is a fatal one.
-    group_operator(world& w, const scenario& what, const host_site& site, std::function<void(hosted_member&)> made,
-                   std::function<void(group_place, const report&)> reported)
-        : world_(w), what_(what), site_(site), made_(std::move(made)), reported_(std::move(reported)),
-          random_(w.fork("group operator")), omissions_(w.fork("omitted founders")) {
-        for (group_id group(1); group.value <= what.tuned.hosts.groups; ++group) found(group);
-    }
+    group_operator(world& w, const scenario& what, const host_site& site, group_planner& planner,
+                   std::function<void(hosted_member&)> made, std::function<void(group_place, const report&)> reported)
+        : world_(w), what_(what), site_(site), planner_(planner), made_(std::move(made)),
+          reported_(std::move(reported)), random_(w.fork("group operator")), omissions_(w.fork("omitted founders")) {}
     group_operator(const group_operator&) = delete;
     group_operator& operator=(const group_operator&) = delete;
 
-    const std::map<group_id, group_plan>& plans() const noexcept { return plans_; }
-
     /// Call once a host has started. Goes on until its process ends.
     void attend(host_program& p) {
-        for (const auto& [group, plan] : plans_) follow_plan(p, group);
+        for (const auto& [group, plan] : planner_.all()) follow_plan(p, group);
         p.watch.space().check(p.watch.log_file_bytes());
         world_.after(look_every, trace_kind::user, p.system.who, 0, [this, &p] { attend(p); });
     }
@@ -41,11 +37,12 @@ public:
     /// Returns whether the fault has an effect.
     bool carry_out(const fault& f, node_id host) {
         const group_place place{host, group_id(static_cast<std::uint64_t>(f.by))};
-        if (!plans_.contains(place.group)) return false;
+        if (!planner_.all().contains(place.group)) return false;
         if (f.kind == fault_kind::erase_group) return dissolve(place.group, f.lasts);
-        if (f.kind == fault_kind::move_group) return begin_move(place);
+        if (f.kind == fault_kind::move_group) return planner_.move(place);
+        if (f.kind == fault_kind::desert_group) return planner_.desert(place);
         hosted_member* const m = site_.serving(place);
-        if (!m || !plans_.at(place.group).seats.contains(host)) return false;
+        if (!m || !planner_.of(place.group).seats.contains(host)) return false;
         if (f.kind == fault_kind::fail_group) {
             m->watch.throws_at = static_cast<throw_site>(random_.below(throw_site_count));
         } else {
@@ -78,36 +75,9 @@ private:
         return t != troubles_.end() && t->second.kind == kind && world_.now() < t->second.until;
     }
 
-    // --- plans -------------------------------------------------------------------------------------------------------
-
-    void found(group_id group) {
-        plans_.insert_or_assign(group, group_plan(group, what_.nodes));
-        commands_[group] = std::make_shared<counted_commands>(world_, group);
-    }
-
     bool dissolve(group_id group, duration pause) {
-        group_plan& plan = plans_.at(group);
-        if (plan.seats.empty()) return false;
-        plan.dissolve();
-        next_step_at_[group] = world_.now() + pause;
-        for (const node_id host : plan.to_erase) follow_plan_soon({host, group});
-        return true;
-    }
-
-    /// A member that misses two moves may know none of the others. So all must have heard of the previous move.
-    bool begin_move(group_place from) {
-        group_plan& plan = plans_.at(from.group);
-        if (plan.is_changing() || !plan.seats.contains(from.host) || plan.seats.size() == what_.nodes) return false;
-        const auto knows_newest = [&](const auto& seat) {
-            const hosted_member* const m = site_.serving({seat.first, from.group});
-            const raft::core* const core = m ? m->group.node().core() : nullptr;
-            return core && core->committed_configuration().value.is_voter(plan.highest);
-        };
-        const bool has_moved = plan.highest.value > plan.founders.size();
-        if (has_moved && !std::ranges::all_of(plan.seats, knows_newest)) return false;
-        node_id to = from.host;
-        while (plan.seats.contains(to)) to = node_id(random_.between(1, what_.nodes));
-        plan.begin_move({from.host, to});
+        if (!planner_.dissolve(group, pause)) return false;
+        for (const node_id host : planner_.of(group).to_erase) follow_plan_soon({host, group});
         return true;
     }
 
@@ -121,16 +91,17 @@ private:
     void follow_plan(host_program& p, group_id group) {
         if (!site_.open(p.id())) return;
         const group_place place{p.id(), group};
-        const group_plan& plan = plans_.at(group);
-        const bool is_due = world_.now() >= next_step_at_[group];
-        if (plan.seats.empty() && plan.to_erase.empty() && is_due) found(group);
+        planner_.advance(group);
+        const planned_group& plan = planner_.of(group);
         if (!suffers(place, fault_kind::stall_group)) p.workers.resume(group);
         else if (site_.serving(place)) p.workers.stall(group);
 
-        const bool should_run = plan.seats.contains(p.id()) && !suffers(place, fault_kind::stop_group);
+        const bool should_run = plan.seats.contains(p.id()) && plan.absent != p.id() &&
+                                !suffers(place, fault_kind::stop_group) &&
+                                !p.watch.room().is(full_hosts::phase::clearing);
         if (hosted_member* const m = p.find(group)) {
             if (!should_run) stop(p, *m);
-            else if (plan.move && is_due && random_.one_in(plan.seats.size())) ask_for_move(*m);
+            else if (m->is == phase::running) change_members(*m);
         } else if (plan.to_erase.contains(p.id())) {
             erase(p, group);
         } else if (should_run && world_.now() >= plan.seats.at(p.id()).starts_at && !p.host.refusal_of(group).code) {
@@ -139,20 +110,24 @@ private:
     }
 
     cluster_options options_of(group_place place) const {
-        const group_plan& plan = plans_.at(place.group);
+        const group_plan& plan = planner_.of(place.group);
         cluster_options o = cluster_options_of(what_.tuned);
         o.id = plan.seats.at(place.host).member;
         o.may_found = plan.seats.at(place.host).may_found;
+        o.state_moved = plan.seats.at(place.host).state_moved;
         o.founders = plan.founders;
-        o.preferred_leader = place.group == watched_group ? leader_preferred_by(what_.tuned, o.id)
-                                                          : node_id(what_.tuned.preferred_leader);
+        o.preferred_leader =
+            place.group == first_group ? leader_preferred_by(what_.tuned, o.id) : node_id(what_.tuned.preferred_leader);
         return o;
     }
 
     void start(host_program& p, group_id group) {
         const group_place place{p.id(), group};
+        planned_group& plan = planner_.of(group);
+        const group_plan::seat& seat = plan.seats.at(p.id());
         member_watch& watch =
-            p.workers.watches.emplace(group, member_watch{world_, place, p.watch, commands_[group]}).first->second;
+            p.workers.watches.emplace(group, member_watch{world_, place, p.watch, *plan.watch, seat.member})
+                .first->second;
         watch.ballast_until = time_point(what_.tuned.hosts.ballast);
         watch.stored().erasure.member_starts();
         cluster_options options = options_of(place);
@@ -162,13 +137,16 @@ private:
         hosted_member& m = p.members.at(group);
         m.observer.tell = [this, &p, &m](const report& r) { hear(p, m, r); };
         made_(m);
-        m.group.start([this, &p, &m, &plan = plans_.at(group), omits_founders](const start_result& r) {
+        if (seat.has_older_log) guard_older_log(watch, p.host.parts().log.describe(group).last_index);
+        m.group.start([this, &p, &m, &plan, omits_founders](const start_result& r) {
             // Only a member that has joined its group can do without the list. The others try again.
             if (r.code == errc::wrong_cluster && omits_founders) return end(p, m);
             if (r.code)
                 return hear(p, m, {report::level::fatal, "does not start: " + r.text + ": " + r.code.message()});
             if (m.is == phase::starting) m.is = phase::running;
-            if (plan.seats.contains(p.id())) plan.seats.at(p.id()).may_found = false;
+            if (!plan.seats.contains(p.id())) return;
+            plan.seats.at(p.id()).may_found = false;
+            plan.seats.at(p.id()).state_moved = false;
         });
     }
 
@@ -176,9 +154,11 @@ private:
         if (!p.system.who->alive || p.is_ending) return;
         const group_place place = m.watch.place;
         reported_(place, r);
-        if (r.severity != report::level::fatal || place.group == watched_group) return;
-        group_plan& plan = plans_.at(place.group);
-        m.watch.failures.stopped(r.text, p.watch.refusals(), plan.is_leaving(place.host));
+        if (r.severity != report::level::fatal) return;
+        group_plan& plan = planner_.of(place.group);
+        m.watch.failures.stopped(r.text, p.watch.refusals(), plan.is_leaving(place.host),
+                                 m.watch.stored().bytes.is_damaged());
+        if (r.text.find(removal_words) != std::string::npos) plan.vacate(place.host);
         if (plan.seats.contains(place.host))
             plan.seats.at(place.host).starts_at = world_.now() + (random_.one_in(2) ? restart_pause : duration());
         end(p, m);
@@ -197,6 +177,7 @@ private:
         if (std::exchange(m.is, phase::ending) == phase::ending) return;
         auto ended = [this, &p, place = m.watch.place] {
             LOCKSTEP_ASSERT(p.members.at(place.group).pending_calls == 0);
+            planner_.of(place.group).watch->ended(p.members.at(place.group).watch.id);
             p.members.erase(place.group);
             p.workers.watches.erase(place.group);
             follow_plan_soon(place);
@@ -208,35 +189,53 @@ private:
     void erase(host_program& p, group_id group) {
         p.watch.of(group).erasure.erasure_begins();
         p.host.erase(group, [this, &p, group](error_code error) {
+            p.watch.room().erasure_ended(error);
             if (error) return;
             p.watch.erased(group, p.host.parts().log);
-            plans_.at(group).to_erase.erase(p.id());
+            planner_.of(group).to_erase.erase(p.id());
         });
     }
 
-    void ask_for_move(hosted_member& m) {
-        if (m.is != phase::running || !m.group.node().core()) return;
-        group_plan& plan = plans_.at(m.watch.place.group);
-        next_step_at_[m.watch.place.group] = world_.now() + change_timeout;
+    // --- changes of members ------------------------------------------------------------------------------------------
+
+    void change_members(hosted_member& m) {
+        const node_id host = m.watch.place.host;
+        planned_group& plan = planner_.of(m.watch.place.group);
+        const bool has_joined = m.group.node().core() != nullptr;
+        if (plan.seats.at(host).is_replaced && !has_joined) return plan.vacate(host);  // nobody tells it
+        if (!has_joined || world_.now() < plan.next_step_at) return;
+        if (plan.moves.empty() && plan.lacks_vote(host)) ask_for_vote(m, plan);
+        else if (!plan.moves.empty() && random_.one_in(plan.seats.size())) ask_for_move(m, plan);
+    }
+
+    void ask_for_vote(hosted_member& m, group_plan& plan) {
+        plan.next_step_at = world_.now() + change_timeout;
+        m.group.node().change_members({member_change::what::promote, m.watch.id}, change_timeout,
+                                      [](const change_result&) {});
+    }
+
+    void ask_for_move(hosted_member& m, group_plan& plan) {
+        plan.next_step_at = world_.now() + change_timeout;
+        const group_plan::member_move move = plan.moves.front();
         const member_change change{.kind = member_change::what::replace,
-                                   .node = plan.highest,
-                                   .address = on_host(plan.move->to),
-                                   .replaces = plan.seats.at(plan.move->from).member};
-        m.group.node().change_members(change, change_timeout, [&plan, newcomer = plan.highest](const change_result& r) {
-            if (r.outcome == change_result::what::done && plan.move && plan.highest == newcomer) plan.end_move();
+                                   .node = move.newcomer,
+                                   .address = on_host(move.to),
+                                   .replaces = move.old};
+        const bool erases_at_once = plan.absent == no_node ? random_.one_in(2) : plan.absent != move.from;
+        m.group.node().change_members(change, change_timeout, [&plan, move, erases_at_once](const change_result& r) {
+            const bool is_awaited = !plan.moves.empty() && plan.moves.front().newcomer == move.newcomer;
+            if (r.outcome == change_result::what::done && is_awaited) plan.end_move(erases_at_once);
         });
     }
 
     world& world_;
     const scenario& what_;
     const host_site& site_;
+    group_planner& planner_;
     std::function<void(hosted_member&)> made_;
     std::function<void(group_place, const report&)> reported_;
     random_generator random_;
     random_generator omissions_;  ///< of the option `founders`
-    std::map<group_id, group_plan> plans_;
-    std::map<group_id, std::shared_ptr<counted_commands>> commands_;
-    std::map<group_id, time_point> next_step_at_;  ///< of a request for a move, or of a new founding
     std::map<group_place, trouble> troubles_;
 };
 

@@ -8,8 +8,9 @@
 
 namespace lockstep::sim {
 
-/// The group that the consensus checkers watch. Each host runs a member with its own id. The others are *neighbours*.
-inline constexpr group_id watched_group{1};
+/// The group that traces, cues and expectations refer to. Each host runs a member with its own id. The others are
+/// *neighbours*.
+inline constexpr group_id first_group{1};
 inline constexpr const char* host_path = "/data/host";
 
 struct group_place {

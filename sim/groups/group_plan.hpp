@@ -8,8 +8,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <map>
-#include <optional>
 #include <set>
 #include <vector>
 
@@ -21,17 +21,21 @@ struct group_plan {
     struct seat {
         node_id member;
         bool may_found = false;
-        time_point starts_at{};  ///< the member does not start earlier
+        bool state_moved = false;
+        bool has_older_log = false;  ///< its last restore has left its directory as it was
+        bool is_replaced = false;    ///< it runs on until it hears of its removal
+        time_point starts_at{};      ///< the member does not start earlier
     };
-    /// Names two hosts.
     struct member_move {
-        node_id from;
+        node_id from;  ///< a host, like `to`
         node_id to;
+        node_id old;  ///< a member, like `newcomer`
+        node_id newcomer;
     };
 
     /// The founders of group N run on the hosts from N on, so a neighbour's ids differ from those of its hosts.
     group_plan(group_id group, std::uint64_t hosts) {
-        const std::uint64_t size = group == watched_group ? hosts : std::min(hosts, neighbour_size);
+        const std::uint64_t size = group == first_group ? hosts : std::min(hosts, neighbour_size);
         while (highest.value < size) {
             const node_id host(1 + (group.value - 1 + highest.value) % hosts);
             seats[host] = {++highest, true};
@@ -39,33 +43,49 @@ struct group_plan {
         }
     }
 
-    void begin_move(member_move wanted) {
-        move = wanted;
-        seats[wanted.to] = {++highest};
+    /// If the hosts are the same, the old member is erased first.
+    void begin_move(node_id from, node_id to) {
+        moves.push_back({from, to, seats.at(from).member, ++highest});
+        if (from == to) vacate(from);
+        seats[to] = {highest};
     }
-    void end_move() {
-        vacate(move->from);
-        move.reset();
+    void end_move(bool erases_at_once) {
+        const member_move done = moves.front();
+        moves.pop_front();
+        if (member_on(done.from) != done.old) return;
+        if (erases_at_once) vacate(done.from);
+        else seats.at(done.from).is_replaced = true;
     }
-    void dissolve() {
-        move.reset();
-        while (!seats.empty()) vacate(seats.begin()->first);
-    }
-
-    bool is_leaving(node_id host) const { return !seats.contains(host) || (move && move->from == host); }
-    bool is_changing() const noexcept { return move || !to_erase.empty() || seats.empty(); }
-
-    std::vector<peer_address> founders;
-    node_id highest;
-    std::map<node_id, seat> seats;  ///< by host
-    std::set<node_id> to_erase;     ///< the hosts that still have a former member
-    std::optional<member_move> move;
-
-private:
     void vacate(node_id host) {
         seats.erase(host);
         to_erase.insert(host);
     }
+    void end_absence() {
+        absent = no_node;
+        to_leave.clear();
+    }
+    void dissolve() {
+        moves.clear();
+        end_absence();
+        while (!seats.empty()) vacate(seats.begin()->first);
+    }
+
+    node_id member_on(node_id host) const { return seats.contains(host) ? seats.at(host).member : no_node; }
+    bool is_leaving(node_id host) const {
+        return !seats.contains(host) || seats.at(host).is_replaced ||
+               std::ranges::count(moves, member_on(host), &member_move::old) != 0;
+    }
+    bool is_arriving(node_id host) const { return std::ranges::count(moves, host, &member_move::to) != 0; }
+    bool is_changing() const noexcept { return !moves.empty() || !to_erase.empty() || seats.empty(); }
+
+    std::vector<peer_address> founders;
+    node_id highest;
+    std::map<node_id, seat> seats;  ///< by host
+    std::set<node_id> to_erase;     ///< the hosts that may still have a former member
+    std::deque<member_move> moves;  ///< only the first is asked for
+    node_id absent;                 ///< the member on this host stays stopped during the moves of `to_leave`
+    std::deque<node_id> to_leave;   ///< hosts
+    time_point next_step_at{};      ///< of a request for a change, or of a new founding
 };
 
 }  // namespace lockstep::sim

@@ -1,11 +1,12 @@
-// The only translation unit that instantiates simulated hosts. To `cluster`, the watched group is the whole cluster. So
-// its members start and end only with the processes of their hosts.
+// The only translation unit that instantiates simulated hosts. To `cluster`, the first group is the whole cluster.
 #include <sim/groups/group_run.hpp>
 
 #include <sim/cluster.hpp>
 #include <sim/groups/group_clients.hpp>
 #include <sim/groups/group_operator.hpp>
+#include <sim/groups/host_faults.hpp>
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -17,20 +18,30 @@ namespace {
 class host_cluster final : public cluster<host_program> {
 public:
     host_cluster(const scenario& what, const run_hooks& hooks) : cluster(what, hooks) {
-        for (const auto& m : machines()) watches_.try_emplace(m->id(), w_, *m, what_.tuned);
-        watch_logs(lockstep::detail::group_path(host_path, watched_group));
-        faults_->set_members(std::bind_front(&group_operator::carry_out, &operator_));
+        for (const auto& m : machines()) {
+            watches_.try_emplace(m->id(), w_, *m, what_.tuned, faults_->log());
+            m->set_watch([this, host = m->id()](machine_event e) {
+                for (const auto& [group, plan] : planner_.all()) plan.watch->befell(host, e);
+            });
+        }
+        faults_->set_members(std::bind_front(&host_cluster::carry_out, this));
     }
 
 private:
     machine& at(node_id host) const { return *machines().at(host.value - 1); }
 
+    bool carry_out(const fault& f, node_id host) {
+        if (f.kind < fault_kind::wipe_host) return operator_.carry_out(f, host);
+        host_faults_.carry_out(f, watches_.at(host));
+        return false;  // counted when it takes effect
+    }
+
     std::shared_ptr<host_program> make_program(machine& m, node_system& s) override {
         auto program = std::make_shared<host_program>(what_, s, watches_.at(m.id()));
         host_program& p = *program;
-        p.watch.of(watched_group).bytes.share_with(s.runtime.ledger());
         p.observer.tell = [this, &p](const report& r) { hear(p, r); };
         p.host.start([this, &p](const start_result& r) {
+            p.watch.room().start_ended(r.code);
             if (r.code) return hear(p, {report::level::fatal, "does not start: " + r.text + ": " + r.code.message()});
             p.watch.host_started(p.host.parts().log);
             operator_.attend(p);
@@ -42,49 +53,62 @@ private:
     void hear(host_program& p, const report& r) {
         if (!p.system.who->alive || p.is_ending) return;
         p.is_ending = r.severity == report::level::fatal;
+        if (p.is_ending) p.watch.room().stopped(p.host.failure());
         reported(at(p.id()), p.system.who, r);
     }
     void hear_member(group_place place, report r) {
-        if (place.group != watched_group && r.severity == report::level::fatal) r.severity = report::level::error;
+        if (r.severity == report::level::fatal) r.severity = report::level::error;
         r.text = lockstep::detail::group_text(place.group) + ": " + r.text;
         hear(*program_of(place.host), r);
     }
 
     void watch(hosted_member& m) {
-        const group_place place = m.watch.place;
-        m.group.node().on_installed = [this, place](log_position position) {
-            ++installed_;
-            if (place.group == watched_group) installed(place.host, position, 0);
-        };
-        if (place.group != watched_group) return;
-        m.watch.taps = program_of(place.host)->system.streams.taps();
+        group_watch& group = m.watch.group;
+        const node_id id = m.watch.id;
+        group.made(id, m.watch.host.box(), [&m] { return m.group.node().core(); });
+        m.watch.stored().bytes.share_with([&group, id](const durable_write& write) { group.persisted(id, write); });
         // counted_commands compares the states.
-        m.group.node().on_applied = [this, place](const raft::entry& e) { applied(place.host, e, 0); };
+        m.group.node().on_installed = [this, &group, id](log_position position) {
+            ++installed_;
+            group.tell([&](observations& seen) { seen.installed(id, position, 0); });
+        };
+        m.group.node().on_applied = [this, &group, id,
+                                     is_traced = m.watch.place.group == first_group](const raft::entry& e) {
+            group.tell([&](observations& seen) { is_traced ? applied(id, e, 0) : seen.applied(id, e, 0); });
+        };
     }
 
     // --- the phases of a run -----------------------------------------------------------------------------------------
 
     void begin_workload() override { clients_.start(); }
-    void end_workload() override {}
+    void end_workload() override {
+        for (auto& [host, checkers] : watches_) checkers.give_room();
+    }
 
-    /// The groups without a stopped or stalled member must settle first.
+    /// The groups without a stopped or stalled member must settle first, unless stalled machines hold all workers of a host.
     std::string stuck() override {
         std::string why;
         bool has_troubled = false;
-        for (const auto& [group, plan] : operator_.plans()) {
+        for (const auto& [group, plan] : planner_.all()) {
             if (operator_.is_troubled(group)) has_troubled = true;
             else if (std::string own = unsettled(group, plan); !own.empty()) why = std::move(own);
         }
         if (!has_troubled) return why;
-        if (!why.empty()) return why + ", beside a troubled group";
+        const auto is_blocked = [this](const auto& m) {
+            return m->running() && program_of(m->id())->workers.is_blocked();
+        };
+        if (!why.empty() && std::ranges::none_of(machines(), is_blocked)) return why + ", beside a troubled group";
         operator_.end_troubles();
         return "a group is troubled";
     }
 
-    std::string unsettled(group_id group, const group_plan& plan) {
-        if (plan.is_changing()) return plan.move ? "a move is not done" : "an erasure is not done";
+    std::string unsettled(group_id group, const planned_group& plan) {
+        if (!plan.moves.empty() || plan.absent != no_node) return "a move is not done";
+        if (plan.is_changing()) return "an erasure is not done";
+        if (!plan.has_all_votes()) return "a member does not get its vote back";
         std::string why;
         for (const auto& [host, seat] : plan.seats) {
+            if (seat.is_replaced) return "a member does not hear of its removal";
             hosted_member* const m = site_.serving({host, group});
             if (!m) return "a member is down";
             m->watch.throws_at.reset();
@@ -96,9 +120,9 @@ private:
 
     void before_end() override {
         for (auto& [host, checkers] : watches_) checkers.space().check_at_rest(checkers.log_file_bytes());
-        for (const auto& [group, plan] : operator_.plans())
+        for (const auto& [group, plan] : planner_.all())
             for (const auto& [host, seat] : plan.seats)
-                if (group != watched_group && seat.member.value == what_.tuned.preferred_leader)
+                if (group != first_group && seat.member.value == what_.tuned.preferred_leader)
                     leaders_.await_leader(seat.member,
                                           std::bind_front(&host_cluster::leads, this, group_place{host, group}));
     }
@@ -109,7 +133,7 @@ private:
 
     std::string standings() override {
         std::string text;
-        for (const auto& [group, plan] : operator_.plans()) {
+        for (const auto& [group, plan] : planner_.all()) {
             if (unsettled(group, plan).empty()) continue;
             for (const auto& [host, seat] : plan.seats) text += standing_at({host, group}) + "; ";
             for (const node_id host : plan.to_erase) text += group_place{host, group}.name() + " is not erased; ";
@@ -131,12 +155,19 @@ private:
         r.operations = clients_.calls();
         r.unanswered = clients_.unknown();
         r.installed = installed_;
+        for (std::size_t k = 0; k < fault_kind_count; ++k) r.faults[k] += host_faults_.counts()[k];
     }
 
     const host_site site_{[this](node_id host) { return program_of(host); }};
     std::map<node_id, host_watch> watches_;
     group_clients clients_{w_, what_, site_};
-    group_operator operator_{w_, what_, site_, std::bind_front(&host_cluster::watch, this),
+    group_planner planner_{w_, what_, consensus()};
+    host_faults host_faults_{w_, *faults_, planner_};
+    group_operator operator_{w_,
+                             what_,
+                             site_,
+                             planner_,
+                             std::bind_front(&host_cluster::watch, this),
                              std::bind_front(&host_cluster::hear_member, this)};
     leaders_settle leaders_{w_, [this](node_id) { return w_.now(); }};  ///< of the neighbours
     std::uint64_t installed_ = 0;

@@ -77,20 +77,20 @@ inline lockstep::detail::host_tuning host_tuning_of(const tunables& t) {
 
 struct host_program {
     host_program(const scenario& what, node_system& s, host_watch& checkers)
-        : system(s), watch(checkers), workers(s.runtime),
+        : system(s), watch(checkers), workers(s.runtime, what.tuned.hosts.workers),
           host(host_options_of(what, id()), s.runtime, s.file_system, s.streams, workers, observer,
                host_tuning_of(what.tuned)) {}
 
     node_id id() const noexcept { return system.who->node; }
     hosted_member* find(group_id group) { return members.contains(group) ? &members.at(group) : nullptr; }
-    /// Of the watched group.
+    /// Of the first group.
     const raft::core* core() const {
-        return members.contains(watched_group) ? members.at(watched_group).group.node().core() : nullptr;
+        return members.contains(first_group) ? members.at(first_group).group.node().core() : nullptr;
     }
 
     node_system& system;
     host_watch& watch;
-    bool is_ending = false;  ///< the host or its watched member has failed, and the process is about to end
+    bool is_ending = false;  ///< the host has failed, and the process is about to end
     program_observer observer;
     sim_workers workers;
     sim_host host;

@@ -4,6 +4,7 @@
 #include <sim/groups/checkers/acknowledged_bytes.hpp>
 #include <sim/groups/checkers/bounded_log.hpp>
 #include <sim/groups/checkers/erased_groups.hpp>
+#include <sim/groups/checkers/full_hosts.hpp>
 #include <sim/groups/checkers/lone_failures.hpp>
 #include <sim/tunables.hpp>
 
@@ -26,13 +27,31 @@ public:
         erased_groups erasure;
     };
 
-    host_watch(world& w, machine& m, const tunables& t)
-        : world_(w), machine_(m), space_(w, m.id(), t.hosts.log, t.policies.log.segment_size) {}
+    host_watch(world& w, machine& m, const tunables& t, const fault_log& faults)
+        : world_(w), machine_(m), space_(w, m.id(), t.hosts.log, t.policies.log.segment_size),
+          room_(w, m.id(), faults) {}
 
+    node_id id() const noexcept { return machine_.id(); }
+    machine& box() const noexcept { return machine_; }
     group_checkers& of(group_id group) {
         return groups_.try_emplace(group, world_, group_place{machine_.id(), group}).first->second;
     }
     bounded_log& space() noexcept { return space_; }
+    full_hosts& room() noexcept { return room_; }
+
+    void give_room() {
+        machine_.disk().set_capacity(machine_.options().disk.capacity_bytes);
+        room_.enter(full_hosts::phase::roomy);
+    }
+    void log_replaced() {
+        has_started_ = false;
+        for (auto& [group, checkers] : groups_) {
+            checkers.bytes.replaced();
+            checkers.erasure.replaced();
+        }
+    }
+    /// Whether a start has succeeded with the present log.
+    bool has_started() const noexcept { return has_started_; }
 
     disk_refusals refusals() const { return {machine_.disk().refused_for_room(), machine_.counts().failed_calls}; }
     std::uint64_t log_file_bytes() const {
@@ -44,6 +63,7 @@ public:
 
     /// Also checks the groups that will not start.
     void host_started(const log_type& log) {
+        has_started_ = true;
         for (auto& [group, checkers] : groups_) {
             const group_remains left = remains_of(group, log);
             checkers.erasure.check(left);
@@ -72,6 +92,8 @@ private:
     world& world_;
     machine& machine_;
     bounded_log space_;
+    full_hosts room_;
+    bool has_started_ = false;
     std::map<group_id, group_checkers> groups_;
 };
 

@@ -1,11 +1,10 @@
 // Leads the policies and the machine of one member to their checkers, and to the exception that a fault has planted.
 #pragma once
 
-#include <sim/groups/checkers/counted_commands.hpp>
+#include <sim/groups/group_watch.hpp>
 #include <sim/groups/host_watch.hpp>
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 
 namespace lockstep::sim {
@@ -18,9 +17,9 @@ struct member_watch {
     world& w;
     group_place place;
     host_watch& host;
-    std::shared_ptr<counted_commands> commands;
+    group_watch& group;
+    node_id id;
     time_point ballast_until{};
-    const sim_streams::frame_taps* taps = nullptr;  ///< of the consensus checkers; null for a neighbour
     lone_failures failures{w, place, host.refusals()};
     std::optional<throw_site> throws_at{};
 

@@ -43,21 +43,20 @@ public:
                    transport_callbacks callbacks) {
         self_ = self.node;
         routes_.started(self);
+        watch_.group.started(self_, self.disk, watch_.stored().bytes.log());
         callbacks.frame = [this, tell = std::move(callbacks.frame)](node_id from, channel on,
                                                                     const shared_bytes& bytes) {
             shared_bytes frame = routes_.arrived(from, bytes);
             if (frame.empty()) return;  // ballast
             watch_.pass(throw_site::frame_callback);
-            if (watch_.taps) {
-                trace_frame_received(watch_.w, from, self_, on, frame);
-                watch_.taps->heard(from, self_, frame);
-            }
+            if (is_traced()) trace_frame_received(watch_.w, from, self_, on, frame);
+            watch_.group.tell([&](observations& seen) { seen.heard(from, self_, frame); });
             tell(from, on, std::move(frame));
         };
         callbacks.connected = [this, tell = std::move(callbacks.connected)](const hello& peer) {
             routes_.connected(peer);
             peers_.insert(peer.node);
-            if (watch_.taps) watch_.taps->connected(self_, peer.node, peer.disk);
+            watch_.group.tell([&](observations& seen) { seen.connected(self_, peer.node, peer.disk); });
             tell(peer);
         };
         callbacks.drained = [this, tell = std::move(callbacks.drained)](node_id peer) {
@@ -71,21 +70,24 @@ public:
     bool send(node_id to, channel on, const shared_bytes& frame) {
         const bool accepted = group_transport::send(to, on, routes_.with_label(to, frame));
         if (!accepted && on == channel::bulk) room_.refused(to);
-        if (!watch_.taps || frame.empty()) return accepted;
-        if (accepted) trace_frame_sent(watch_.w, self_, to, on, frame);
-        (accepted ? watch_.taps->said : watch_.taps->refused)(self_, to, frame);
+        if (frame.empty()) return accepted;
+        if (accepted && is_traced()) trace_frame_sent(watch_.w, self_, to, on, frame);
+        watch_.group.tell(
+            [&](observations& seen) { accepted ? seen.said(self_, to, frame) : seen.refused(self_, to, frame); });
         return accepted;
     }
 
     duration round_trip(node_id peer) const {
         const duration told = group_transport::round_trip(peer);
-        if (watch_.taps) watch_.taps->round_trip(watch_.place.host, peer, told);
+        watch_.group.tell([&](observations& seen) { seen.told_round_trip(self_, peer, told); });
         return told;
     }
 
 private:
     static constexpr duration look_every = std::chrono::milliseconds(200);
     static constexpr int ballast_frames = 8;
+
+    bool is_traced() const noexcept { return watch_.place.group == first_group; }
 
     void look() {
         room_.look(
@@ -111,17 +113,19 @@ private:
 };
 
 class watched_log : public observed_log<storage::group_log<watched_runtime>> {
+    using opened_handler = unique_function<void(recovered_log, storage_error)>;
+
 public:
     watched_log(watched_runtime& rt, sim_file_system& fs, const std::string& directory)
         : observed_log(rt, fs, directory), watch_(rt.watch()) {}
 
     /// Reads the whole log first, so that the checker sees all recovered bytes.
-    void open(unique_function<void(recovered_log, storage_error)> done) {
+    void open(opened_handler done) {
         observed_log::open(
             [this, tell = std::move(done)](const recovered_log& log, const storage_error& error) mutable {
                 if (error.code) return tell(log, error);
                 watch_.stored().bytes.recovered(log);
-                read_all(log.base.index + 1, log.last_index, [log, then = std::move(tell)] { then(log, {}); });
+                read_rest(log, std::move(tell));
             });
     }
 
@@ -153,16 +157,27 @@ public:
     }
 
 private:
-    void read_all(log_index from, log_index to, task done) {
+    void read_rest(const recovered_log& log, opened_handler done) {
         constexpr std::size_t bytes_at_once = 4 << 10;
-        if (from > to) return done();
-        read(
-            from, to, bytes_at_once,
-            [this, from, to, then = std::move(done)](const std::vector<log_record>& got, const storage_error&) mutable {
-                read_all(from + got.size(), to, std::move(then));
-            });
+        const log_index from = log.base.index + 1 + found_.size();
+        if (from > log.last_index) return finish_open(log, done);
+        auto arrived = [this, log, tell = std::move(done)](const std::vector<log_record>& got,
+                                                           const storage_error& error) mutable {
+            if (got.empty()) return tell(log, error);
+            found_.insert(found_.end(), got.begin(), got.end());
+            read_rest(log, std::move(tell));
+        };
+        read(from, log.last_index, bytes_at_once, std::move(arrived));
+    }
+    void finish_open(const recovered_log& log, const opened_handler& done) {
+        if (watch_.stored().bytes.is_unknown()) {
+            watch_.group.lost_writes(watch_.id);
+            watch_.stored().bytes.adopt(log, std::move(found_));
+        }
+        done(log, {});
     }
 
+    std::vector<log_record> found_;  ///< by open()
     member_watch& watch_;
 };
 

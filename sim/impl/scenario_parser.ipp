@@ -491,6 +491,8 @@ private:
                 return unavailable("this fault is");
             if ((f.kind == fault_kind::readdress || f.kind == fault_kind::lose_store) && !has_clients())
                 return unavailable("this fault is");
+            if (f.kind == fault_kind::restore && has_clients() && f.by != 1)
+                return "a machine has only a state: want \"by 1\"";
             if (needs_connections(f.kind) && out_.what.tuned.messages)
                 return std::string(fault_grammars[static_cast<std::size_t>(f.kind)].name) +
                        " needs the shipped transport, which \"set messages\" replaces";

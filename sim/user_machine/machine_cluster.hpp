@@ -38,6 +38,8 @@ public:
         add_checker(bounds_);
         add_checker(invariants_);
         plan_upgrades();
+        restores_.on_restore = [](machine&, restored) { return true; };
+        if (!subject.kind.open) faults_->set_restores(restores_);  // a backup would lack the real files of a store
     }
 
 private:
@@ -286,6 +288,7 @@ private:
     true_reports reports_{w_, site_, same_.history()};
     machine_clients clients_{w_, what_, site_, record(), subject_, same_, promises_, reads_, time_, leaders_, reports_};
     machine_restarts restarts_{w_, site_, *faults_, clients_, promises_, reads_};
+    restore_faults restores_{w_, root_path};
     duration founding_wait_{};  ///< of an empty founder
     machine_operator operator_{w_,
                                site_,

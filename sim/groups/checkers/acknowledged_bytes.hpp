@@ -8,7 +8,10 @@
 #include <sim/world.hpp>
 
 #include <algorithm>
+#include <cstdint>
+#include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace lockstep::sim {
@@ -22,25 +25,48 @@ public:
 
     /// An observed_log reports the writes and the recoveries to it.
     log_ledger& ledger() noexcept { return ledger_; }
-    /// Tells `other` of each durable write too.
-    void share_with(log_ledger* other) noexcept { other_ = other; }
+    const durable_log& log() const noexcept { return log_; }
+    /// Tells `listener` of each durable write too.
+    void share_with(std::function<void(const durable_write&)> listener) { listener_ = std::move(listener); }
 
     void dropped(log_index to) noexcept { dropped_ = std::max(dropped_, to); }
     void erased() {
         ledger_.wiped();
         log_ = {};
         dropped_ = {};
+        damages_ = 0;
+        is_unknown_ = false;
+    }
+
+    /// An operator has put another log in its place.
+    void replaced() noexcept { is_unknown_ = true; }
+    /// A needed record is damaged. Reads may fail, and one recovery may lack writes. No read may return other bytes.
+    void damaged() noexcept { ++damages_; }
+    bool is_damaged() const noexcept { return damages_ != 0; }
+    /// Whether the log has lost writes. Nothing is checked until adopt().
+    bool is_unknown() const noexcept { return is_unknown_; }
+    void adopt(const recovered_log& found, std::vector<log_record> records) {
+        ledger_.wiped();
+        ledger_.asked({found.term, found.voted_for, {}, {}, found.base, true});
+        ledger_.acknowledged();
+        ledger_.asked(write_of({found.term, found.voted_for, std::move(records)}));
+        ledger_.acknowledged();
+        dropped_ = found.base.index;
+        is_unknown_ = false;
     }
 
     void recovered(const recovered_log& found) {
         ledger_.found(found);
+        if (is_damaged()) dropped(found.base.index);  // the snapshot may stand in for damaged entries
         if (found.base.index > std::max(dropped_, log_.base().index))
-            wrong("has lost the entries up to index " + std::to_string(found.base.index.value));
+            lacks("has lost the entries up to index " + std::to_string(found.base.index.value));
     }
 
     void was_read(log_index from, const std::vector<log_record>& records, const storage_error& error) {
+        if (is_unknown_) return;
         world_.judged(checker_id::acknowledged_bytes);
-        if (records.empty() && from > dropped_ && log_.at(from))
+        const bool is_excused = is_damaged() && error.code == errc::corrupt;
+        if (records.empty() && !is_excused && from > dropped_ && log_.at(from))
             wrong("cannot read index " + std::to_string(from.value) + ": " + error.code.message());
         for (const log_record& r : records) {
             const entry_mark* const written = log_.at(from);
@@ -53,19 +79,25 @@ public:
 private:
     void persisted(const durable_write& write) {
         (void)log_.apply(write);
-        if (!other_) return;
-        other_->asked(write);
-        other_->acknowledged();
+        if (listener_) listener_(write);
+    }
+    void lacks(const std::string& what) {
+        if (is_unknown_) return;
+        if (!is_damaged()) return wrong(what);
+        --damages_;
+        is_unknown_ = true;
     }
     void wrong(const std::string& what) { world_.fail(exit_class::correctness, place_.name() + " " + what); }
 
     world& world_;
     group_place place_;
     log_ledger ledger_{[this](const durable_write& write) { persisted(write); },
-                       [this](const std::string& what) { wrong(what); }};
-    log_ledger* other_ = nullptr;
+                       [this](const std::string& what) { lacks(what); }};
+    std::function<void(const durable_write&)> listener_;
     durable_log log_;
     log_index dropped_;
+    std::uint64_t damages_ = 0;
+    bool is_unknown_ = false;
 };
 
 }  // namespace lockstep::sim

@@ -23,6 +23,11 @@ public:
     erased_groups(world& w, group_place place) : world_(w), place_(place) {}
 
     void member_starts() noexcept { phase_ = phase::stored; }
+    /// An operator has replaced the log. Any parts may be there, until the next erasure has succeeded.
+    void replaced() noexcept {
+        phase_ = phase::replaced;
+        has_log_ = false;
+    }
     void write_acknowledged() noexcept { has_log_ = true; }
     void erasure_begins() noexcept {
         if (phase_ == phase::stored) phase_ = phase::erasing;
@@ -35,7 +40,7 @@ public:
 
     /// Call when the host has started.
     void check(const group_remains& left) {
-        if (phase_ == phase::stored) return;
+        if (phase_ == phase::stored || phase_ == phase::replaced) return;
         world_.judged(checker_id::erased_groups);
         if (phase_ == phase::erased && left.log) wrong("was erased, but is in the log");
         if (phase_ == phase::erased && (left.directory || left.renamed_directory)) wrong("was erased, but has files");
@@ -46,7 +51,7 @@ public:
     bool is_whole(const group_remains& left) const noexcept { return phase_ == phase::stored || left.directory; }
 
 private:
-    enum class phase : std::uint8_t { stored, erasing, erased };
+    enum class phase : std::uint8_t { stored, erasing, erased, replaced };
 
     void wrong(const std::string& what) { world_.fail(exit_class::correctness, place_.name() + " " + what); }
 

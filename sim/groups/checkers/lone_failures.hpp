@@ -1,5 +1,5 @@
-// Checks that a failed neighbour stops nobody. A member may stop only for its own exception, for its removal, or for a
-// call that its disk has refused while it ran.
+// Checks that a failed neighbour stops nobody. A member may stop only for its own exception, for its removal, for damage
+// to its own records, or for a call that its disk has refused while it ran.
 #pragma once
 
 #include <sim/groups/group_place.hpp>
@@ -12,6 +12,8 @@
 #include <string>
 
 namespace lockstep::sim {
+
+inline constexpr const char* removal_words = "was removed from the cluster";
 
 /// The calls that faults have made fail on one disk.
 struct disk_refusals {
@@ -27,11 +29,12 @@ public:
     /// The exception that a fault makes this member throw.
     std::runtime_error planted() const { return std::runtime_error("planted in " + place_.name()); }
 
-    void stopped(const std::string& why, disk_refusals now, bool is_leaving) {
+    void stopped(const std::string& why, disk_refusals now, bool is_leaving, bool is_damaged = false) {
         const auto says = [&](const std::string& words) { return why.find(words) != std::string::npos; };
         world_.judged(checker_id::lone_failures);
         if (says(planted().what())) return;
-        if (is_leaving && says("was removed from the cluster")) return;
+        if (is_leaving && says(removal_words)) return;
+        if (is_damaged && says(error_code(errc::corrupt).message())) return;
         if (now.for_room != before_.for_room && says(error_code(errc::no_space).message())) return;
         if (now.for_io != before_.for_io && says(error_code(errc::io_error).message())) return;
         world_.fail(exit_class::correctness, place_.name() + " stopped: " + why);

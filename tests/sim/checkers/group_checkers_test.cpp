@@ -7,6 +7,8 @@
 #include <sim/groups/checkers/counted_commands.hpp>
 #include <sim/groups/checkers/erased_groups.hpp>
 #include <sim/groups/checkers/frame_routes.hpp>
+#include <sim/groups/checkers/full_hosts.hpp>
+#include <sim/groups/checkers/kept_votes.hpp>
 #include <sim/groups/checkers/lone_failures.hpp>
 
 #include <string>
@@ -36,6 +38,13 @@ TEST_CASE_METHOD(checked_group, "a group must recover its acknowledged bytes") {
     SECTION("a lost write") { log.recovered({}); }
     SECTION("an unasked drop") { log.recovered({term(1), no_node, {first.index, first.term}, {}, first.index}); }
     SECTION("other bytes") { log.was_read(first.index, {{first.index, first.term, 0, {}}}, {}); }
+    SECTION("two losses for one damaged record") {
+        log.damaged();
+        log.recovered({});
+        log.adopt({term(1), no_node, {}, {{first.index, first.term}}, first.index}, {first});
+        REQUIRE(checker().empty());
+        log.recovered({});
+    }
     SECTION("a failed read") { log.was_read(first.index, {}, {errc::not_found, {}}); }
     CHECK(checker() == "acknowledged_bytes");
 }
@@ -132,4 +141,48 @@ TEST_CASE_METHOD(checked_group, "a group must stop only for a reason of its own"
     SECTION("a neighbour's exception") { member.stopped(neighbour.planted().what(), {}, false); }
     SECTION("a disk that was never full") { member.stopped(no_space, {.for_io = 1}, false); }
     CHECK(checker() == "lone_failures");
+}
+
+TEST_CASE_METHOD(checked_group, "only a member that has lost writes may lose its vote, and it must") {
+    const node_id id(1);
+    const auto disk = [](std::uint64_t number) { return disk_id::from(number, number); };
+    raft::message request;
+    request.from = id;
+    request.body = raft::vote_request{};
+    raft::configuration promoted;
+    promoted.voters[id] = disk(2);
+
+    kept_votes votes(w);
+    votes.shows(id, disk(1));
+    SECTION("the old disk votes") {
+        votes.said({request, {}});
+        votes.lost_writes(id);
+        votes.shows(id, disk(1));
+        REQUIRE(checker().empty());
+        votes.said({request, {}});
+    }
+    SECTION("a sound member takes a new disk") { votes.shows(id, disk(2)); }
+    SECTION("one damaged record costs two votes") {
+        votes.damaged(id);
+        votes.shows(id, disk(2));
+        votes.committed(promoted);
+        REQUIRE(checker().empty());
+        votes.shows(id, disk(3));
+    }
+    CHECK(checker() == "kept_votes");
+}
+
+TEST_CASE_METHOD(checked_group, "a full host must start, erase and clean") {
+    const fault_log faults(w);
+    full_hosts host(w, place.host, faults);
+    host.enter(full_hosts::phase::full);
+    host.stopped(errc::no_space);
+    host.enter(full_hosts::phase::clearing);
+    host.erasure_ended(errc::io_error);
+    REQUIRE(checker().empty());
+
+    SECTION("a refused start") { host.start_ended(errc::no_space); }
+    SECTION("a failed erasure") { host.erasure_ended(errc::no_space); }
+    SECTION("a stop") { host.stopped(errc::no_space); }
+    CHECK(checker() == "full_hosts");
 }

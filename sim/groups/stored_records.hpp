@@ -1,0 +1,70 @@
+// Finds the records in the files of a simulated host's log, and decides from those alone which ones a group needs.
+// Format: docs/formats/shared_log.md.
+#pragma once
+
+#include <sim/disk/kept_files.hpp>
+#include <sim/groups/group_place.hpp>
+
+#include <lockstep/groups/host_directory.hpp>
+#include <lockstep/storage/shared_log_format.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+namespace lockstep::sim {
+
+struct stored_record {
+    inode_ptr file;
+    std::uint64_t offset = 0;
+    std::uint64_t bytes = 0;
+    group_id group;
+    storage::detail::log_slot serial;
+    storage::detail::group_head head;
+    bool has_entries = false;
+    bool is_needed = true;
+
+    /// An erasure has no stamp.
+    bool outdates(const stored_record& old) const noexcept {
+        if (group != old.group || serial <= old.serial) return false;
+        return !old.has_entries || head.stamp != old.head.stamp || head.base.index >= old.head.last;
+    }
+};
+
+namespace detail {
+
+inline void add_records(std::vector<stored_record>& records, const kept_place& segment) {
+    namespace format = storage::wal_format;
+    const byte_view bytes = segment.file->content;
+    const auto header = format::decode_header(bytes);
+    if (!header) return;
+    const std::uint64_t seed = format::segment_seed(*header);
+    for (std::uint64_t at = format::header_size; at < segment.to;) {
+        const auto batch = format::read_batch_header(bytes, at, seed);
+        if (!batch) return;
+        at += format::batch_header_size;
+        for (std::uint32_t i = 0; i < batch->count; ++i) {
+            const auto inner = format::read_record(bytes.subspan(static_cast<std::size_t>(at)), at, seed);
+            if (!inner) return;
+            const std::uint64_t size = format::record_size(inner->data.size());
+            const log_record stored{inner->index, inner->term, 0, shared_bytes::copy_of(inner->data)};
+            if (const auto r = storage::detail::decode_group_record(stored))
+                records.push_back({segment.file, at, size, r->group, r->serial, r->head, r->count != 0});
+            at += size;
+        }
+    }
+}
+
+}  // namespace detail
+
+/// Leaves out the last writes, where damage looks like a crash.
+inline std::vector<stored_record> stored_records(const sim_disk& disk) {
+    std::vector<stored_record> records;
+    for (const kept_place& place : kept_places(disk, lockstep::detail::host_log_path(host_path)))
+        if (place.kind == kept_kind::log) detail::add_records(records, place);
+    for (stored_record& old : records)
+        old.is_needed = std::ranges::none_of(records, [&](const stored_record& r) { return r.outdates(old); });
+    return records;
+}
+
+}  // namespace lockstep::sim
