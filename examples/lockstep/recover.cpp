@@ -8,8 +8,10 @@
 #include "run/state_records.hpp"
 #include "state_place.hpp"
 
+#include <lockstep/cluster/state/copied_state.hpp>
 #include <lockstep/node/any_folder_node.hpp>
 #include <lockstep/os/asio_runtime.hpp>
+#include <lockstep/os/posix_file_system.hpp>
 
 #include <unistd.h>
 
@@ -105,6 +107,17 @@ lockstep::result<> record_peers(const std::string& state, const std::vector<lock
         text += std::to_string(peer.node.value) + "=" + peer.address + "\n";
     if (read_record(state, peers_record_name) == text) return {};
     return write_record(state, peers_record_name, text);
+}
+
+std::string check_forgotten_peers(const std::string& state) {
+    if (read_record(state, peers_record_name).empty()) return {};
+    lockstep::os::posix_file_system files;
+    auto opened = lockstep::open_own_directory(files, state);
+    const auto identity = opened ? lockstep::read_identity(files, *opened) : opened.error();
+    if (!identity || identity->founding) return {};
+    return "--peer: this node has not joined its peers yet, so give them again. To found a cluster of its own instead, "
+           "remove " +
+           state + "/" + std::string(peers_record_name);
 }
 
 }  // namespace program

@@ -16,4 +16,7 @@ int recover(const std::string& directory, bool force);
 /// Call it while the node holds the state's lock.
 lockstep::result<> record_peers(const std::string& state, const std::vector<lockstep::peer_address>& peers);
 
+/// Why a node must not start without --peer: it had peers, and has not joined them yet. Otherwise empty.
+std::string check_forgotten_peers(const std::string& state);
+
 }  // namespace program

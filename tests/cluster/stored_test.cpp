@@ -222,7 +222,7 @@ TEST_CASE("the only member stops if its machine is older than its log") {
     CHECK(n.lines(1).size() == 40);
 }
 
-TEST_CASE("a machine that is ahead of the log is not applied twice") {
+TEST_CASE("a machine that is ahead of the log reveals the loss, and is not applied twice") {
     stored_nodes n(1);
     n.add(1, 2);
     n.stop(1);
@@ -233,7 +233,9 @@ TEST_CASE("a machine that is ahead of the log is not applied twice") {
     n.stop(1);
     fs::remove_all(wal);
     fs::rename(old, wal);
-    n.run(1);
+    fs::remove(n.directory(1) + "/applied");
+    for (int start = 0; start < 2; ++start) CHECK(has_text(n.refusal(1), "has lost entries"));
+    n.run(1, "after the loss");
     n.add(1, 1);
     CHECK(n.lines(1).size() == 6);
 }

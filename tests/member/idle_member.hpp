@@ -45,6 +45,7 @@ struct idle_member {
     static log_index applied_index() { return {}; }
     static log_index commit_index() { return {}; }
     static log_index durable_index() { return {}; }
+    static log_index stored_index() { return {}; }
     static log_index last_index() { return {}; }
     static bool had(log_position) { return false; }
     static std::uint64_t bytes() { return 0; }

@@ -85,6 +85,8 @@ public:
             if (settings_.node.id == lockstep::no_node || holds_key(state_)) return complain(lack, needs_person);
             write(level::warning, lack + ". Do that before `lockstep secure`");
         }
+        if (const std::string why = settings_.node.peers.empty() ? check_forgotten_peers(state_) : ""; !why.empty())
+            return complain(why, needs_person);
         was_token_private_ = has_private_token(state_);
         if (const std::string problem = open_ports(); !problem.empty()) return log_.complain(problem);
         if (settings_.log_level == "debug") report_entries();

@@ -27,16 +27,17 @@ lockstep::option_names names_of_options() {
             .state_directory = "--state",
             .state_moved = "--state-moved",
             .kept_bytes_max = "--kept-max",
-            .spare_max = "--spare-max"};
+            .spare_max = "--spare-max",
+            .promote = "`lockstep member promote ID`"};
 }
 
 std::string advice_for(lockstep::report_kind kind, const std::string& directory) {
     using enum lockstep::report_kind;
     switch (kind) {
-        case lost_vote: return ". The safe way to return its vote is `lockstep member promote ID`";
         case unknown_peer:
             return ". A node that is new to a running cluster waits for `lockstep member add ID=HOST:PORT`";
         case needs_new_state: return ": run " + leave_command(directory);
+        case lost_vote:
         case other: break;
     }
     return {};

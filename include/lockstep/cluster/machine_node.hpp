@@ -82,6 +82,9 @@ public:
     machine_node& operator=(const machine_node&) = delete;
     ~machine_node() { stop(); }
 
+    /// Call before start() if the log may have lost writes. The node then gives up its vote, or does not start.
+    void doubt_log() noexcept { is_log_doubted_ = true; }
+
     /// Creates or opens the directory, loads the snapshot and listens. Calls `started` once; after an error, nothing is
     /// left running. Call only once.
     void start(unique_function<void(start_result)> started) {
@@ -356,8 +359,10 @@ private:
 
     void load(const machine_directory<file_system_type>& opened) {
         member_start with = opened.start();
-        with.committed = opened.applied;
-        notes_.open(opened.state, opened.applied);
+        with.committed = opened.noted.last();
+        with.evidence = opened.noted.evidence(opened.snapshot);
+        with.is_log_doubted = is_log_doubted_;
+        notes_.open(opened.state, with.committed);
         if (const auto& founding = opened.state->identity().founding)
             reads_.note_shown_with(notes_.shown_in(founding->cluster));
         opening_.template begin<TakesStores>(std::move(with), opened.snapshot, opened.writer(),
@@ -377,7 +382,7 @@ private:
         keep_log_space(options_.log_bytes_max);
         const log_index committed = member_.log().commit_index();
         const log_position replayed{committed, core()->term_at(committed).value_or(term{})};
-        reads_.note_shown_with(notes_.begin(member_.members().cluster(), replayed));
+        reads_.note_shown_with(notes_.begin(member_.members().cluster(), replayed, member_.log().had(replayed)));
         const installed_state state =
             machine_.found(*member_.records().identity().founding, member_.members().founders());
         if constexpr (TakesStores) store_.begun();
@@ -419,7 +424,7 @@ private:
             if (on_applied) on_applied(e);
         }
         member_.step(raft::input::applied{machine_.applied().index});
-        notes_.advance(machine_.applied());
+        if (!batch.entries.empty()) notes_.advance(machine_.applied());
         follow(std::move(batch.marks), batch.version_reached);
         if (!commands_.applied(std::move(batch.own))) return superseded();
         if (batch.failure.code) return member_.life().fail(marks_.explained(batch.failure), batch.failure.code);
@@ -523,6 +528,7 @@ private:
     std::uint64_t last_ticket_ = 0;
     std::uint64_t saved_ = 0;   ///< snapshots whose predecessor was released for garbage collection
     std::uint64_t needed_ = 0;  ///< the size of the newest snapshot at the last turn
+    bool is_log_doubted_ = false;
     bool can_read_ = false;
     bool is_stopping_ = false;
     lifetime alive_;

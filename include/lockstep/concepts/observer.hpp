@@ -30,6 +30,7 @@ struct option_names {
     std::string state_moved = "the option state_moved";
     std::string kept_bytes_max = "the option kept_bytes_max";
     std::string spare_max = "the option spare_max";
+    std::string promote = "async_promote()";
 };
 
 /// observe() runs on the event loop and must not call the node. After a `fatal` report the node has stopped for good.

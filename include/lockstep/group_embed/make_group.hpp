@@ -30,7 +30,9 @@ inline std::string check_group(const group_host_options& host, group_id group, c
     const auto unset = [](const std::string& name, const std::string& value) {
         return value.empty() ? std::string() : name + ": must be empty for a group";
     };
-    if (o.id == no_node) return "id: must not be 0. async_groups() gives 0 if the directory of a group is lost";
+    if (o.id == no_node)
+        return "id: must not be 0. async_groups() gives 0 if " + lockstep::detail::group_path(host.directory, group) +
+               "/identity is lost or damaged" + lockstep::detail::lost_directory_advice;
     if (o.founding_wait != duration::zero()) return "founding_wait: must be 0 for a group; begin with group_options()";
     return first_of({unset("directory", o.directory), unset("listen", o.listen), unset("advertise", o.advertise),
                      unset("join", o.join), check_places("founders", o.founders, o.id, host.id),
@@ -40,8 +42,7 @@ inline std::string check_group(const group_host_options& host, group_id group, c
 
 /// A node advises a new state directory, but a group also has a part of the host's log.
 inline std::string with_group_advice(std::string text, report_kind kind) {
-    if (kind == report_kind::needs_new_state || text.ends_with(lost_state_advice))
-        text += ". For a group, async_erase() does that";
+    if (kind == report_kind::needs_new_state) text += ". For a group, async_erase() does that";
     return text;
 }
 

@@ -115,6 +115,8 @@ public:
 private:
     static constexpr std::size_t descriptors_of_a_start = 8;
 
+    std::string directory() const { return group_path(host_.options.directory, rt_.group()); }
+
     void check_and_start() {
         // Each group that runs may still open a pack.
         const std::size_t needed = host_.running.size() + host_.options.starts_max * descriptors_of_a_start;
@@ -122,20 +124,34 @@ private:
             return end_start({errc::too_many_open_files,
                               "too few file descriptors are left for another group: raise the limit (ulimit -n)"});
         const bool is_logged = host_.log.holds(rt_.group());
-        if (!is_logged) host_.log.set_stamp(rt_.group(), rt_.random());
-        auto job = [&fs = fs_, path = group_path(host_.options.directory, rt_.group()),
-                    stamp = host_.log.stamp_of(rt_.group()), is_logged, may_be_new = may_be_new_,
-                    lists_founders = lists_founders_] {
+        const std::uint64_t stamp = is_logged ? host_.log.stamp_of(rt_.group()) : rt_.random();
+        auto job = [&fs = fs_, path = directory(), stamp, is_logged, may_be_new = may_be_new_,
+                    lists_founders = lists_founders_]() -> stamped_directory {
             if (!may_be_new && !lists_founders)
-                if (start_result why = check_joined(fs, path); why.code) return why;
+                if (start_result why = check_joined(fs, path); why.code) return {std::move(why)};
             return is_logged ? check_stamp(fs, path, stamp) : write_stamp(fs, path, stamp, may_be_new);
         };
-        offload(rt_, lane::files, std::move(job),
-                [this](start_result why) { why.code ? end_start(std::move(why)) : start_node(); });
+        offload(rt_, lane::files, std::move(job), [this, is_logged](stamped_directory found) {
+            if (found.failure.code) return end_start(std::move(found.failure));
+            if (!is_logged) host_.log.set_stamp(rt_.group(), found.stamp);
+            start_node(found.doubts);
+        });
     }
 
-    void start_node() {
-        node_.start([this](start_result outcome) { end_start(std::move(outcome)); });
+    void start_node(log_doubts doubts) {
+        if (doubts.is_doubted) node_.doubt_log();
+        node_.start([this, doubts](start_result outcome) {
+            if (outcome.code || !doubts.any()) end_start(std::move(outcome));
+            else clear_doubts();
+        });
+    }
+
+    void clear_doubts() {
+        auto job = [&fs = fs_, path = directory()] {
+            const error_code error = clear_log_doubts(fs, path).error();
+            return error ? start_result{error, path + ": " + error.message()} : start_result{};
+        };
+        offload(rt_, lane::files, std::move(job), [this](start_result outcome) { end_start(std::move(outcome)); });
     }
 
     void end_start(start_result outcome) {

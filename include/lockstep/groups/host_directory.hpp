@@ -58,7 +58,8 @@ public:
     start_result complete(const std::optional<private_key>& fresh) {
         auto home = fs_.open_directory(path_);
         if (!home) return failure(home.error());
-        if (auto why = read_member_files(fs_, *home, path_, files_); why.code) return why;
+        if (auto why = read_member_files(fs_, *home, path_, files_); why.code)
+            return unreadable(why.code, "/key", key_advice);
         if (fresh && !files_.key) {
             const auto written = write_key(fs_, *home, *fresh, key_purpose::founding);
             if (!written) return failure(written.error(), "/key");
@@ -69,6 +70,7 @@ public:
         return written ? start_result{} : failure(written.error(), "/host");
     }
 
+    FileSystem& fs() const noexcept { return fs_; }
     const std::optional<private_key>& key() const noexcept { return files_.key; }
     /// The groups whose erasure was interrupted before open().
     const std::vector<group_id>& retired() const noexcept { return retired_; }
@@ -109,6 +111,10 @@ private:
     static constexpr std::uint8_t host_format = 1;
     static constexpr std::string_view retired_prefix = "erased-";
     static constexpr std::size_t depth_max = 64;  ///< of the files of a machine on disk
+    static constexpr const char* host_advice =
+        ". Put that file back from a backup. Or start this host once in an empty directory, and copy it from there";
+    static constexpr const char* key_advice = ". Put that file back from a backup. Or remove it, and give the host's "
+                                              "new key to all hosts with async_set_hosts()";
 
     static std::string retired_name(group_id group) {
         return std::string(retired_prefix) + std::to_string(group.value);
@@ -120,16 +126,19 @@ private:
     start_result failure(const error_code& why, const std::string& below = {}) const {
         return refusal(why, below + ": " + why.message());
     }
+    start_result unreadable(const error_code& why, const std::string& file, const char* advice) const {
+        return refusal(why, file + ": " + why.message() + (is_damage(why) ? advice : ""));
+    }
 
     start_result read_host_file(directory& home) {
         const auto bytes = storage::read_file(fs_, home, host_file_name);
         is_new_ = bytes.error() == errc::not_found;
         if (is_new_) return check_unused(home);
-        if (!bytes) return failure(bytes.error(), "/host");
+        if (!bytes) return unreadable(bytes.error(), "/host", host_advice);
         byte_reader in(*bytes);
         if (in.number<std::uint8_t>() > host_format) return failure(errc::newer_format, "/host");
         const auto stored = in.number<std::uint64_t>();
-        if (!in.finished()) return failure(errc::corrupt, "/host");
+        if (!in.finished()) return unreadable(errc::corrupt, "/host", host_advice);
         if (stored == host_.value) return {};
         return refusal(errc::wrong_node,
                        " belongs to host " + std::to_string(stored) + ", not to host " + std::to_string(host_.value));
@@ -138,7 +147,8 @@ private:
         if (fs_.status_at(home, identity_file_name))
             return refusal(errc::wrong_cluster, " holds the state of a single node, not that of a host");
         if (const auto groups = groups_named(""); groups && !groups->empty())
-            return refusal(errc::corrupt, "/host is missing, but the directory holds groups");
+            return refusal(errc::corrupt,
+                           std::string("/host is missing, but the directory holds groups") + host_advice);
         return {};
     }
     result<> write_host_file(directory& home) const {

@@ -6,6 +6,7 @@
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/groups/host_directory.hpp>
+#include <lockstep/groups/older_log.hpp>
 #include <lockstep/groups/shared_parts.hpp>
 
 #include <map>
@@ -151,8 +152,20 @@ private:
     }
 
     void resume_erasures(std::size_t next) {
-        if (next == directory_->retired().size()) return listen();
+        if (next == directory_->retired().size()) return check_log_age();
         erase(directory_->retired()[next], [this, next](error_code) { resume_erasures(next + 1); });
+    }
+
+    void check_log_age() {
+        auto job = [path = options_.directory, logged = logged_groups(log_)](const directory_type& d) {
+            const auto stored = d.members();
+            return stored ? doubt_older_log(d.fs(), path, *stored, logged) : stored.error();
+        };
+        on_disk(std::move(job), [this](const result<std::set<group_id>>& ahead) {
+            if (!ahead) return fail({ahead.error(), groups_path(options_.directory) + ": " + ahead.error().message()});
+            if (!ahead->empty()) warn(older_log_text(options_.directory, *ahead->begin()));
+            listen();
+        });
     }
 
     void listen() {

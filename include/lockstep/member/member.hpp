@@ -74,6 +74,7 @@ public:
     member_kind kind() const noexcept { return membership_.known().own_kind(); }
     const member_options& options() const noexcept { return options_; }
     void observe(report::level level, std::string text, report_kind kind = report_kind::other) {
+        if (kind == report_kind::lost_vote) text += detail::promotion_advice(options_.names);
         observer_.observe({level, std::move(text), kind});
     }
 
@@ -288,6 +289,7 @@ private:
         if (records_.is_configured() || known.has_founders()) links_.follow(known);
         // After a crash, the snapshot may be ahead of the file.
         if (known.is_keyed() && !files.is_keyed()) records_.write(known.committed());
+        else if (known.has_changed() && !files.members) records_.write(known.committed_to_store());
         return {};
     }
 
@@ -510,7 +512,7 @@ private:
         if (!replica_ && lacks_session(said.receiver, records_.identity())) return;  // it is asked for again
         if (!replica_ || !proves_rollback(said.receiver, records_.identity(), *core()))
             return standings_.handle(from, said);
-        recovery_.retire_disk([this, from] { life_.fail_with(rolled_back_failure(options_.id, from)); });
+        recovery_.retire_disk([this, from] { life_.fail_with(rolled_back_failure(options_, from)); });
     }
 
     // --- time -------------------------------------------------------------------------------------------------------

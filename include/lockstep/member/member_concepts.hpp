@@ -71,6 +71,7 @@ concept offers_log = basic_member<M> && requires(M& m, log_index index, void (*d
     { m.log().applied_index() } -> std::same_as<log_index>;
     { m.log().commit_index() } -> std::same_as<log_index>;
     { m.log().durable_index() } -> std::same_as<log_index>;
+    { m.log().stored_index() } -> std::same_as<log_index>;
     { m.log().last_index() } -> std::same_as<log_index>;
     { m.log().had(log_position{}) } -> std::same_as<bool>;
     { m.log().bytes() } -> std::same_as<std::uint64_t>;

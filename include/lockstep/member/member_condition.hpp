@@ -33,7 +33,12 @@ public:
     }
     /// Explains why too few members can vote to ever elect a leader. Empty if an election is possible.
     std::string without_majority() const {
-        return member_.members().without_majority(member_.options().names.state_moved);
+        std::string why = member_.members().without_majority(member_.options().names.state_moved);
+        // New founders that meet a survivor cannot tell that from having lost their own state.
+        if (!why.empty() && member_.members().follows_only() && member_.records().identity().copied_from.empty())
+            why += ". This node began empty, and has joined an existing cluster. If that one was meant to be deleted, "
+                   "erase its state on all nodes, also on this one, and create it again";
+        return why;
     }
     /// Empty if the peer is reachable and connected.
     std::string why_unreachable(node_id peer) const {

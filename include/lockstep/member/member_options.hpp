@@ -8,6 +8,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/roster.hpp>
+#include <lockstep/member/start/log_evidence.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/raft/io.hpp>
 #include <lockstep/raft/options.hpp>
@@ -63,7 +64,8 @@ struct member_start {
     bool has_files = false;    ///< the state describes files outside it, which a rollback may have spared
     log_position committed{};  ///< as in raft::initial_state
     kept_verdict verdict{};
-    bool is_restored = false;  ///< the state comes from a backup without a log, so `found_anew` needs none
+    detail::log_evidence evidence{};
+    bool is_log_doubted = false;  ///< the log may have lost writes, even if `evidence` proves nothing
 };
 
 struct member_options {

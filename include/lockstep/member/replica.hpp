@@ -9,6 +9,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/member/commands/undecided_commands.hpp>
 #include <lockstep/member/notice_pause.hpp>
+#include <lockstep/member/start_result.hpp>
 #include <lockstep/raft/core.hpp>
 
 #include <algorithm>
@@ -60,7 +61,8 @@ class replica {
 public:
     replica(Runtime& rt, LogStorage& log, const raft::options& o, const raft::initial_state& initial,
             replica_callbacks callbacks)
-        : rt_(rt), log_(log), core_(o, initial, rt.now()), callbacks_(std::move(callbacks)) {
+        : rt_(rt), log_(log), core_(o, initial, rt.now()), callbacks_(std::move(callbacks)),
+          stored_(initial.last_index) {
         kick();
     }
     replica(const replica&) = delete;
@@ -68,6 +70,8 @@ public:
     ~replica() { rt_.cancel(timer_); }
 
     const raft::core& core() const noexcept { return core_; }
+    /// No crash leaves the log shorter than this. Unlike the core's durable index, it does not count a snapshot.
+    log_index stored_index() const noexcept { return std::min(stored_, core_.durable_index()); }
     /// How long each append to the log took to become durable.
     const duration_histogram& sync_durations() const noexcept { return sync_durations_; }
 
@@ -161,6 +165,9 @@ private:
     }
 
     void persist(raft::persist_request request) {
+        log_index end = request.begin_anew ? request.begin_anew->index : stored_;
+        if (!request.entries.empty()) end = request.entries.back().index;
+        stored_ = std::min(stored_, end);
         if (request.begin_anew) {
             // The result can be ignored: if the reset fails, the append below fails too.
             log_.reset(*request.begin_anew, request.hard.term, request.hard.voted_for, [](const storage_error&) {});
@@ -169,12 +176,13 @@ private:
         log_batch batch{request.hard.term, request.hard.voted_for, {}};
         batch.records.reserve(request.entries.size());
         for (auto& e : request.entries) batch.records.push_back(to_record(std::move(e)));
-        auto written = [this, ticket = request.ticket, begun = rt_.now(),
+        auto written = [this, end, ticket = request.ticket, begun = rt_.now(),
                         send = std::move(request.send_durable)](const storage_error& error) mutable {
             if (error.code) {
                 stopped_ = true;
                 return callbacks_.fatal(error);
             }
+            stored_ = end;
             for (auto& m : send) callbacks_.send(std::move(m));
             step(raft::input::persisted{ticket});
             sync_durations_.add(rt_.now() - begun);
@@ -199,7 +207,7 @@ private:
         auto answered = [this, wanted, again, done = std::move(done)](std::vector<log_record> records,
                                                                       const storage_error& error) mutable {
             if (stopped_) return;
-            if (records.empty() && is_damage(error.code)) {
+            if (records.empty() && detail::is_damage(error.code)) {
                 if (!again) return read(wanted, /*again=*/true, std::move(done));
                 sometimes(probe::log_could_not_be_read);
                 stopped_ = true;
@@ -210,9 +218,6 @@ private:
             done(std::move(entries));
         };
         log_.read(wanted.from, wanted.to, wanted.bytes_max, alive_.guard(std::move(answered)));
-    }
-    static bool is_damage(const error_code& code) noexcept {
-        return code == errc::corrupt || code == errc::truncated || code == errc::io_error;
     }
 
     void answer(const raft::read_result& result) {
@@ -246,6 +251,7 @@ private:
     LogStorage& log_;
     raft::core core_;
     replica_callbacks callbacks_;
+    log_index stored_;
     undecided_commands undecided_;  // used only if callbacks_.numbered is set
     std::map<std::uint64_t, unique_function<void(bool, log_index)>> asked_;
     std::map<std::pair<log_index, std::uint64_t>, unique_function<void(bool, log_index)>>

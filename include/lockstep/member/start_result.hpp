@@ -26,10 +26,6 @@ enum class start_option : std::uint8_t {
     found_anew
 };
 
-/// Advice appended to the message when a start fails because part of the state directory is missing.
-inline constexpr const char* lost_state_advice =
-    ". To start over, use an empty state directory; in an existing cluster, the node then does not vote";
-
 /// Why a node has made its key. The values are stored.
 enum class key_purpose : std::uint8_t {
     founding = 0,
@@ -66,6 +62,28 @@ inline start_result needs_new_state(error_code code, const std::string& why, sta
     return {code, why + ". To use the directory again, give it a new state directory", option,
             report_kind::needs_new_state};
 }
+
+namespace detail {
+
+/// Whether a read has failed because the stored bytes are wrong or lost.
+inline bool is_damage(const error_code& code) noexcept {
+    return code == errc::corrupt || code == errc::truncated || code == errc::io_error;
+}
+
+/// Refuses a node that cannot read a part of its state which nothing else replaces. Damage gets its remedy.
+inline start_result unreadable_state(error_code code, const std::string& what,
+                                     start_option option = start_option::none) {
+    if (!is_damage(code)) return {code, what, option};
+    const char* const remedy = code == errc::io_error ? ". If the disk stays unreadable, restore" : ". Restore";
+    return needs_new_state(code, what + remedy + " the node from a backup, or replace it by a new member", option);
+}
+
+/// A node never changes its key, so any backup has the right one.
+inline start_result lost_key_failure(error_code code, const std::string& what) {
+    return needs_new_state(code, what + ". Put that file back from a backup, or replace the node by a new member");
+}
+
+}  // namespace detail
 
 /// Returns an error if a node with this stored identity must not start. Blocking; writes nothing.
 using start_check = std::function<start_result(const node_identity&)>;

@@ -32,12 +32,14 @@ public:
     const Snapshot& newest_snapshot() const noexcept { return newest_; }
 
     /// Durably selects `snapshot` as the one to load after a restart. Calls `done(false)` if it is older than the current
-    /// snapshot, if it changes nothing, or if the disk is full. A restart will also ignore log entries up to `drop_to`,
+    /// snapshot, changes nothing, or must wait for the disk. A restart will also ignore log entries up to `drop_to`,
     /// because garbage collection may remove their chunks while the entries are still in the log files.
     void keep_snapshot(Snapshot snapshot, log_index drop_to, unique_function<void(bool)> done) {
         const bool has_other_bytes = snapshot.at == newest_.at && !(snapshot.manifest == newest_.manifest);
         const bool is_same = snapshot.at.index == kept_ && drop_to <= member_.log().base_index() && !has_other_bytes;
-        if (snapshot.at.index < kept_ || is_same)
+        // The log must first catch up with an installed snapshot. A start takes a base beyond the log for a loss.
+        const bool is_early = member_.log().stored_index() < kept_;
+        if (snapshot.at.index < kept_ || is_same || is_early)
             return rt_.post(alive_.guard([done = std::move(done)] { done(false); }));
         kept_ = snapshot.at.index;
         const raft::core& core = *member_.core();

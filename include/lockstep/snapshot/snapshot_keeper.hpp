@@ -88,8 +88,8 @@ public:
         store_.open(alive_.guard([this, base = snapshot.log_base, log_opened = std::move(log_opened)](
                                      const storage::chunk_store_report& found, const storage_error& error) mutable {
             if (error.code)
-                return member_.life().refuse_start(
-                    {error.code, "the chunk store cannot be opened: " + storage_error_text(error)});
+                return member_.life().refuse_start(detail::unreadable_state(
+                    error.code, "the chunk store cannot be opened: " + storage_error_text(error)));
             for (const auto& text : found.damage) member_.observe(report::level::warning, text);
             if (found.damaged != 0) damaged();
             member_.open_log(base, std::move(log_opened));
@@ -205,9 +205,9 @@ private:
 
     void read_snapshot(const snapshot_record& record, snapshot_record_writer write, unique_function<void()> opened) {
         if (const log_index base = member_.log().base_index(); base > record.at.index)
-            return member_.life().refuse_start(
-                {errc::corrupt, "the Raft log in " + directory_ + " begins after index " + std::to_string(base.value) +
-                                    ", but the snapshot file there is missing or older than that" + lost_state_advice});
+            return member_.life().refuse_start(detail::unreadable_state(
+                errc::corrupt, "the Raft log in " + directory_ + " begins after index " + std::to_string(base.value) +
+                                   ", but the snapshot file there is missing or older than that"));
         if (record.manifest.empty()) {
             state_.begin({.at = record.at, .manifest = {}, .configuration = record.configuration}, std::move(write));
             return opened();
@@ -218,8 +218,8 @@ private:
             if (auto why = unusable_snapshot_text(name, error); !why.empty())
                 return member_.life().refuse_start({error.code, std::move(why)});
             if (error.code)
-                return member_.life().refuse_start({errc::corrupt, name + " cannot be read from the chunk store in " +
-                                                                       directory_ + lost_state_advice});
+                return member_.life().refuse_start(detail::unreadable_state(
+                    errc::corrupt, name + " cannot be read from the chunk store in " + directory_));
             state_.begin(std::move(snapshot), std::move(write));
             opened();
         };

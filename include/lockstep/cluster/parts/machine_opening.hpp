@@ -138,6 +138,8 @@ private:
                  name() + " belongs to another cluster, or this node has lost its other files. Move that directory "
                           "away. A backup founds a cluster with `found_anew`, in a directory that has nothing else"});
         const log_index at = stored_.at.index, recorded = snapshot_.at.index;
+        with_.evidence.add_state(stored_.at, snapshot_.at);
+        if (snapshot_.manifest.empty()) with_.evidence.add_logged({recorded, term{}});  // a commit of this node
         if (at < recorded) {
             // The interrupted install may have left a copy, which takes the room for the next one.
             if (!snapshot_.manifest.empty()) keeper_.snapshots().store().turn();
@@ -206,7 +208,6 @@ private:
         if (!is_half_restored()) report_loss(end);
         node_identity& self = with_.identity;
         if (!self.founding) self.founding = founding_record{cluster_id{self.disk.bytes}, {{self.node, self.disk}}};
-        with_.is_restored = true;
         stored_.at = {end + 1, std::max(snapshot_.at.term, stored_.at.term)};
         auto move_bookmark = [at = stored_.at, founders = origin_of(*self.founding).founders](machine_state& state) {
             state.skip_to(at);

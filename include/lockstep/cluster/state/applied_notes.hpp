@@ -1,5 +1,5 @@
 // Notes how far a machine_node has applied its log, so that its next start can replay that far without a leader.
-// Format: docs/formats/machines.md.
+// The notes also reveal a log that has lost entries. Format: docs/formats/machines.md.
 //
 // A note is only a hint: losing one loses no command. So it is overwritten in place, and errors are ignored.
 // Each of the two files has one writer. Commands never wait for the periodic note, and reads never queue behind it.
@@ -29,18 +29,35 @@ inline byte_buffer encode_applied_note(const cluster_id& cluster, log_position a
     return bytes;
 }
 
-/// The later position of the notes that are intact and belong to `cluster`. Position 0 if there is none. Blocking.
+namespace detail {
+
+struct noted_positions {
+    log_position applied;  ///< always an entry of this node's log
+    log_position shown;    ///< may be that of an installed snapshot
+
+    log_position last() const noexcept { return shown.index > applied.index ? shown : applied; }
+    log_evidence evidence(const snapshot_record& snapshot) const {
+        log_evidence all = evidence_of(snapshot);
+        all.add_logged(applied);
+        all.add_state(shown, snapshot.at);
+        return all;
+    }
+};
+
+}  // namespace detail
+
+/// A note has position 0 unless it is intact and belongs to `cluster`. Blocking.
 template <file_system FileSystem>
-log_position read_applied_notes(FileSystem& fs, typename FileSystem::directory& state, const cluster_id& cluster) {
-    log_position last;
-    for (const std::string_view name : {applied_file_name, shown_file_name}) {
+detail::noted_positions read_applied_notes(FileSystem& fs, typename FileSystem::directory& state,
+                                           const cluster_id& cluster) {
+    const auto read = [&](std::string_view name) {
         const auto bytes = storage::read_file(fs, state, name);
-        if (!bytes) continue;
+        if (!bytes) return log_position{};
         byte_reader in(*bytes);
         const log_position at{log_index(in.number<std::uint64_t>()), term(in.number<std::uint64_t>())};
-        if (at.index > last.index && equal(*bytes, encode_applied_note(cluster, at))) last = at;
-    }
-    return last;
+        return equal(*bytes, encode_applied_note(cluster, at)) ? at : log_position{};
+    };
+    return {read(applied_file_name), read(shown_file_name)};
 }
 
 /// Runs on the event loop of `rt`, which must outlive it.
@@ -65,17 +82,20 @@ public:
             if (state->overwrite(shown_file_name, encode_applied_note(cluster, at))) *noted = at.index;
         };
     }
-    /// Call once the consensus core runs, with the last entry that it knows as committed.
-    [[nodiscard]] shown_function begin(const cluster_id& cluster, log_position committed) {
+    /// Call once the consensus core runs, with the last entry that it knows as committed. `is_logged` is false
+    /// if only the snapshot has that entry.
+    [[nodiscard]] shown_function begin(const cluster_id& cluster, log_position committed, bool is_logged) {
         cluster_ = cluster;
         if (committed.index < at_start_.index) at_start_ = committed;  // the log lacks the noted entry
         shown_function note = shown_in(cluster);
-        at_start_ = applied_ = committed;
+        at_start_ = committed;
+        if (is_logged) applied_ = committed;
         return note;
     }
     /// An earlier run may have shown the state up to this index.
     log_index replay_end() const noexcept { return at_start_.index; }
 
+    /// Precondition: the entry has come from the log.
     void advance(log_position applied) {
         if (applied.index <= applied_.index) return;
         applied_ = applied;

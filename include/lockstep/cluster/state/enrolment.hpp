@@ -153,6 +153,7 @@ private:
         const auto& members = files_->held().members;
         const auto& key = files_->held().key;
         const auto start = [this] { finish(files_->identity()->node); };
+        if (!members && files_->held().purpose == key_purpose::joining) return start();  // its log has the members
         if (!members || !key) return refuse_state(explain(join_answer{join_verdict::has_cluster}));
         for (const auto& [node, record] : members->value.members)
             if (hash_of(record.key) == invitation_->inviter) return start();

@@ -45,12 +45,12 @@ public:
             held_ = std::move(rescued->files);
             return {};
         }
-        if (rescued.error() != errc::not_found) return failed(rescued.error(), "/rescued");
+        if (rescued.error() != errc::not_found) return unreadable(rescued.error(), "/rescued");
         if (auto identity = read_identity(fs_, *directory_)) {
             is_copy_ = is_copied_state(fs_, *directory_, *identity);
             identity_ = std::move(*identity);
         } else if (identity.error() != errc::not_found) {
-            return failed(identity.error(), "/identity");
+            return unreadable(identity.error(), "/identity");
         }
         return read_member_files(fs_, *directory_, path_, held_);
     }
@@ -113,6 +113,9 @@ private:
     }
     start_result failed(const error_code& why, const std::string& name = {}) const {
         return {why, path_ + name + ": " + why.message()};
+    }
+    start_result unreadable(const error_code& why, const std::string& name) const {
+        return detail::unreadable_state(why, failed(why, name).text);
     }
 
     FileSystem& fs_;

@@ -18,6 +18,25 @@
 
 namespace lockstep {
 
+namespace detail {
+
+/// The record has position 0 if there is no snapshot.
+template <file_system FileSystem>
+result<snapshot_record> read_snapshot_record(FileSystem& fs, typename FileSystem::directory& state) {
+    auto bytes = storage::read_file(fs, state, snapshot_file_name);
+    if (bytes.error() == errc::not_found) return snapshot_record{};
+    return bytes ? decode_snapshot_record(shared_bytes(std::move(*bytes))) : bytes.error();
+}
+
+/// A log is cut only where it has entries. They may be of another term until an installed snapshot has cleared it.
+inline log_evidence evidence_of(const snapshot_record& snapshot) {
+    log_evidence evidence;
+    evidence.add_logged({snapshot.log_base.index, term{}});
+    return evidence;
+}
+
+}  // namespace detail
+
 /// What a starting node asks of its state directory.
 struct state_request {
     node_id id;
@@ -53,12 +72,10 @@ public:
         return drawing([&] { return storage::replace_file_durably(fs_, home(), snapshot_file_name, record.view()); });
     }
 
-    /// Leaves `snapshot` as it is if there is none.
     start_result read_snapshot(snapshot_record& snapshot) const {
-        auto bytes = storage::read_file(fs_, home(), snapshot_file_name);
-        auto record = bytes ? decode_snapshot_record(shared_bytes(std::move(*bytes))) : bytes.error();
-        if (record) snapshot = std::move(*record);
-        else if (record.error() != errc::not_found) return about_file(snapshot_file_name, record.error());
+        auto record = detail::read_snapshot_record(fs_, home());
+        if (!record) return unreadable(snapshot_file_name, record.error());
+        snapshot = std::move(*record);
         return {};
     }
 
@@ -78,12 +95,12 @@ protected:
             is_copy_ = is_copied_state(fs_, home(), identity_);
             return {};
         }
-        if (stored.error() != errc::not_found) return about_file(identity_file_name, stored.error());
+        if (stored.error() != errc::not_found) return unreadable(identity_file_name, stored.error());
         // The identity file is created before a folder's journal. So if a journal exists, the identity file was lost.
         if (has(journal_file_name))
-            return refused(errc::corrupt,
-                           std::string("/identity is missing, but the state directory contains a node's journal") +
-                               lost_state_advice);
+            return detail::unreadable_state(
+                errc::corrupt, path_ + "/identity is missing, but the state directory contains a node's journal",
+                option_);
         // The enrolment has just read or written this state. Without a key, the path now leads somewhere else.
         if (request.enrolled && !has(key_file_name))
             return refused(errc::not_found, " vanished during the start: is its disk mounted?");
@@ -107,11 +124,12 @@ protected:
         if (identity_.founding) {
             const auto verdict = read_verdict(fs_, home());
             if (verdict) outvoted_ = *verdict;
-            else if (verdict.error() != errc::not_found) return about_file(verdict_file_name, verdict.error());
+            else if (verdict.error() != errc::not_found) return unreadable(verdict_file_name, verdict.error());
         }
         // A raised log format alone does not free the options from naming all founders.
         node_identity checked = identity_;
-        if (files_.members ? only_raises_format(files_.members->value) : identity_.has_budget && !files_.is_keyed())
+        if (files_.members ? only_raises_format(files_.members->value)
+                           : identity_.has_budget && !files_.is_keyed() && is_founder())
             checked.configured = false;
         return request.check(checked);
     }
@@ -122,7 +140,7 @@ protected:
     }
     start_result store_identity() const {
         const result<> written = write(identity_);
-        return written ? start_result{} : about_file(identity_file_name, written.error());
+        return written ? start_result{} : refused(written.error(), "/identity: " + written.error().message());
     }
 
     /// For writes without which the node can neither start nor cut its log: on a full disk, they draw on the reserve.
@@ -139,10 +157,13 @@ protected:
     bool is_copy_ = false;  ///< such as a restored backup
 
 private:
+    bool is_founder() const {
+        return identity_.founding && founding_configuration(*identity_.founding).members.contains(identity_.node);
+    }
     bool has(std::string_view name) const { return home_ && fs_.status_at(home(), name); }
     start_result refused(const error_code& why, const std::string& text) const { return {why, path_ + text, option_}; }
-    start_result about_file(std::string_view name, const error_code& why) const {
-        return refused(why, "/" + std::string(name) + ": " + why.message());
+    start_result unreadable(std::string_view name, const error_code& why) const {
+        return detail::unreadable_state(why, path_ + "/" + std::string(name) + ": " + why.message(), option_);
     }
 
     std::string path_;
@@ -172,6 +193,7 @@ struct opened_state {
         with.write_key = writer();
         with.verdict = {state->outvoted(), writer()};
         with.copy_reported = !copied.text.empty();
+        with.evidence = detail::evidence_of(snapshot);
         with.snapshot = snapshot.at;
         with.configuration = snapshot.configuration;
         return with;

@@ -17,7 +17,7 @@ namespace lockstep {
 
 template <file_system FileSystem>
 struct machine_directory : member_state<FileSystem>::opened {
-    log_position applied{};  ///< by an earlier run, as far as it was noted
+    detail::noted_positions noted{};  ///< by an earlier run
 };
 
 /// `takes_bytes`: the machine can apply the log of a `replicated`.
@@ -50,8 +50,9 @@ machine_directory<FileSystem> open_machine_directory(FileSystem& fs, const clust
             return failed(written.error(), machine_file_name);
     if (has(spool_file_name)) (void)fs.remove_file(*directory, spool_file_name);
     if (const auto& founding = out.state->identity().founding)
-        out.applied = read_applied_notes(fs, *directory, founding->cluster);
-    if (const auto why = out.state->read_snapshot(out.snapshot); why.code) return failed(why.code, snapshot_file_name);
+        out.noted = read_applied_notes(fs, *directory, founding->cluster);
+    out.failure = out.state->read_snapshot(out.snapshot);
+    if (out.failure.code) out.failure.option = start_option::directory;
     return out;
 }
 

@@ -32,7 +32,11 @@ template <file_system FileSystem>
 start_result read_member_files(FileSystem& fs, typename FileSystem::directory& state, const std::string& path,
                                member_files& files) {
     const auto failed = [&](std::string_view name, const error_code& why) {
-        return start_result{why, path + "/" + std::string(name) + ": " + why.message()};
+        const std::string what = path + "/" + std::string(name) + ": " + why.message();
+        if (!detail::is_damage(why)) return start_result{why, what};
+        if (name == key_file_name) return detail::lost_key_failure(why, what);
+        return start_result{why, what + ". Remove that file, and start the node with its founders or peers, if it had "
+                                        "any. It then takes the members from its log, and keeps its vote"};
     };
     files = {};
     if (const auto key = storage::read_file(fs, state, key_file_name)) {

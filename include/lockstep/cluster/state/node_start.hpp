@@ -47,6 +47,7 @@ private:
         auto check = [&fs = fs_, options = member_.options(), listed = member_.members().listed(),
                       port = member_.try_listen()](const node_identity& stored) -> start_result {
             if (auto why = check_identity<typename P::byte_streams>(options, listed, stored); why.code) return why;
+            if (founds_anew(stored, options.found_anew)) return port;  // a snapshot may be enough
             if (auto why = check_log<typename P::log_storage>(fs, options.directory, stored); why.code) return why;
             return port;
         };

@@ -45,8 +45,9 @@ private:
         auto take = [this, from, again](const std::vector<log_record>& records, const storage_error& error) {
             if (records.empty() && !again) return read(from, /*again=*/true);  // the error may be transient
             if (records.empty())
-                return done_({error.code ? error.code : make_error_code(errc::corrupt),
-                              "the Raft log cannot be read: " + error.detail + " (" + error.code.message() + ")"},
+                return done_(detail::unreadable_state(error.code ? error.code : make_error_code(errc::corrupt),
+                                                      "the Raft log cannot be read: " + error.detail + " (" +
+                                                          error.code.message() + ")"),
                              {});
             for (const log_record& record : records) {
                 if (see_command_ && record.kind == static_cast<std::uint8_t>(raft::entry_kind::command))

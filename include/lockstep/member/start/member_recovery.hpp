@@ -1,5 +1,5 @@
 // Prepares a member's stored state for the consensus core: opens the log, finds its configurations, gives up the vote
-// of a lost log, and stores the founding of a cluster. Each sequence of writes may end in a crash at any point.
+// of a log that has lost entries, and stores the founding of a cluster. A crash may end each sequence of writes anywhere.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -8,6 +8,7 @@
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/member/roster.hpp>
+#include <lockstep/member/start/log_loss.hpp>
 #include <lockstep/member/start/logged_configurations.hpp>
 #include <lockstep/member/start/member_records.hpp>
 #include <lockstep/member/start/new_cluster.hpp>
@@ -43,8 +44,8 @@ public:
     void open_log(log_position base, unique_function<void()> opened) {
         auto done = [this, base, opened = std::move(opened)](recovered_log recovered, const storage_error& error) {
             if (error.code)
-                return member_.life().refuse_start(
-                    {error.code, "the Raft log cannot be opened: " + storage_error_text(error)});
+                return member_.life().refuse_start(detail::unreadable_state(
+                    error.code, "the Raft log cannot be opened: " + storage_error_text(error)));
             recovered_ = std::move(recovered);
             forget_before(recovered_, base);
             opened();
@@ -62,7 +63,7 @@ public:
             member_.observe(report::level::warning, "discarded " + std::to_string(recovered_.torn_bytes) +
                                                         " bytes of an interrupted write at the end of the Raft log");
         if (with_.verdict.outvoted) lift_verdict(with_.verdict.outvoted->index);
-        else scan_log();
+        else check_loss();
     }
 
     void write_verdict(const std::optional<digest_report>& outvoted, unique_function<void(error_code)> done) {
@@ -104,9 +105,6 @@ public:
 private:
     const node_identity& identity() const noexcept { return records_.identity(); }
     bool is_leaving_cluster() const { return founds_anew(identity(), options_.found_anew); }
-    std::string lost_log_text() const {
-        return "the Raft log of " + options_.directory + " is empty, although this node wrote to it";
-    }
     template <class Id>
     Id random_id() {
         const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
@@ -119,12 +117,18 @@ private:
             return member_.life().refuse_start(diverged_failure(options_, outvoted_at, {}));
         write_verdict(std::nullopt, [this](error_code error) {
             if (error) member_.life().refuse_start({error, verdict_path(options_) + ": " + error.message()});
-            else scan_log();
+            else check_loss();
         });
     }
 
+    void check_loss() {
+        const std::string loss = detail::log_loss_text(options_.directory, with_, recovered_);
+        if (loss.empty() || is_leaving_cluster() || !may_have_vote(identity())) return scan_log();
+        if (!lists_only_itself(identity(), with_.files)) return give_up_vote(loss);
+        member_.life().refuse_start(detail::sole_loss_failure(loss, with_, recovered_));
+    }
+
     void scan_log() {
-        if (!is_leaving_cluster() && has_lost_votes(identity(), recovered_)) return give_up_vote();
         if (!records_.is_configured() && !with_.see_logged) return scanned();
         auto done = [this](start_result why, std::vector<raft::configuration_at> found) {
             if (!records_.is_configured()) return scanned();  // only the configurations are indispensable
@@ -149,22 +153,19 @@ private:
 
     /// Takes a new disk id, as a restored backup does, so that no member counts this node. The id is durable before
     /// the log is written again.
-    void give_up_vote() {
-        if (lists_only_itself(identity(), with_.files))
-            return member_.life().refuse_start({errc::corrupt, lost_log_text() + lost_state_advice});
+    void give_up_vote(const std::string& loss) {
         node_identity changed = identity();
         const disk_id retired = std::exchange(changed.disk, random_id<disk_id>());
         // A rescue may have retired the voting disk just before.
         const auto& members = with_.files.members;
         if (changed.copied_from.empty() || !members || !members->value.is_voter(changed.node, changed.copied_from))
             changed.copied_from = retired;
-        records_.write(std::move(changed), [this] {
+        records_.write(std::move(changed), [this, loss] {
             with_.copy_reported = true;
-            const report told = outdated_state_report(lost_log_text() + ": " + node_text(options_.id) +
-                                                          " catches up with the other nodes",
-                                                      options_.id, with_.files);
+            const report told = outdated_state_report(
+                loss + ": " + node_text(options_.id) + " catches up with the other nodes", options_.id, with_.files);
             member_.observe(told.severity, told.text, told.kind);
-            ready_();
+            scan_log();
         });
     }
 
@@ -172,8 +173,9 @@ private:
     // The first write keeps the forced entry from the old members. Until the last one, each start begins again.
 
     void leave_cluster() {
-        if (is_blank(recovered_) && !with_.is_restored)
-            return member_.life().refuse_start({errc::corrupt, lost_log_text(), start_option::found_anew});
+        const std::string loss = detail::log_loss_text(options_.directory, with_, recovered_);
+        if (!loss.empty() && !detail::can_outlive_loss(with_, recovered_))
+            return member_.life().refuse_start(detail::unreadable_state(errc::corrupt, loss, start_option::found_anew));
         const auto former = former_configurations();
         const bool is_keyed = with_.files.is_keyed() || std::prev(former.end())->second.keyed;
         if (is_keyed && key_.empty())

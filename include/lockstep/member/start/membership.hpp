@@ -89,6 +89,7 @@ public:
         disk_ = identity.disk;
         for (const raft::configuration_at& c : with.committed) known_.learn(c);
         known_.set_logged(with.logged);
+        has_logged_change_ = !with.logged.empty() && !only_raises_format(with.logged.back().value);
         if (founded()) known_.found(record());
         return wrong_members();
     }
@@ -397,7 +398,8 @@ private:
 
     std::string wrong_members() const {
         const bool has_other_members = known_.has_changed() && !only_raises_format(known_.committed().value);
-        if (!founded() || has_other_members || known_.has_founders()) return {};
+        // Without the file `members`, only the log may know of a change.
+        if (!founded() || has_other_members || has_logged_change_ || known_.has_founders()) return {};
         return wrong_members_text(listed(), record(), state_);
     }
 
@@ -410,7 +412,8 @@ private:
     std::optional<formation> formation_;  ///< set by open()
     std::map<node_id, disk_id> disks_;
     std::map<node_id, std::uint8_t> log_formats_;
-    std::set<node_id> foreign_;  ///< nodes that belong to another cluster
+    std::set<node_id> foreign_;       ///< nodes that belong to another cluster
+    bool has_logged_change_ = false;  ///< at the start
     bool adopting_ = false;
     bool worked_ = false;
 };

@@ -17,4 +17,13 @@ inline report outdated_state_report(const std::string& text, node_id node, const
     return {report::level::warning, text + ". If it has become a voter meanwhile, it does not vote any more"};
 }
 
+namespace detail {
+
+/// Ends each report of the kind `lost_vote`.
+inline std::string promotion_advice(const option_names& names) {
+    return ". The safe way to return its vote is " + names.promote;
+}
+
+}  // namespace detail
+
 }  // namespace lockstep

@@ -7,6 +7,7 @@
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/member/roster.hpp>
 #include <lockstep/member/start/membership.hpp>
+#include <lockstep/member/start/outdated_state.hpp>
 #include <lockstep/member/start_result.hpp>
 
 #include <algorithm>
@@ -74,10 +75,9 @@ start_result check_identity(const member_options& options, const std::set<node_i
     return {errc::wrong_cluster, std::move(wrong), start_option::peers};
 }
 
-/// Whether the cluster counts on this node's log, but the log is blank. A node writes to its log before it stores the
-/// founding record, which rules out a blank log that was merely never written.
-inline bool has_lost_votes(const node_identity& identity, const recovered_log& log) {
-    if (!identity.founding || !is_blank(log)) return false;
+/// Whether the cluster may count on the log of the disk that this node has now.
+inline bool may_have_vote(const node_identity& identity) {
+    if (!identity.founding) return false;
     if (identity.configured) return true;  // a node that joined later may have become a voter
     const auto& listed = identity.founding->members;
     return std::ranges::find(listed, std::pair(identity.node, identity.disk)) != listed.end();
@@ -88,11 +88,12 @@ inline start_result removed_failure(node_id self) {
                            node_text(self) + " was removed from the cluster: it stops, and keeps its files");
 }
 
-inline start_result rolled_back_failure(node_id self, node_id witness) {
+inline start_result rolled_back_failure(const member_options& options, node_id witness) {
     return {.code = errc::rolled_back,
-            .text = "the state of " + node_text(self) +
+            .text = "the state of " + node_text(options.id) +
                     " was rolled back, or a copy of it has run: " + node_text(witness) +
-                    " knows a newer one. From its next start on, this node catches up and does not vote any more",
+                    " knows a newer one. From its next start on, this node catches up and does not vote any more" +
+                    detail::promotion_advice(options.names),
             .kind = report_kind::lost_vote};
 }
 
@@ -139,7 +140,7 @@ inline start_result check_roster(const roster& known, const member_means& means,
     if (known.is_removed()) return removed_failure(known.own().node);
     if ((known.is_keyed() || means.has_key) && !means.can_have_keys)
         return {errc::unsupported, state + " belongs to a cluster with keys, which needs secure streams"};
-    if (known.is_keyed() && !means.has_key) return needs_new_state(errc::corrupt, state + "/key is missing");
+    if (known.is_keyed() && !means.has_key) return detail::lost_key_failure(errc::corrupt, state + "/key is missing");
     if (known.waits_to_be_added() && !means.can_change_members)
         return {errc::unsupported, "the founders omit this node, and its transport has fixed peers",
                 start_option::peers};
@@ -157,7 +158,7 @@ template <class LogStorage, class FileSystem>
 start_result check_log(FileSystem& fs, const std::string& directory, const node_identity& identity) {
     if constexpr (requires { LogStorage::exists(fs, directory); })
         if (identity.founding && identity.copied_from.empty() && !LogStorage::exists(fs, directory))
-            return {make_error_code(errc::corrupt), "the Raft log in " + directory + " is missing" + lost_state_advice};
+            return detail::unreadable_state(errc::corrupt, "the Raft log in " + directory + " is missing");
     return {};
 }
 

@@ -22,6 +22,7 @@
 #include <lockstep/storage/durable_file.hpp>
 #include <lockstep/storage/journal.hpp>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,6 +41,7 @@ public:
 
     struct opened : opened_state<state_directory> {
         sync::journal_state disk;
+        log_index newest_version{};  ///< among the records of the journal
         std::vector<std::string> warnings;
     };
 
@@ -72,6 +74,7 @@ public:
         if (auto why = s.handle_copy(options, request.fresh, out.copied); why.code) return failed(std::move(why));
         const std::optional<std::int64_t> old_journal_ns = s.mtime_of_first_format_journal();
         if (auto why = s.open_journal(options, out); why.code) return failed(std::move(why));
+        out.newest_version = newest_version_in(out.disk.synced);
         if (old_journal_ns) sync::mark_absent_bind_mounts(fs, *root, out.disk.synced, *old_journal_ns);
         s.check_boot(out.disk);
         const bool put_back = s.locks_.is_apart() && was_put_back(fs, s.control());
@@ -159,6 +162,18 @@ private:
 
     directory& control() const noexcept { return *locks_.control(); }
 
+    static log_index newest_version_in(const sync::local_tree& records) {
+        log_index newest;
+        records.for_each([&](const sync::local_record& r) {
+            newest = std::max({newest, r.content_version, r.placement_version});
+        });
+        return newest;
+    }
+
+    static start_result with_remedy(const start_result& why) {
+        return detail::unreadable_state(why.code, why.text, why.option);
+    }
+
     /// Whether the node uses the files that deal with other programs' changes.
     bool is_guarded(const node_options& options) const {
         return options.state_check_interval != duration::zero() || locks_.is_apart();
@@ -236,7 +251,8 @@ private:
         if (locks_.home() && is_guarded(options)) {
             auto rescued = find_rescued_state(fs_, home());
             if (rescued) return identify_rescued(std::move(*rescued), request);
-            if (rescued.error() != errc::not_found) return locks_.about_state(rescued.error(), "/rescued: ");
+            if (rescued.error() != errc::not_found)
+                return with_remedy(locks_.about_state(rescued.error(), "/rescued: "));
         }
         return store::identify(request);
     }
@@ -247,8 +263,8 @@ private:
         if (auto why = store::take_identity(rescued.identity, request.id); why.code) return why;
         if (!rescued.has_log && adopt_copied_state(identity_, {.is_copy = true, .files = rescued.files},
                                                    request.fresh) != copied_state::older)
-            return locks_.state_refused(
-                errc::corrupt, std::string(": another program removed or replaced the Raft log") + lost_state_advice);
+            return with_remedy(
+                locks_.state_refused(errc::corrupt, ": another program removed or replaced the Raft log"));
         identity_.unmatched = true;
         rescued.identity = identity_;
         store::files_ = rescued.files;
@@ -395,9 +411,9 @@ private:
             if (auto begun = journal_->rewrite(sync::compact_journal(out.disk)); !begun)
                 return locks_.about_state(begun.error(), "/" + std::string(journal_file_name) + ": ");
         } else if (records.error.code) {
-            return {records.error.code, records.error.detail + ": " + records.error.code.message()};
+            return with_remedy({records.error.code, records.error.detail + ": " + records.error.code.message()});
         } else if (!replayed) {
-            return locks_.about_state(replayed.error(), "/" + std::string(journal_file_name) + ": ");
+            return with_remedy(locks_.about_state(replayed.error(), "/" + std::string(journal_file_name) + ": "));
         }
         journal_->compact_with({options.journal_bytes_min, sync::needed_records});
         return {};

@@ -1,0 +1,75 @@
+// Finds out whether the log of a starting host is older than the directories of its groups. All groups share that log,
+// so one group's proof counts against all: the others may have lost votes, or entries that they had not noted yet.
+// Blocking: runs outside the event loop.
+#pragma once
+
+#include <lockstep/cluster/state/applied_notes.hpp>
+#include <lockstep/groups/group_directory.hpp>
+#include <lockstep/groups/host_directory.hpp>
+#include <lockstep/groups/log_doubts.hpp>
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace lockstep::detail {
+
+/// What the host's log holds of a group.
+struct logged_group {
+    recovered_log log{};
+    std::optional<std::uint64_t> stamp{};
+};
+
+template <class SharedLog>
+std::map<group_id, logged_group> logged_groups(const SharedLog& log) {
+    std::map<group_id, logged_group> all;
+    for (const group_id group : log.groups()) all[group] = {log.describe(group), log.stamp_of(group)};
+    return all;
+}
+
+/// Whether the directory proves a loss that the host has not dealt with yet. A file that cannot be read proves nothing.
+template <file_system FileSystem>
+bool proves_new_loss(FileSystem& fs, const std::string& path, const logged_group& logged) {
+    auto state = fs.open_directory(path);
+    const auto identity = state ? read_identity(fs, *state) : state.error();
+    if (!identity || !identity->founding) return false;
+
+    const auto stored = read_snapshot_record(fs, *state);
+    if (!stored) return false;
+    const log_evidence evidence = read_applied_notes(fs, *state, identity->founding->cluster).evidence(*stored);
+    // Only a member that restores a backup alone may have a cluster before it has a log.
+    const bool lacks_log = is_blank(logged.log) && identity->founding->members.size() > 1;
+    if (!lacks_log && !evidence.proves_loss_in(logged.log)) return false;
+
+    // A directory from elsewhere says nothing about this log.
+    if (is_copied_state(fs, *state, *identity)) return false;
+    if (const auto stamp = read_stamp(fs, *state); stamp && logged.stamp && *stamp != *logged.stamp) return false;
+    // The proof stays until the member has caught up. Meanwhile, other groups may have got their votes back.
+    const auto doubts = read_log_doubts(fs, *state);
+    return identity->copied_from.empty() && !(doubts && doubts->any());
+}
+
+/// Marks all `stored` groups of the host in `path` if any proves a loss. Returns the groups that do.
+template <file_system FileSystem>
+result<std::set<group_id>> doubt_older_log(FileSystem& fs, const std::string& path,
+                                           const std::map<group_id, node_id>& stored,
+                                           std::map<group_id, logged_group> logged) {
+    std::set<group_id> ahead;
+    for (const auto& [group, member] : stored)
+        if (proves_new_loss(fs, group_path(path, group), logged[group])) ahead.insert(group);
+    if (ahead.empty()) return ahead;
+    for (const auto& [group, member] : stored)
+        if (!ahead.contains(group)) LOCKSTEP_TRY(doubt_log(fs, group_path(path, group)));
+    // These come last, so that a start after a crash finds the proof again.
+    for (const group_id group : ahead) LOCKSTEP_TRY(doubt_log(fs, group_path(path, group), outrun_log_name));
+    return ahead;
+}
+
+inline std::string older_log_text(const std::string& host, group_id ahead) {
+    return "the log in " + host_log_path(host) + " is older than the files of " + group_text(ahead) +
+           ": each member on this host gives up its vote when it starts, until async_promote() returns it";
+}
+
+}  // namespace lockstep::detail
