@@ -28,6 +28,7 @@ public:
 
     void append(log_batch batch, appended_handler done) {
         for (const log_record& stored : batch.records) {
+            if (storage::detail::is_summary(stored)) continue;
             const auto record = storage::detail::decode_group_record(stored).value();
             LOCKSTEP_ASSERT(record.serial > erased_at_[record.group]);
             if (record.kind == storage::detail::group_record_kind::erasure) erased_at_[record.group] = record.serial;

@@ -36,11 +36,9 @@ TEST_CASE("a host refuses a directory that is locked, foreign or incomplete", "[
     check_refusal(net.make_host({.id = node_id(2), .directory = net.directory(1)}), errc::wrong_node, "to host 1");
     check_refusal(net.make_host({.id = node_id(1), .directory = net.directory(1) + "/groups/1"}), errc::wrong_cluster,
                   "a single node");
-    for (const std::string part : {"/log", "/host"}) {
-        fs::rename(net.directory(1) + part, net.directory(1) + "/aside");
-        check_refusal(net.make_host(net.host_options(1)), errc::corrupt, part + " is missing");
-        fs::rename(net.directory(1) + "/aside", net.directory(1) + part);
-    }
+    fs::rename(net.directory(1) + "/host", net.directory(1) + "/aside");
+    check_refusal(net.make_host(net.host_options(1)), errc::corrupt, "/host is missing");
+    fs::rename(net.directory(1) + "/aside", net.directory(1) + "/host");
     net.start_host(1);
 }
 

@@ -85,6 +85,7 @@ private:
         if (random_.one_in(3)) program().inner.bypass_page_cache();
         demand(world_.run_until([&] { return host().opened.has_value(); }, world_.now() + 1min), "a start ends");
         demand(!host().opened->code, "the log opens: " + host().opened->detail);
+        demand(host().damage_reports == 0, "a crash is no damage");
         for (group& g : groups_) check_recovered(g);
     }
 
@@ -126,7 +127,8 @@ private:
         }
         // Half of each tiny segment is its header, and tiny records have as much framing as data.
         const std::uint64_t bound = 4 * (2 * live + 2 * options_.slack_bytes + options_.piece_bytes) + 5 * segment_size;
-        demand(program().inner.bytes() <= bound, "the log stays bounded");
+        const std::uint64_t reserve = 3 * segment_size + 4 * options_.piece_bytes;
+        demand(program().inner.bytes() <= bound + reserve, "the log stays bounded");
     }
 
     /// Groups with high ids are mostly idle, so their records grow old.

@@ -61,7 +61,7 @@ static_assert(!file_system<no_exchange> && !file_system<plain_answer>);
 
 [[maybe_unused]] void shares(runtime_archetype& rt, testing::log_storage_archetype& inner) {
     storage::shared_log log(rt, inner);
-    log.open({}, {});
+    log.open({}, {}, {}, {});
     log.append({}, {}, {});
     log.read({});
     log.close();

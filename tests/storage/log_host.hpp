@@ -6,6 +6,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <stdexcept>
 #include <utility>
 #include <vector>
@@ -34,9 +35,21 @@ public:
     using group_log = storage::group_log<group_runtime>;
 
     /// Begins to open the shared log.
-    log_host(Runtime& rt, Log& inner, storage::shared_log_options options) : shared(rt, inner, options), rt_(rt) {
-        shared.open([this](storage_error error) { opened = std::move(error); },
-                    [this](storage_error error) { failures.push_back(std::move(error)); });
+    log_host(Runtime& rt, Log& inner, storage::shared_log_options options,
+             const storage::detail::log_summary& known = {})
+        : shared(rt, inner, options), rt_(rt) {
+        auto judge = [this](const std::string&, auto victims, auto done) {
+            for (storage::detail::group_damage& victim : victims) {
+                if (victim.intact_after && victim.intact_after->index <= snapshots)
+                    victim.is = storage::detail::group_damage::outcome::spared;
+                else lost.insert(victim.group.value);
+            }
+            ++damage_reports;
+            rt_.post([victims, tell = std::move(done)] { tell(victims); });
+        };
+        shared.open(
+            known, judge, [this](storage_error error) { opened = std::move(error); },
+            [this](storage_error error) { failures.push_back(std::move(error)); });
     }
 
     /// Creates the log of the group, if there is none.
@@ -50,6 +63,9 @@ public:
     std::optional<storage_error> opened;
     std::vector<storage_error> failures;
     std::vector<group_id> thrown_by;
+    log_index snapshots;  ///< of all groups
+    std::set<std::uint64_t> lost;
+    std::size_t damage_reports = 0;
 
 private:
     Runtime& rt_;

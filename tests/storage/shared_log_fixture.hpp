@@ -41,7 +41,8 @@ struct shared_log_fixture {
     storage_error restart() {
         host.reset();
         disk.reopen();
-        host.emplace(disk.loop(), disk.log(), small_pieces);
+        host.emplace(disk.loop(), disk.log(), small_pieces, known);
+        host->snapshots = snapshots;
         drive([&] { return host->opened.has_value(); });
         return host->opened.value();
     }
@@ -83,6 +84,8 @@ struct shared_log_fixture {
         return answer.value();
     }
 
+    storage::detail::log_summary known;  ///< for the next start
+    log_index snapshots;                 ///< likewise
     Disk disk;
     std::optional<host_type> host;
 };

@@ -59,6 +59,7 @@ public:
     }
     void abandon_calls() override {
         for (const auto& [group, guest] : std::exchange(guests_, {})) guest->abandon();
+        node_.finish();
     }
     error_code failure() const override { return node_.failure(); }
 

@@ -34,18 +34,13 @@ class host_directory {
 public:
     host_directory(FileSystem& fs, std::string path, node_id host) : fs_(fs), path_(std::move(path)), host_(host) {}
 
-    /// Creates and locks the directory. Refuses that of another host, and one that has lost its log.
-    template <class Log>
+    /// Creates and locks the directory. Refuses that of another host.
     start_result open() {
         auto home = storage::make_directories(fs_, path_);
         auto lock = home ? fs_.lock_file(*home, "lock") : home.error();
         if (!lock) return failure(lock.error());
         lock_.emplace(std::move(*lock));
         if (auto why = read_host_file(*home); why.code) return why;
-        if constexpr (requires { Log::exists(fs_, path_); })
-            if (!is_new_ && !Log::exists(fs_, host_log_path(path_)))
-                return refusal(errc::corrupt,
-                               "/log is missing. Put it back, or empty the host and replace its members");
         for (const std::string& part : {host_log_path(path_), groups_path(path_)})
             if (const auto made = storage::make_directories(fs_, part); !made) return failure(made.error());
         auto retired = groups_named(retired_prefix);
@@ -97,6 +92,11 @@ public:
             fs_.rename(*groups, std::to_string(group.value), *groups, retired_name(group), rename_mode::replace);
         if (!moved && moved.error() != errc::not_found) return moved;
         return fs_.sync_directory(*groups);
+    }
+    /// Frees the room of the group's own files, which the log may need for the erasure.
+    result<> empty_retired(group_id group) const {
+        auto groups = fs_.open_directory(groups_path(path_));
+        return groups ? empty_tree(*groups, retired_name(group), depth_max) : groups.error();
     }
     /// The last step. It is durable, since a retired directory that came back would erase a later group of this id.
     result<> remove_retired(group_id group) const {
@@ -179,12 +179,16 @@ private:
         const auto status = fs_.status_at(parent, name);
         if (!status) return status.error() == errc::not_found ? result<>() : status.error();
         if (status->type != file_type::directory) return fs_.remove_file(parent, name);
+        LOCKSTEP_TRY(empty_tree(parent, name, levels));
+        return fs_.remove_directory(parent, name);
+    }
+    result<> empty_tree(directory& parent, const std::string& name, std::size_t levels) const {
         if (levels == 0) return make_error_code(errc::too_large);
         auto inner = fs_.open_directory_at(parent, name);
         const auto items = inner ? fs_.list(*inner) : inner.error();
         if (!items) return items.error();
         for (const directory_item& item : *items) LOCKSTEP_TRY(remove_tree(*inner, item.name, levels - 1));
-        return fs_.remove_directory(parent, name);
+        return {};
     }
 
     FileSystem& fs_;

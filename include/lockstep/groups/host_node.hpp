@@ -6,9 +6,11 @@
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/groups/host_directory.hpp>
+#include <lockstep/groups/log_keeper.hpp>
 #include <lockstep/groups/older_log.hpp>
 #include <lockstep/groups/shared_parts.hpp>
 
+#include <chrono>
 #include <map>
 #include <memory>
 #include <optional>
@@ -25,6 +27,7 @@ struct host_tuning {
     storage::shared_log_options log{};
     std::uint64_t reused_log_bytes = 64 << 20;
     bool has_keys = true;  ///< counts only if the streams model `secure_streams`
+    duration summary_interval = std::chrono::milliseconds(500);
 };
 
 /// Runs on the event loop. All objects passed by reference must outlive it, and it must outlive its groups. Destroying
@@ -43,7 +46,10 @@ public:
               const host_tuning& tuning = {})
         : options_(std::move(options)), tuning_(tuning), rt_(rt), streams_(streams), observer_(observer),
           directory_(std::make_shared<directory_type>(fs, options_.directory, options_.id)), transport_(rt, streams),
-          storage_(rt, fs, log_path_), parts_{options_, rt, system, links_, log_} {}
+          storage_(rt, fs, log_path_),
+          keeper_(rt, fs, log_, storage_,
+                  {options_.directory, tuning.summary_interval, tuning.log.slack_bytes, tuning.reused_log_bytes}),
+          parts_{options_, rt, system, links_, log_} {}
     host_node(const host_node&) = delete;
     host_node& operator=(const host_node&) = delete;
     ~host_node() { stop(); }
@@ -51,7 +57,7 @@ public:
     /// Calls `started` once; after an error, nothing is left running. Call only once.
     void start(unique_function<void(start_result)> started) {
         started_ = std::move(started);
-        on_disk([](directory_type& d) { return d.template open<typename P::log_storage>(); },
+        on_disk([](directory_type& d) { return d.open(); },
                 [this](start_result why) { why.code ? fail(std::move(why)) : open_log(); });
     }
     /// No handler is called afterwards. The owner must stop the groups.
@@ -59,8 +65,10 @@ public:
         is_open_ = false;
         alive_.end();
         links_.stop();
-        log_.close();
+        keeper_.stop();
     }
+    /// Notes where the log has ended. Blocking. Precondition: the host has stopped, and no background job of it runs.
+    void finish() { keeper_.finish(); }
     /// Why the host has stopped by itself. The observer has received a fatal report.
     error_code failure() const noexcept { return failure_; }
     /// From a successful start until the stop.
@@ -111,7 +119,7 @@ public:
         if (erasing_.size() >= options_.groups_max) return done(errc::would_block);
         erasing_.emplace(group, std::move(done));
         on_disk([group](const directory_type& d) { return d.retire(group).error(); },
-                [this, group](error_code error) { error ? end_erasure(group, error) : erase_log(group); });
+                [this, group](error_code error) { error ? end_erasure(group, error) : erase_files(group); });
     }
 
 private:
@@ -130,20 +138,25 @@ private:
         if (started_) std::exchange(started_, {})(std::move(why));
         else observer_.observe({report::level::fatal, std::move(why.text)});
     }
-    void fail_log(const std::string& what, const storage_error& e) {
-        fail({e.code, "the log in " + log_path_ + what + " (" + e.detail + ": " + e.code.message() + ")"});
+    void fail_log(const storage_error& e) {
+        std::string text = "the log in " + log_path_ +
+                           (started_ ? " cannot be opened" : " has failed, this host stops") + " (" + e.detail + ": " +
+                           e.code.message() + ")";
+        if (e.code == errc::no_space)
+            text += started_ ? ". Make room" : ". Make room, or start the host again and erase groups";
+        if (e.code == errc::corrupt && started_)
+            text += ". Move that directory away: the members then catch up from their peers, without their votes";
+        fail({e.code, std::move(text)});
     }
 
     // --- starting ----------------------------------------------------------------------------------------------------
 
     void open_log() {
-        log_.open(
-            alive_.guard([this](const storage_error& e) { e.code ? fail_log(" cannot be opened", e) : identify(); }),
-            alive_.guard([this](const storage_error& e) { fail_log(" has failed, this host stops", e); }));
+        keeper_.open([this] { identify(); }, [this](const storage_error& e) { fail_log(e); },
+                     [this](std::string text) { warn(std::move(text)); });
     }
 
     void identify() {
-        if constexpr (reuses_space<typename P::log_storage>) storage_.keep_for_reuse(tuning_.reused_log_bytes);
         std::optional<private_key> fresh;
         if constexpr (secure_streams<typename P::byte_streams>)
             if (tuning_.has_keys) fresh = streams_.new_key();
@@ -200,6 +213,12 @@ private:
 
     // --- erasing -----------------------------------------------------------------------------------------------------
 
+    /// The last step repeats what fails here.
+    void erase_files(group_id group) {
+        on_disk([group](const directory_type& d) { return d.empty_retired(group).error(); },
+                [this, group](error_code) { erase_log(group); }, lane::large);
+    }
+
     void erase_log(group_id group) {
         log_.erase(group, alive_.guard([this, group](const storage_error& e) {
             if (e.code) return end_erasure(group, e.code);
@@ -230,6 +249,7 @@ private:
     host_log_of<typename P::log_storage> any_log_{storage_};
     typename parts_type::links_type links_{rt_, any_transport_, tuning_.links};
     typename parts_type::log_type log_{rt_, any_log_, tuning_.log};
+    log_keeper<runtime_type, typename P::file_system, typename parts_type::log_type, typename P::log_storage> keeper_;
     parts_type parts_;
 
     unique_function<void(start_result)> started_;  ///< empty once the start has ended

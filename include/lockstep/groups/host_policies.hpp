@@ -4,6 +4,7 @@
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/storage/inner_log.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -105,6 +106,10 @@ public:
     virtual void read(log_index from, log_index to, std::size_t bytes_max, records_handler done) = 0;
     virtual std::uint64_t bytes() const = 0;
     virtual void close() = 0;
+    virtual void share(const storage::detail::sharing_terms& terms) = 0;
+    virtual storage::detail::log_damage damage() const = 0;
+    virtual storage::detail::log_room room() const = 0;
+    virtual void make_room(const storage::detail::room_demand& demand, written_handler done) = 0;
 };
 
 template <log_storage Log>
@@ -123,6 +128,12 @@ public:
     }
     std::uint64_t bytes() const override { return inner_.bytes(); }
     void close() override { inner_.close(); }
+    void share(const storage::detail::sharing_terms& terms) override { storage::detail::share_log(inner_, terms); }
+    storage::detail::log_damage damage() const override { return storage::detail::damage_of(inner_); }
+    storage::detail::log_room room() const override { return storage::detail::room_of(inner_); }
+    void make_room(const storage::detail::room_demand& demand, written_handler done) override {
+        storage::detail::make_room_in(inner_, demand, std::move(done));
+    }
 
 private:
     Log& inner_;

@@ -35,7 +35,7 @@ public:
             done(error.code ? recovered_log{} : rt_.log().describe(rt_.group()), error);
         };
         if (is_closed_) return refuse(std::move(settled));
-        rt_.log().await_writes(keep(writes_, std::move(settled)));
+        rt_.log().open_group(rt_.group(), keep(writes_, std::move(settled)));
     }
 
     void append(const log_batch& batch, appended_handler done) {

@@ -5,18 +5,18 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/storage/shared_log_batcher.hpp>
 #include <lockstep/storage/shared_log_cleaner.hpp>
 #include <lockstep/storage/shared_log_format.hpp>
 #include <lockstep/storage/shared_log_index.hpp>
 #include <lockstep/storage/shared_log_options.hpp>
 #include <lockstep/storage/shared_log_reader.hpp>
 #include <lockstep/storage/shared_log_recovery.hpp>
+#include <lockstep/storage/shared_log_repairs.hpp>
 
 #include <cstdint>
-#include <deque>
 #include <limits>
-#include <map>
-#include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -29,6 +29,9 @@ template <runtime Runtime, log_storage Log>
 class shared_log {
 public:
     using handler = unique_function<void(storage_error)>;
+    using victims = std::vector<detail::group_damage>;
+    /// Gets the description of some damage. Sets the outcome for each victim, and then gives them to the callback.
+    using damage_judge = unique_function<void(std::string, victims, unique_function<void(victims)>)>;
 
     shared_log(Runtime& rt, Log& log, shared_log_options options = {}) : rt_(rt), log_(log), options_(options) {
         LOCKSTEP_ASSERT(options.piece_bytes > 0 && options.reads_max > 0 && options.read_places_max > 0);
@@ -39,36 +42,44 @@ public:
     /// Opens the inner log and reads all of it. Errors: corrupt, newer_format, and those of the inner log. `failed`
     /// runs once if a write or cleaning fails later. All unanswered and later writes then get the same error.
     /// Precondition: called once. Other calls fail with `halted` until it has succeeded.
-    void open(handler opened, handler failed) {
+    /// `known` is the last summary() that the owner has stored. It must store a new one before any group writes.
+    void open(detail::log_summary known, damage_judge judge, handler opened, handler failed) {
+        judge_ = std::move(judge);
         opened_ = std::move(opened);
         failed_ = std::move(failed);
-        log_.open(alive_.guard([this](const recovered_log& inner, const storage_error& error) {
-            if (error.code) return finish_open(error);
-            if (!is_blank(inner) && inner.term != detail::shared_log_term)
-                return finish_open({errc::corrupt, "the log belongs to a single node, not to a host of groups"});
-            last_ = detail::log_slot(inner.last_index.value);
-            recover_from(detail::log_slot(inner.base.index.value) + 1);
-        }));
+        detail::share_log(log_,
+                          {detail::shared_log_term, detail::inner_index(known.slots.last), 2 * options_.piece_bytes});
+        log_.open(
+            alive_.guard([this, stored = std::move(known)](const recovered_log& inner, const storage_error& error) {
+                if (error.code) return finish_open(error);
+                if (!is_blank(inner) && inner.term != detail::shared_log_term)
+                    return finish_open({errc::corrupt, "the log belongs to a single node, not to a host of groups"});
+                recovery_.losses() = {detail::damage_of(log_), stored};
+                recover({detail::log_slot(inner.base.index.value) + 1, detail::log_slot(inner.last_index.value)});
+            }));
     }
 
     /// The groups that have written and are not erased, in ascending order. Unanswered calls count.
-    std::vector<group_id> groups() const {
-        std::vector<group_id> all;
-        for (const auto& [group, head] : heads_) all.push_back(group);
-        return all;
+    std::vector<group_id> groups() const { return heads_.groups(); }
+    bool holds(group_id group) const { return heads_.holds(group); }
+
+    /// Covers all writes that were answered, also after close().
+    detail::log_summary summary() const { return index_.summary(); }
+    /// While the disk has little free space, cleaning leaves few dead records.
+    void set_scarce(bool is_scarce) {
+        cleaner_.set_scarce(is_scarce);
+        if (is_scarce) work_soon();
     }
-    bool holds(group_id group) const { return heads_.contains(group); }
 
     /// Chooses a number that is stored from the group's first write until its erasure. Precondition: not holds(group).
-    void set_stamp(group_id group, std::uint64_t stamp) { unwritten_[group].stamp = stamp; }
-    std::uint64_t stamp_of(group_id group) const { return head_of(group).stamp; }
+    void set_stamp(group_id group, std::uint64_t stamp) { heads_.set_stamp(group, stamp); }
+    std::uint64_t stamp_of(group_id group) const { return heads_.of(group).stamp; }
 
     /// Makes the log of the group blank. Precondition: the group has no open group_log.
     void erase(group_id group, handler durable) {
-        if (refusal_.code) return refuse(std::move(durable));
-        heads_.erase(group);
-        unwritten_.erase(group);
-        enqueue({detail::encode_group_record(detail::group_record_kind::erasure, group, {}), std::move(durable)});
+        if (refusal_.code) return refuse(refusal_, std::move(durable));
+        repairs_.forget(group);
+        enqueue(heads_.erase(group), std::move(durable));
     }
 
     /// Closes the inner log, and drops the handlers that have not run. Later calls fail with `halted`.
@@ -77,8 +88,8 @@ public:
         refusal_ = {errc::halted, {}};
         opened_ = {};
         failed_ = {};
-        waiting_.clear();
-        writing_.clear();
+        batcher_.take_waiting();
+        batch_ = {};
         reader_.close();
         log_.close();
     }
@@ -86,9 +97,10 @@ public:
     // --- for group_log: the calls of `log_storage`, with their preconditions ---
 
     /// Calls `done` when all earlier writes are durable.
-    void await_writes(handler done) {
-        if (refusal_.code) return refuse(std::move(done));
-        enqueue({{}, std::move(done)});
+    void open_group(group_id group, handler done) {
+        if (refusal_.code) return refuse(refusal_, std::move(done));
+        repairs_.forget(group);
+        enqueue({}, std::move(done));
     }
 
     /// The durable state of the group's log.
@@ -102,88 +114,110 @@ public:
     }
 
     void append(group_id group, const log_batch& batch, handler done) {
-        if (refusal_.code) return refuse(std::move(done));
-        detail::group_head head = head_of(group);
-        head.term = batch.term;
-        head.voted_for = batch.voted_for;
-        if (!batch.records.empty()) {
-            const log_index first = batch.records.front().index;
-            LOCKSTEP_ASSERT(first > head.base.index && first <= head.last + 1);
-            head.last = batch.records.back().index;
-            LOCKSTEP_ASSERT(head.last + 1 == first + batch.records.size());
-            LOCKSTEP_ASSERT(head.last - head.base.index <= detail::group_entries_max);
-        }
-        write(group, head, batch.records, std::move(done));
+        if (const storage_error* const why = refusal_of(group)) return refuse_in_turn(*why, std::move(done));
+        enqueue(heads_.append(group, batch), std::move(done));
     }
 
     void reset(group_id group, log_position at, lockstep::term term, node_id voted_for, handler done) {
-        if (refusal_.code) return refuse(std::move(done));
-        write(group, {term, voted_for, at, at.index, stamp_of(group)}, {}, std::move(done));
+        if (const storage_error* const why = refusal_of(group)) return refuse_in_turn(*why, std::move(done));
+        enqueue(heads_.write(group, {term, voted_for, at, at.index, stamp_of(group)}), std::move(done));
     }
 
     void drop_prefix(group_id group, log_position to) {
-        detail::group_head head = head_of(group);
-        if (refusal_.code || to.index <= head.base.index || to.index > head.last) return;
+        detail::group_head head = heads_.of(group);
+        if (refusal_of(group) != nullptr || to.index <= head.base.index || to.index > head.last) return;
         head.base = to;
-        write(group, head, {}, [](const storage_error&) {});
+        enqueue(heads_.write(group, head));
     }
 
     void read(detail::group_read call) {
-        if (!refusal_.code) return reader_.read(std::move(call));
-        refuse([done = std::move(call.done)](storage_error why) { done({}, std::move(why)); });
+        if (const storage_error* const why = refusal_.code ? &refusal_ : repairs_.refusal_of(call.group, call.from))
+            return refuse(*why, [done = std::move(call.done)](storage_error error) { done({}, std::move(error)); });
+        call.done = [this, group = call.group, from = call.from,
+                     done = std::move(call.done)](std::vector<log_record> entries, const storage_error& error) mutable {
+            if (error.code != errc::corrupt) return done(std::move(entries), error);
+            // The group stops at this answer. Its next start must find the log repaired.
+            const detail::log_slot slot = index_.holder_of(group, from).value().place.slot;
+            repair({{slot, slot}, error}, [error, tell = std::move(done)] { tell({}, error); });
+        };
+        reader_.read(std::move(call));
     }
 
 private:
-    struct write_call {
-        byte_buffer record;  ///< empty for await_writes()
-        handler done;
-    };
+    // --- opening ---
 
-    void recover_from(detail::log_slot next) {
-        if (next > last_) return restore_groups();
-        auto arrived = [this, next](const std::vector<log_record>& records, const storage_error& error) {
-            if (records.empty()) return finish_open(detail::unreadable(next, error));
+    void recover(detail::slot_range rest) {
+        const detail::slot_range next = recovery_.losses().readable(rest);
+        if (next.first > next.last) return restore_groups(rest.last);
+        auto arrived = [this, next, rest](const std::vector<log_record>& records, const storage_error& error) {
+            if (records.empty()) return finish_open(detail::unreadable(next.first, error));
             for (const log_record& stored : records)
                 if (const storage_error invalid = recovery_.take(stored); invalid.code) return finish_open(invalid);
-            recover_from(next + records.size());
+            recover({next.first + records.size(), rest.last});
         };
-        log_.read(detail::inner_index(next), detail::inner_index(last_), options_.piece_bytes, alive_.guard(arrived));
+        log_.read(detail::inner_index(next.first), detail::inner_index(next.last), options_.piece_bytes,
+                  alive_.guard(arrived));
     }
 
     /// Restores one group in each task, so that the event loop stays responsive.
-    void restore_groups() {
-        if (recovery_.is_done()) return finish_open({});
-        if (const storage_error gap = recovery_.restore_group(); gap.code) return finish_open(gap);
-        rt_.post(alive_.guard([this] { restore_groups(); }));
+    void restore_groups(detail::log_slot last) {
+        if (!recovery_.is_done()) {
+            if (const storage_error gap = recovery_.restore_group(); gap.code) return finish_open(gap);
+            return rt_.post(alive_.guard([this, last] { restore_groups(last); }));
+        }
+        const detail::log_damage damage = detail::damage_of(log_);
+        batcher_.resume(last, recovery_.last_summary() == last, !damage.text.empty());
+        if (damage.text.empty()) return begin_writing({});
+        judge_(damage.text, recovery_.victims(),
+               alive_.guard([this](const victims& judged) { begin_writing(judged); }));
+    }
+
+    void begin_writing(const victims& judged) {
+        for (const detail::group_damage& victim : judged) recovery_.mend(victim);
+        for (const auto& [id, group] : index_.groups()) heads_.restore(id, group.head(), group.describe().runs);
+        refusal_ = {};
+        for (const auto& [group, intact_after, is] : judged)
+            if (holds(group))
+                enqueue(is == detail::group_damage::outcome::gone ? heads_.erase(group)
+                                                                  : heads_.write(group, heads_.of(group)));
+        enqueue({}, [this](const storage_error& error) { finish_open(error); });
     }
 
     void finish_open(const storage_error& error) {
-        if (!error.code) {
-            for (const auto& [id, group] : index_.groups()) heads_.emplace(id, group.head());
-            refusal_ = {};
-            work_soon();
-        }
+        if (!error.code) cleaner_.start();
+        work_soon();
         std::exchange(opened_, {})(error);
     }
 
-    detail::group_head head_of(group_id group) const {
-        if (const auto found = heads_.find(group); found != heads_.end()) return found->second;
-        return unwritten_.contains(group) ? unwritten_.at(group) : detail::group_head{};
+    // --- running ---
+
+    void repair(const detail::damaged_slots& damage, task done) {
+        auto mend = [this, damage, then = std::move(done)](const victims& judged) {
+            if (!refusal_.code)
+                for (const detail::group_damage& victim : judged)
+                    enqueue(repairs_.mend(victim, damage.slots, damage.why));
+            then();
+        };
+        judge_(damage.why.detail, repairs_.victims_of(damage.slots), alive_.guard(std::move(mend)));
     }
 
-    void write(group_id group, const detail::group_head& head, std::span<const log_record> entries, handler done) {
-        enqueue({detail::encode_group_record(detail::group_record_kind::write, group, head, entries), std::move(done)});
-        heads_[group] = head;
-        unwritten_.erase(group);
+    void enqueue(byte_buffer record) {
+        enqueue(std::move(record), [](const storage_error&) {});
     }
-
-    void enqueue(write_call call) {
-        waiting_.push_back(std::move(call));
+    void enqueue(byte_buffer record, handler done) {
+        batcher_.add(std::move(record), std::move(done));
         if (!is_writing_) work_soon();
     }
 
-    void refuse(handler done) {
-        rt_.post(alive_.guard([done = std::move(done), why = refusal_] { done(why); }));
+    const storage_error* refusal_of(group_id group) const {
+        return refusal_.code ? &refusal_ : repairs_.refusal_of(group);
+    }
+    void refuse(const storage_error& why, handler done) {
+        rt_.post(alive_.guard([done = std::move(done), why] { done(why); }));
+    }
+    void refuse_in_turn(const storage_error& why, handler done) {
+        if (refusal_.code) refuse(why, std::move(done));
+        else enqueue({}, [done = std::move(done), why](const storage_error&) { done(why); });
     }
 
     /// The tasks that are already posted run first, so their writes share one batch.
@@ -200,6 +234,7 @@ private:
         if (const auto to = cleaner_.take_drop()) log_.drop_prefix({detail::inner_index(*to), detail::shared_log_term});
         if (!is_writing_) write_batch();
         if (const auto slots = cleaner_.begin_read()) read_for_cleaner(*slots);
+        if (const auto damage = cleaner_.take_damage()) repair(*damage, [] {});
     }
 
     void read_for_cleaner(detail::slot_range slots) {
@@ -214,53 +249,47 @@ private:
     }
 
     void write_batch() {
-        // Copies come first: a waiting write may end their life, or erase their group.
-        for (shared_bytes& copy : cleaner_.take_copies()) add_to_batch(std::move(copy));
-        const std::uint64_t new_bytes = cleaner_.is_behind() ? 0 : add_waiting_to_batch();
-        if (batch_.empty() && writing_.empty()) return;
+        const detail::log_room room = detail::room_of(log_);
+        const auto plan = batcher_.plan(room);
+        if (plan.is_empty()) return;
         is_writing_ = true;
-        if (batch_.empty()) return rt_.post(alive_.guard([this] { finish_batch(0, {}); }));
-        log_.append(log_batch{detail::shared_log_term, no_node, batch_},
-                    alive_.guard([this, new_bytes](const storage_error& error) { finish_batch(new_bytes, error); }));
+        if (plan.demand.bytes != 0 && !room.fits(plan.demand)) return make_room_for(plan);
+        batch_ = batcher_.take(plan);
+        if (batch_.records.empty()) return rt_.post(alive_.guard([this] { finish_batch({}); }));
+        log_.append(log_batch{detail::shared_log_term, no_node, batch_.records},
+                    alive_.guard([this](const storage_error& error) { finish_batch(error); }));
     }
 
-    /// Returns the bytes that it has added.
-    std::uint64_t add_waiting_to_batch() {
-        std::uint64_t bytes = 0;
-        for (; !waiting_.empty(); waiting_.pop_front()) {
-            write_call& call = waiting_.front();
-            if (bytes != 0 && bytes + call.record.size() > options_.batch_bytes_max) break;
-            writing_.push_back(std::move(call.done));
-            if (call.record.empty()) continue;
-            bytes += call.record.size();
-            detail::set_serial(call.record, last_ + 1);
-            add_to_batch(shared_bytes(std::move(call.record)));
-        }
-        return bytes;
+    void make_room_for(const detail::shared_log_batcher::batch_plan& plan) {
+        detail::make_room_in(log_, plan.demand, alive_.guard([this, plan](const storage_error& error) {
+            if (refusal_.code) return;
+            if (error.code) return fail(error);
+            const bool can_go_on = detail::room_of(log_).fits(plan.demand) || batcher_.do_without(plan);
+            if (!can_go_on) return fail({errc::no_space, "cleaning cannot free enough room"});
+            is_writing_ = false;
+            work();
+        }));
     }
 
-    void add_to_batch(shared_bytes record) {
-        ++last_;
-        batch_.push_back({detail::inner_index(last_), detail::shared_log_term, 0, std::move(record)});
-    }
-
-    void finish_batch(std::uint64_t new_bytes, const storage_error& error) {
+    void finish_batch(const storage_error& error) {
         if (refusal_.code) return;
         if (error.code) return fail(error);
-        for (const log_record& stored : batch_) index_.apply(detail::decode_group_record(stored).value());
-        batch_.clear();
-        cleaner_.batch_written(new_bytes);
+        const auto written = std::exchange(batch_, {});
+        for (const log_record& stored : written.records) {
+            if (detail::is_summary(stored)) index_.space().add_summary(detail::slot_of(stored));
+            else index_.apply(detail::decode_group_record(stored).value());
+        }
+        cleaner_.batch_written(written.new_bytes);
         is_writing_ = false;
-        const std::vector<handler> written = std::exchange(writing_, {});
         work();
-        answer(written, {});
+        answer(written.handlers, {});
     }
 
     void fail(const storage_error& error) {
         refusal_ = error;
-        std::vector<handler> unanswered = std::exchange(writing_, {});
-        unanswered.insert(unanswered.begin(), std::move(failed_));
-        for (write_call& call : std::exchange(waiting_, {})) unanswered.push_back(std::move(call.done));
+        std::vector<handler> unanswered = std::exchange(batch_.handlers, {});
+        if (!opened_) unanswered.insert(unanswered.begin(), std::move(failed_));
+        for (handler& done : batcher_.take_waiting()) unanswered.push_back(std::move(done));
         answer(unanswered, error);
     }
 
@@ -277,15 +306,14 @@ private:
     detail::shared_log_recovery recovery_{index_};
     detail::shared_log_cleaner cleaner_{index_, options_};
     detail::shared_log_reader<Runtime, Log> reader_{rt_, log_, index_, options_};
+    detail::shared_log_batcher batcher_{cleaner_, index_.space(), options_};
+    detail::shared_log_heads heads_;
+    detail::shared_log_repairs repairs_{index_, heads_};
+    damage_judge judge_;
     handler opened_;
     handler failed_;
-    storage_error refusal_{errc::halted, {}};           ///< why calls fail; no error while the log works
-    std::map<group_id, detail::group_head> heads_;      ///< unlike the index, these include unanswered writes
-    std::map<group_id, detail::group_head> unwritten_;  ///< groups that have only a stamp
-    std::deque<write_call> waiting_;
-    std::vector<log_record> batch_;  ///< the records that the inner log is writing
-    std::vector<handler> writing_;   ///< the handlers of that batch
-    detail::log_slot last_;          ///< the last slot that was given to the inner log
+    storage_error refusal_{errc::halted, {}};  ///< why calls fail; no error while the log works
+    detail::shared_log_batcher::batch batch_;  ///< the inner log is writing it
     bool is_writing_ = false;
     bool is_work_posted_ = false;
     lifetime alive_;

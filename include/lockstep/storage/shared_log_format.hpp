@@ -13,8 +13,11 @@ namespace lockstep::storage::detail {
 
 /// The term of the inner log and of all its records: "LSGROUPS". No election reaches it.
 inline constexpr term shared_log_term{0x5350'554f'5247'534c};
-inline constexpr std::uint8_t shared_log_version = 1;
-inline constexpr std::size_t group_record_header_bytes = 70;
+inline constexpr std::uint8_t shared_log_version = 2;
+inline constexpr std::uint8_t version_with_summaries = 2;
+/// Stands for the previous term in a record of version 1.
+inline constexpr term unknown_term{std::numeric_limits<std::uint64_t>::max()};
+inline constexpr std::size_t group_record_header_bytes = 78;
 inline constexpr std::size_t group_entry_header_bytes = 13;
 inline constexpr std::uint64_t group_record_bytes_max = std::numeric_limits<std::uint32_t>::max();
 /// The most entries that a group can have after its base.
@@ -30,6 +33,8 @@ inline log_index inner_index(log_slot slot) noexcept { return log_index(slot.val
 struct slot_range {
     log_slot first;
     log_slot last;
+
+    bool contains(log_slot slot) const noexcept { return first <= slot && slot <= last; }
 };
 
 struct stored_place {
@@ -62,7 +67,8 @@ struct group_record {
     log_slot serial;  ///< the slot in which the record was first written
     group_id group;
     group_head head;
-    std::uint32_t count = 0;  ///< the number of entries; they end at head.last
+    std::uint32_t count = 0;       ///< the number of entries; they end at head.last
+    term previous = unknown_term;  ///< of the entry before first(), or of the base
     byte_view entries;
 
     log_index first() const noexcept { return head.last - count + 1; }
@@ -83,7 +89,7 @@ struct group_record {
 };
 
 /// The result lacks its serial, which set_serial() adds.
-inline byte_buffer encode_group_record(group_record_kind kind, group_id group, const group_head& head,
+inline byte_buffer encode_group_record(group_record_kind kind, group_id group, const group_head& head, term previous,
                                        std::span<const log_record> entries = {}) {
     std::size_t size = group_record_header_bytes;
     for (const log_record& entry : entries) size += group_entry_header_bytes + entry.data.size();
@@ -91,9 +97,10 @@ inline byte_buffer encode_group_record(group_record_kind kind, group_id group, c
     constexpr std::uint64_t no_serial_yet = 0;
     byte_buffer bytes;
     bytes.reserve(size);
-    append_bytes(bytes, bytes_le(shared_log_version, static_cast<std::uint8_t>(kind), no_serial_yet, group.value,
-                                 head.term.value, head.voted_for.value, head.base.index.value, head.base.term.value,
-                                 head.last.value, head.stamp, static_cast<std::uint32_t>(entries.size())));
+    append_bytes(bytes,
+                 bytes_le(shared_log_version, static_cast<std::uint8_t>(kind), no_serial_yet, group.value,
+                          head.term.value, head.voted_for.value, head.base.index.value, head.base.term.value,
+                          head.last.value, head.stamp, static_cast<std::uint32_t>(entries.size()), previous.value));
     for (const log_record& entry : entries) {
         append_bytes(bytes, bytes_le(entry.term.value, entry.kind, static_cast<std::uint32_t>(entry.data.size())));
         append_bytes(bytes, entry.data.view());
@@ -101,9 +108,17 @@ inline byte_buffer encode_group_record(group_record_kind kind, group_id group, c
     return bytes;
 }
 
+inline constexpr std::size_t serial_offset = 2, group_offset = 10;
+
 inline void set_serial(byte_buffer& record, log_slot serial) noexcept {
-    constexpr std::size_t offset = 2;
-    store_le(record.data() + offset, serial.value);
+    store_le(record.data() + serial_offset, serial.value);
+}
+/// Precondition of both: the record is valid.
+inline log_slot serial_of(const log_record& stored) noexcept {
+    return log_slot(load_le<std::uint64_t>(stored.data.data() + serial_offset));
+}
+inline group_id group_of(const log_record& stored) noexcept {
+    return group_id(load_le<std::uint64_t>(stored.data.data() + group_offset));
 }
 
 /// Errors: newer_format, corrupt.
@@ -122,6 +137,7 @@ inline result<group_record> decode_group_record(const log_record& stored) {
     record.group = group_id(number());
     head = {term(number()), node_id(number()), {log_index(number()), term(number())}, log_index(number()), number()};
     record.count = in.number<std::uint32_t>();
+    if (version >= version_with_summaries) record.previous = term(number());
     record.entries = in.bytes(in.left());
 
     if (in.failed() || record.kind > group_record_kind::erasure) return make_error_code(errc::corrupt);
@@ -132,6 +148,12 @@ inline result<group_record> decode_group_record(const log_record& stored) {
     if (!record.for_each_entry([](const group_entry&) {})) return make_error_code(errc::corrupt);
     return record;
 }
+
+/// The live records among these slots cannot be read.
+struct damaged_slots {
+    slot_range slots;
+    storage_error why;
+};
 
 /// Explains an error of decode_group_record().
 inline storage_error undecodable(log_slot slot, const error_code& why) {

@@ -4,6 +4,7 @@
 
 #include <lockstep/storage/shared_log_format.hpp>
 #include <lockstep/storage/shared_log_space.hpp>
+#include <lockstep/storage/shared_log_summary.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -13,6 +14,14 @@
 #include <vector>
 
 namespace lockstep::storage::detail {
+
+/// Includes both ends.
+struct entry_range {
+    log_index first{1};
+    log_index last{};
+
+    bool is_empty() const noexcept { return first > last; }
+};
 
 /// The live records of one group. It reports each change of them to the space.
 class group_index {
@@ -36,6 +45,7 @@ public:
 
     /// The two steps that also build a recovered group. The entries come in ascending order, and have one term.
     void set_head(const group_record& record) {
+        serial_ = record.serial;
         head_ = record.head;
         if (record.count != 0) return;
         bare_head_ = record.place;
@@ -75,6 +85,19 @@ public:
         return holder{found.place(), last_of(found)};
     }
 
+    /// The entries from the first to the last that these slots hold. Nothing if they hold no live record.
+    std::optional<entry_range> entries_in(slot_range slots) const {
+        std::optional<entry_range> found;
+        log_index first = head_.base.index + 1;
+        for (const extent& e : extents_) {
+            if (slots.contains(e.slot)) found = entry_range{found ? found->first : first, last_of(e)};
+            first = last_of(e) + 1;
+        }
+        if (!found && bare_head_ && slots.contains(bare_head_->slot)) return entry_range{};
+        return found;
+    }
+
+    log_slot serial() const noexcept { return serial_; }
     const group_head& head() const noexcept { return head_; }
     recovered_log describe() const { return {head_.term, head_.voted_for, head_.base, runs_, head_.last, 0}; }
     std::uint64_t live_bytes() const noexcept { return live_bytes_; }
@@ -133,6 +156,7 @@ private:
 
     shared_log_space& space_;
     group_head head_;
+    log_slot serial_;                        ///< of the newest record
     std::optional<stored_place> bare_head_;  ///< the newest record, if it has no entries; else the last extent is that
     std::deque<extent> extents_;
     std::vector<log_run> runs_;
@@ -160,6 +184,12 @@ public:
     std::optional<group_index::holder> holder_of(group_id id, log_index entry) const {
         const group_index* const group = find(id);
         return group != nullptr ? group->holder_of(entry) : std::nullopt;
+    }
+
+    log_summary summary() const {
+        log_summary all{{log_slot(1), space_.last()}};
+        for (const auto& [id, group] : groups_) all.owners.push_back({id, group.serial()});
+        return all;
     }
 
     const group_index* find(group_id id) const {

@@ -20,13 +20,16 @@ public:
 
     explicit shared_log_space(std::uint64_t piece_bytes) : piece_bytes_(piece_bytes) {}
 
-    /// Adds the next durable record. It counts as dead until hold() is called.
+    /// Adds the next durable record. It counts as dead until hold() is called. No piece spans lost records.
     void add(stored_place record) {
-        if (pieces_.empty() || is_full(pieces_.back())) pieces_.push_back({{record.slot, record.slot}});
-        pieces_.back().slots.last = record.slot;
+        if (pieces_.empty() || is_full(pieces_.back()) || record.slot != last_ + 1)
+            pieces_.push_back({{record.slot, record.slot}});
+        pieces_.back().slots.last = last_ = record.slot;
         pieces_.back().bytes += record.bytes;
         bytes_ += record.bytes;
     }
+    /// A summary counts like the headers of the inner log: cleaning writes new ones, so it cannot free their bytes.
+    void add_summary(log_slot slot) { add({slot, 0}); }
     void hold(stored_place record) {
         piece_of(record.slot).live_bytes += record.bytes;
         live_bytes_ += record.bytes;
@@ -39,7 +42,9 @@ public:
     }
 
     /// Whether the oldest piece is complete. No copy of its records can then fall into it.
-    bool has_full_piece() const noexcept { return !pieces_.empty() && is_full(pieces_.front()); }
+    bool has_full_piece() const noexcept {
+        return pieces_.size() > 1 || (!pieces_.empty() && is_full(pieces_.front()));
+    }
     /// Precondition of both: has_full_piece().
     const piece& oldest() const noexcept { return pieces_.front(); }
     void remove_oldest() noexcept {
@@ -49,6 +54,13 @@ public:
 
     std::uint64_t bytes() const noexcept { return bytes_; }
     std::uint64_t live_bytes() const noexcept { return live_bytes_; }
+    /// Of the pieces that begin at or before `slot`.
+    std::uint64_t live_bytes_through(log_slot slot) const noexcept {
+        std::uint64_t sum = 0;
+        for (auto p = pieces_.begin(); p != pieces_.end() && p->slots.first <= slot; ++p) sum += p->live_bytes;
+        return sum;
+    }
+    log_slot last() const noexcept { return last_; }
 
 private:
     bool is_full(const piece& p) const noexcept { return p.bytes >= piece_bytes_; }
@@ -61,6 +73,7 @@ private:
 
     std::uint64_t piece_bytes_;
     std::deque<piece> pieces_;
+    log_slot last_;
     std::uint64_t bytes_ = 0;
     std::uint64_t live_bytes_ = 0;
 };

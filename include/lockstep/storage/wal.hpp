@@ -9,12 +9,14 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/storage/wal_reader.hpp>
 #include <lockstep/storage/wal_recovery.hpp>
+#include <lockstep/storage/wal_salvage.hpp>
 #include <lockstep/storage/wal_writer.hpp>
 
 #include <algorithm>
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -63,9 +65,8 @@ public:
     void open(opened_handler done) {
         LOCKSTEP_ASSERT(!asked_to_open_);
         asked_to_open_ = true;
-        auto job = [&fs = fs_, state = state_directory_, size = options_.segment_size, salt = rt_.random()] {
-            return open_files(fs, state, size, salt);
-        };
+        auto job = [&fs = fs_, state = state_directory_, size = options_.segment_size, salt = rt_.random(),
+                    shared = shared_] { return open_files(fs, state, size, salt, shared); };
         offload(rt_, lane::log, std::move(job), alive_.guard([this, done = std::move(done)](opened_files files) {
             if (files.error.code) {
                 failed_ = files.error;
@@ -76,6 +77,8 @@ public:
             index_ = std::move(files.index);
             base_ = files.log.base.index;
             bytes_ = files.bytes;
+            damage_ = std::move(files.damage);
+            room_ = writer_->room();
             first_segment_ = writer_->first_segment();
             done(std::move(files.log), {});
         }));
@@ -171,6 +174,27 @@ public:
         written_ = std::move(written);
     }
 
+    // --- internal, for the shared log of a host: see inner_log.hpp ---
+
+    /// Call before open(), which then accepts a damaged log.
+    void share(const detail::sharing_terms& terms) { shared_ = {terms, &detail::wal_salvage<FileSystem>::run}; }
+    detail::log_damage damage() const { return damage_; }
+    detail::log_room room() const {
+        detail::log_room now = room_;
+        if (index_.empty()) return now;
+        const auto end = std::ranges::upper_bound(index_, index_.front().segment, {}, &record_location::segment);
+        now.oldest_end = base_ + static_cast<std::uint64_t>(end - index_.begin());
+        return now;
+    }
+    /// Completes earlier drops, and then tries to make the demand fit room(). A full disk is no error.
+    /// Precondition: no append and no other call of it is pending.
+    void make_room(const detail::room_demand& demand, appended_handler done) {
+        if (closed_ || failed_.code) return answer(std::move(done));
+        room_made_ = std::move(done);
+        demand_ = demand;
+        work();
+    }
+
     /// Closes the files when the running jobs end. Drops the callbacks of pending appends, whose records may or may not
     /// be durable. Later calls fail with `halted`.
     void close() {
@@ -179,6 +203,7 @@ public:
         waiting_.clear();
         writing_.clear();
         segment_begun_ = {};
+        room_made_ = {};
         writer_.reset();
         reader_.reset();
     }
@@ -188,11 +213,17 @@ private:
     using log_reader = wal_reader<FileSystem>;
     static constexpr std::uint64_t brief_bytes_max = 4096;
 
+    /// The pointer keeps the code of wal_salvage out of programs without groups.
+    struct sharing {
+        std::optional<detail::sharing_terms> terms;
+        decltype(&detail::wal_salvage<FileSystem>::run) salvage = nullptr;
+    };
     struct opened_files {
         std::shared_ptr<log_writer> writer;
         std::shared_ptr<log_reader> reader;
         recovered_log log;
         std::vector<record_location> index;
+        detail::log_damage damage;
         std::uint64_t bytes = 0;
         storage_error error;
     };
@@ -213,10 +244,11 @@ private:
         std::uint64_t first_segment = 0;
         bool prepare = false;
         bool remove = false;
+        detail::log_room room;
 
         explicit writer_state(const log_writer& writer)
             : bytes(writer.bytes()), first_segment(writer.first_segment()), prepare(writer.wants_preparation()),
-              remove(writer.wants_removal()) {}
+              remove(writer.wants_removal()), room(writer.room()) {}
     };
     struct drop_result {
         storage_error error;
@@ -225,7 +257,7 @@ private:
     };
 
     static opened_files open_files(FileSystem& fs, const std::string& state, std::uint64_t segment_size,
-                                   std::uint64_t salt) {
+                                   std::uint64_t salt, const sharing& shared) {
         const std::string path = state + "/wal";
         opened_files files;
         const auto fail = [&](const error_code& code, const std::string& what) {
@@ -242,12 +274,18 @@ private:
         auto read_dir = fs.open_directory_at(*base, "wal");
         if (!read_dir) return fail(read_dir.error(), "cannot open " + path);
 
-        wal_recovery<FileSystem> recovery(fs, *dir, path);
-        if (files.error = recovery.run(); files.error.code) return files;
+        wal_recovery<FileSystem> recovery(fs, *dir, path, shared.terms);
+        files.error = recovery.run();
         auto& log = recovery.recovered();
+        if (shared.terms && (files.error.code == errc::corrupt || recovery.has_failed_to_read()))
+            files.error = shared.salvage(fs, *dir, *shared.terms, files.error, log);
+        if (files.error.code) return files;
         files.writer = std::make_shared<log_writer>(fs, std::move(*dir), path, segment_size, salt, log);
+        if (shared.terms) files.writer->keep_room(segment_size + segment_size / 2 + shared.terms->cleaning_bytes);
         if (files.error = files.writer->start(); files.error.code) return files;
         files.reader = std::make_shared<log_reader>(fs, std::move(*read_dir), path);
+        if (shared.terms) files.reader->tolerate_damage(log.segments, salt);
+        files.damage = std::move(log.damage);
         files.bytes = files.writer->bytes();
         files.log = std::move(log.log);
         files.index = std::move(log.index);
@@ -272,13 +310,20 @@ private:
         if (drop_ && may_drop) drop();
         else if ((remove_ || has_lower_limit_) && may_drop) remove_one();
         else if (segment_begun_ && may_drop) step_to_next_segment();
+        else if (demand_) provide();
         else if (!waiting_.empty()) write();
         else if (prepare_) run_maintenance([](log_writer& writer) { return writer.prepare(); });
     }
 
+    void provide() {
+        const detail::room_demand demand = *std::exchange(demand_, std::nullopt);
+        run_maintenance([demand](log_writer& writer) { return writer.provide(demand); });
+    }
+
     void remove_one() {
         has_lower_limit_ = false;
-        run_maintenance([kept = reused_bytes_](log_writer& writer) {
+        run_maintenance([kept = reused_bytes_, damaged = std::exchange(damaged_, {})](log_writer& writer) {
+            writer.keep_damaged(damaged);
             writer.keep_for_reuse(kept);
             return writer.wants_removal() ? writer.remove_first() : storage_error{};
         });
@@ -316,6 +361,7 @@ private:
         bytes_ = writer.bytes;
         prepare_ = writer.prepare;
         remove_ = writer.remove;
+        room_ = writer.room;
         if (std::exchange(first_segment_, writer.first_segment) == writer.first_segment) return;
         auto job = [reader = reader_, first = writer.first_segment] {
             reader->forget_before(first);
@@ -372,6 +418,8 @@ private:
     }
 
     void finish_maintenance(storage_error error) {
+        if (room_made_ && (error.code || !demand_))
+            rt_.post(alive_.guard([done = std::exchange(room_made_, {}), error] { done(error); }));
         if (!error.code) return work();
         failed_ = std::move(error);
         for (auto& call : waiting_) answer(std::move(call.done));
@@ -432,6 +480,8 @@ private:
         while (valid < places.size() && first + valid < index_.size() && index_[first + valid] == places[valid])
             ++valid;
         if (valid == 0) return read(from, to, bytes_max, std::move(done));
+        const bool is_damage = result.error.code == errc::corrupt || result.error.code == errc::not_found;
+        if (shared_.terms && is_damage) damaged_.insert(places[result.records.size()].segment);
         if (result.records.size() > valid) result.records.resize(valid);
         if (!result.records.empty()) result.error = {};
         done(std::move(result.records), std::move(result.error));
@@ -443,6 +493,12 @@ private:
     wal_options options_;
     room_maker make_room_;
     task written_;
+    sharing shared_;
+    detail::log_damage damage_;
+    std::set<std::uint64_t> damaged_;  ///< segments in which a read has found damage, until the writer is told
+    detail::log_room room_;
+    std::optional<detail::room_demand> demand_;  ///< of a make_room() whose job has not begun
+    appended_handler room_made_;
     std::shared_ptr<log_writer> writer_;  ///< used only by jobs on the log lane
     std::shared_ptr<log_reader> reader_;  ///< used only by jobs on the reads lane
     log_index base_;

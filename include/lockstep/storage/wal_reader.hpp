@@ -7,7 +7,9 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,6 +30,12 @@ public:
     wal_reader(FileSystem& fs, directory dir, std::string path)
         : fs_(fs), dir_(std::move(dir)), path_(std::move(path)) {}
 
+    /// Later reads need no header of a segment, and try a damaged record twice. `salt` is that of new segments.
+    void tolerate_damage(const std::vector<wal_segment>& segments, std::uint64_t salt) {
+        for (const wal_segment& found : segments) salts_[found.header.sequence] = found.header.salt;
+        new_salt_ = salt;
+    }
+
     /// Reads the records at these places; the first has index `first`. After an error, returns the records before it.
     wal_read read(log_index first, const std::vector<record_location>& places) {
         wal_read result;
@@ -35,6 +43,8 @@ public:
             std::size_t end = i + 1;
             while (end < places.size() && adjoins(places[end - 1], places[end])) ++end;
             result.error = read_extent(first + i, places, i, end, result.records);
+            if (const std::size_t next = result.records.size(); result.error.code && new_salt_)
+                result.error = read_extent(first + next, places, next, end, result.records);
             i = end;
         }
         return result;
@@ -102,16 +112,24 @@ private:
         }
         auto opened = fs_.open_file(dir_, wal_format::segment_name(sequence), open_mode::read, 0);
         if (!opened) return {opened.error(), name_of(sequence) + ": cannot open"};
-        byte_buffer head(wal_format::header_size);
-        const auto read = fs_.read_at(*opened, 0, head);
-        if (!read) return {read.error(), name_of(sequence) + ": cannot read"};
-        head.resize(*read);
-        const auto header = wal_format::decode_header(head);
-        if (!header) return {header.error(), name_of(sequence) + ": at offset 0: the header is damaged"};
+        wal_format::segment_header header{sequence};
+        if (new_salt_) header.salt = salts_.contains(sequence) ? salts_.at(sequence) : *new_salt_;
+        else if (auto error = read_header(*opened, sequence, header); error.code) return error;
         if (open_.size() == open_max) open_.pop_front();
-        const std::uint64_t seed = wal_format::segment_seed(*header);
+        const std::uint64_t seed = wal_format::segment_seed(header);
         open_.push_back(std::make_unique<segment>(segment{sequence, seed, std::move(*opened)}));
         found = open_.back().get();
+        return {};
+    }
+
+    storage_error read_header(file& handle, std::uint32_t sequence, wal_format::segment_header& header) {
+        byte_buffer head(wal_format::header_size);
+        const auto read = fs_.read_at(handle, 0, head);
+        if (!read) return {read.error(), name_of(sequence) + ": cannot read"};
+        head.resize(*read);
+        const auto decoded = wal_format::decode_header(head);
+        if (!decoded) return {decoded.error(), name_of(sequence) + ": at offset 0: the header is damaged"};
+        header = *decoded;
         return {};
     }
 
@@ -119,6 +137,8 @@ private:
     directory dir_;
     std::string path_;
     std::deque<std::unique_ptr<segment>> open_;
+    std::map<std::uint64_t, std::uint64_t> salts_;  ///< by sequence
+    std::optional<std::uint64_t> new_salt_;
 };
 
 }  // namespace lockstep::storage

@@ -5,6 +5,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/log_storage.hpp>
+#include <lockstep/storage/inner_log.hpp>
 #include <lockstep/storage/wal_format.hpp>
 #include <lockstep/storage/write_again.hpp>
 
@@ -14,6 +15,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,6 +43,8 @@ struct recovered_wal {
     std::uint64_t first_needed = 1;      ///< earlier segments can be removed
     std::uint64_t current = 0;           ///< the segment to append to; later ones are empty. 0 if there are no segments
     std::uint64_t offset = 0;            ///< offset of the next append in segment `current`
+    detail::log_damage damage;
+    std::set<std::uint64_t> damaged;  ///< segments that wal_salvage has found damaged or missing
 };
 
 /// Name of a segment that is being created.
@@ -48,13 +52,32 @@ inline constexpr std::string_view wal_unfinished_name = "wal.new";
 /// Begins the name of a dropped segment that waits to be used again.
 inline constexpr std::string_view wal_spare_prefix = "wal.spare.";
 
+namespace detail {
+
+/// Precedes the name of a dropped segment that was damaged. Only the operator removes such a file.
+inline constexpr std::string_view wal_damaged_prefix = "damaged-";
+
+/// The offset after the last nonzero byte, or `from` if there is none.
+inline std::uint64_t wal_data_end(byte_view bytes, std::uint64_t from) {
+    static constexpr std::array<std::byte, 512> zeros{};  // the unused part of a segment is all zeros
+    std::uint64_t end = std::max<std::uint64_t>(bytes.size(), from);
+    while (end - from >= zeros.size() &&
+           equal(bytes.subspan(static_cast<std::size_t>(end - zeros.size()), zeros.size()), zeros))
+        end -= zeros.size();
+    while (end > from && bytes[static_cast<std::size_t>(end - 1)] == std::byte{0}) --end;
+    return end;
+}
+
+}  // namespace detail
+
 template <file_system FileSystem>
 class wal_recovery {
 public:
     using directory = typename FileSystem::directory;
 
     /// `path` is the directory's name in error messages.
-    wal_recovery(FileSystem& fs, directory& dir, std::string path) : fs_(fs), dir_(dir), path_(std::move(path)) {}
+    wal_recovery(FileSystem& fs, directory& dir, std::string path, std::optional<detail::sharing_terms> shared = {})
+        : fs_(fs), dir_(dir), path_(std::move(path)), shared_(shared) {}
 
     /// On success, everything recovered is durable. Errors: corrupt, newer_format, and errors of the file system.
     storage_error run() {
@@ -63,6 +86,7 @@ public:
             if (auto error = scan(s); error.code) return error;
         }
         if (auto error = find_beginning(); error.code) return error;
+        if (shared_ && wal_.log.last_index < shared_->durable) return ends_early();
         if (auto error = cut(); error.code) return error;
         wal_.current = stop_.segment;
         wal_.offset = stop_.offset;
@@ -70,6 +94,8 @@ public:
     }
 
     recovered_wal& recovered() noexcept { return wal_; }
+    /// Whether run() has failed at an unreadable sector.
+    bool has_failed_to_read() const noexcept { return has_failed_to_read_; }
 
 private:
     /// The position where replay stopped: the first offset without a complete batch.
@@ -97,12 +123,17 @@ private:
         return failure(errc::corrupt, segment, "the segment is missing, but later ones exist");
     }
 
+    storage_error ends_early() const {
+        if (stop_.segment == 0) return {errc::corrupt, path_ + ": all segments are missing"};
+        return corruption(stop_.segment, stop_.bad, "the log ends here, but it was longer");
+    }
+
     storage_error find_segments() {
         const auto items = fs_.list(dir_);
         if (!items) return {items.error(), "cannot list " + path_};
         std::vector<std::uint64_t> sequences;
         for (const auto& item : *items) {
-            if (item.name == wal_unfinished_name || item.name.starts_with(wal_spare_prefix)) {
+            if (item.name == wal_unfinished_name || (!shared_ && item.name.starts_with(wal_spare_prefix))) {
                 if (auto removed = fs_.remove_file(dir_, item.name); !removed) {
                     return {removed.error(), "cannot remove " + path_ + "/" + item.name};
                 }
@@ -131,6 +162,7 @@ private:
         if (status->size > wal_format::segment_size_max) return failure(errc::corrupt, s, "the file is too large");
         bytes.resize(static_cast<std::size_t>(status->size));
         const auto read = fs_.read_at(*file, 0, bytes);
+        has_failed_to_read_ = read.error() == errc::io_error;
         if (!read) return failure(read.error(), s, "cannot read");
         bytes.resize(*read);
         const auto decoded = wal_format::decode_header(bytes);
@@ -153,13 +185,13 @@ private:
         if (stop_.clean) {
             // The log continues in this segment, unless the segment is empty. Skip an empty one: either it is
             // preallocated and still unused, or the writer skipped it because its format is too old for a base record.
-            const bool empty = end_of_data(bytes, unread) == unread;
+            const bool empty = detail::wal_data_end(bytes, unread) == unread;
             if (empty && stop_.segment != 0) return {};
             stop_ = {s, unread, unread, true};
             unsynced_.clear();  // all of the previous segment was fsynced before this one was written
             if (auto error = replay(bytes, header); error.code) return error;
             unread = stop_.offset;
-            stop_.clean = end_of_data(bytes, unread) == unread;
+            stop_.clean = detail::wal_data_end(bytes, unread) == unread;
             if (stop_.clean) return {};
         } else if (const auto found = find_batch(bytes, seed, unread, 0)) {
             // An earlier segment ends in invalid bytes, yet this segment has a batch. The writer fsyncs a segment
@@ -169,7 +201,7 @@ private:
         if (const auto found = find_batch(bytes, seed, unread, wal_.batches + 1)) {
             return corruption(stop_.segment, stop_.bad, damage(s, *found));
         }
-        const std::uint64_t end = end_of_data(bytes, unread);
+        const std::uint64_t end = detail::wal_data_end(bytes, unread);
         if (end > unread) torn_.push_back({s, unread, end});
         // In a reused segment, only the header of a batch tells an unfinished write from old bytes.
         if (!header.is_reused) wal_.log.torn_bytes += end - unread;
@@ -291,17 +323,6 @@ private:
         return std::nullopt;
     }
 
-    /// The offset after the last nonzero byte, or `from` if there is none.
-    static std::uint64_t end_of_data(byte_view bytes, std::uint64_t from) {
-        static constexpr std::array<std::byte, 512> zeros{};  // the unused part of a segment is all zeros
-        std::uint64_t end = std::max<std::uint64_t>(bytes.size(), from);
-        while (end - from >= zeros.size() &&
-               equal(bytes.subspan(static_cast<std::size_t>(end - zeros.size()), zeros.size()), zeros))
-            end -= zeros.size();
-        while (end > from && bytes[static_cast<std::size_t>(end - 1)] == std::byte{0}) --end;
-        return end;
-    }
-
     /// Overwrites unfinished writes with zeros, so that they cannot be mistaken for later batches.
     storage_error cut() {
         sometimes(probe::log_tail_torn, wal_.log.torn_bytes != 0);
@@ -342,6 +363,7 @@ private:
     FileSystem& fs_;
     directory& dir_;
     std::string path_;
+    std::optional<detail::sharing_terms> shared_;
     std::uint64_t first_segment_ = 1;  ///< the first segment found
     std::uint64_t segment_count_ = 0;
     log_index first_ = log_index(1);  ///< log index of the first record in wal_.index; 0 if unknown
@@ -353,6 +375,7 @@ private:
     };
     std::deque<batch_start> unsynced_;  ///< batches of the last segment that may not be fsynced
     std::vector<extent> torn_;
+    bool has_failed_to_read_ = false;
 };
 
 }  // namespace lockstep::storage

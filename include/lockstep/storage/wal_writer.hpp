@@ -12,6 +12,7 @@
 #include <array>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -48,7 +49,8 @@ public:
                const recovered_wal& log)
         : fs_(fs), dir_(std::move(dir)), path_(std::move(path)), segment_size_(segment_size), salt_(salt),
           batches_(log.batches), durable_(log.batches), current_(log.current), offset_(log.offset), term_(log.log.term),
-          voted_for_(log.log.voted_for), first_needed_(log.first_needed), segments_(log.segments) {}
+          voted_for_(log.log.voted_for), first_needed_(log.first_needed), segments_(log.segments),
+          damaged_(log.damaged) {}
 
     /// Opens the segment to append to, or creates the first one. Removes segments that are no longer needed.
     storage_error start() {
@@ -56,8 +58,56 @@ public:
             if (auto error = remove_first(); error.code) return error;
         }
         if (current_ == 0) return advance(0);
-        return open_current();
+        return damaged_.contains(current_) ? storage_error{} : open_current();
     }
+
+    /// Keeps `bytes` of room in prepared and spare segments, including the spares of an earlier run. Other programs
+    /// cannot take that room, since it never becomes free space. Call before start().
+    void keep_room(std::uint64_t bytes) {
+        room_kept_ = bytes;
+        const auto items = fs_.list(dir_);
+        if (!items) return;
+        for (const directory_item& item : *items) {
+            if (!item.name.starts_with(wal_spare_prefix)) continue;
+            const auto found = fs_.status_at(dir_, item.name);
+            if (found && found->size == segment_size_) spares_.push_back(item.name);
+            else (void)fs_.remove_file(dir_, item.name);
+        }
+    }
+
+    detail::log_room room() const noexcept {
+        detail::log_room found{.in_current = room_in(current().size, offset_), .segment_bytes = segment_size_};
+        found.ahead = spares_.size() * room_in(segment_size_);
+        found.in_next = spares_.empty() ? 0 : room_in(segment_size_);
+        for (std::size_t i = segments_.size() - 1; i > place_of_current(); --i) {
+            found.in_next = room_in(segments_[i].size);
+            found.ahead += found.in_next;
+        }
+        return found;
+    }
+
+    /// Adds and switches segments until the demand fits room(). If the disk is too full for that, returns no error.
+    storage_error provide(const detail::room_demand& demand) {
+        for (detail::log_room now = room(); !now.fits(demand); now = room()) {
+            const std::uint64_t usable = now.ahead + (demand.bytes <= now.in_current ? now.in_current : 0);
+            const std::uint64_t first =
+                demand.bytes <= now.in_current ? demand.bytes : std::min(demand.bytes, room_in(segment_size_));
+            if (usable < first + demand.kept_bytes) {
+                const std::uint64_t lacking = std::max(first + demand.kept_bytes - usable, first);
+                storage_error error = create(segment_size_);
+                if (error.code == errc::no_space && demand.is_urgent) error = create(short_segment_for(lacking));
+                if (error.code) return ignore_full_disk(std::move(error));
+            } else if (demand.bytes > now.in_next && !has_free(demand.bytes - now.in_next + wal_format::header_size)) {
+                return {};
+            } else if (auto error = advance(demand.bytes + batch_overhead); error.code) {
+                return error;
+            }
+        }
+        return {};
+    }
+
+    /// These segments are renamed when they are dropped, and are neither removed nor reused.
+    void keep_damaged(const std::set<std::uint64_t>& sequences) { damaged_.insert(sequences.begin(), sequences.end()); }
 
     std::uint64_t bytes() const noexcept {
         std::uint64_t sum = spares_.size() * segment_size_;
@@ -124,21 +174,17 @@ public:
     void keep_for_reuse(std::uint64_t bytes) noexcept { spares_max_ = bytes == 0 ? 0 : bytes / segment_size_ + 1; }
 
     bool wants_removal() const noexcept {
-        return spares_.size() > spares_max_ || (!segments_.empty() && first_segment() < first_needed_);
+        return has_surplus_spare() || (!segments_.empty() && first_segment() < first_needed_);
     }
     /// Removes one segment durably, or makes it a spare. Removing them one by one ensures that a crash leaves no gap in
     /// the sequence.
     storage_error remove_first() {
-        if (spares_.size() > spares_max_) {
+        if (has_surplus_spare()) {
             (void)fs_.remove_file(dir_, take_spare());  // or else the next start removes it
             return {};
         }
         const std::string name = wal_format::segment_name(first_segment());
-        const std::string spare = std::string(wal_spare_prefix) + std::to_string(first_segment());
-        const bool is_wanted = spares_.size() < spares_max_ && segments_.front().size == segment_size_;
-        if (is_wanted && fs_.rename(dir_, name, dir_, spare, rename_mode::replace)) spares_.push_back(spare);
-        else if (auto removed = fs_.remove_file(dir_, name); !removed)
-            return failure(removed.error(), name, "cannot remove");
+        if (auto removed = retire_first(name); !removed) return failure(removed.error(), name, "cannot remove");
         segments_.front().size = 0;  // bytes() must not count the removed file, even if the sync fails
         if (auto synced = fs_.sync_directory(dir_); !synced) return {synced.error(), "cannot sync " + path_};
         segments_.erase(segments_.begin());
@@ -147,20 +193,21 @@ public:
     /// The first existing segment.
     std::uint64_t first_segment() const noexcept { return segments_.front().header.sequence; }
 
-    /// Whether to preallocate the next segment, which is due once the last segment is half full.
+    /// Whether to preallocate the next segment, which is due once the last segment is half full, or for keep_room().
     bool wants_preparation() const noexcept {
+        if (room_kept_ != 0) return !preparation_failed_ && room_bytes() < room_kept_;
         return current_ == last_segment() && spares_.empty() && !preparation_failed_ && offset_ > current().size / 2;
     }
 
     /// Performs one small step of preallocating the next segment. A full disk is an error only once the segment
     /// is needed.
-    storage_error prepare() { return ignore_full_disk(step()); }
+    storage_error prepare() { return ignore_full_disk(step(segment_size_)); }
 
     /// Performs one step of preallocating the next segment. Once that exists, switches to it and sets `begun` to its
     /// number. The writer stays usable after a full disk.
     storage_error step_to_next_segment(std::uint64_t& begun) {
         const bool is_prepared = current_ != last_segment();
-        const storage_error error = is_prepared ? advance(0) : step();
+        const storage_error error = is_prepared ? advance(0) : step(segment_size_);
         if (is_prepared && !error.code) begun = current_;
         (void)ignore_full_disk(error);
         return error;
@@ -173,6 +220,8 @@ private:
     static constexpr std::uint64_t large_write_bytes = 16 << 10;
     /// The write buffer is freed after use if it has grown beyond this size.
     static constexpr std::size_t buffer_kept_max = std::size_t{4} << 20;
+    /// Besides its records, a batch needs room for its header, and for a drop before and after it.
+    static constexpr std::uint64_t batch_overhead = wal_format::batch_header_size + 2 * wal_format::base_batch_size;
 
     struct unfinished {
         file handle;
@@ -185,6 +234,48 @@ private:
     const wal_segment& current() const noexcept { return segments_[place_of_current()]; }
     std::uint64_t seed() const noexcept { return wal_format::segment_seed(current().header); }
     bool supports_base() const noexcept { return current().header.format >= wal_format::version_with_base; }
+
+    static std::uint64_t room_in(std::uint64_t size, std::uint64_t used = wal_format::header_size) noexcept {
+        return size - std::min(size, used + batch_overhead);
+    }
+    std::uint64_t room_bytes() const noexcept {
+        const detail::log_room now = room();
+        return now.in_current + now.ahead;
+    }
+    bool has_surplus_spare() const noexcept {
+        return spares_.size() > spares_max_ && current_ != 0 && room_bytes() >= room_kept_ + room_in(segment_size_);
+    }
+    bool has_free(std::uint64_t bytes) {
+        const auto available = fs_.available_bytes(dir_);
+        return !available || *available >= bytes;
+    }
+    std::uint64_t short_segment_for(std::uint64_t bytes) const noexcept {
+        constexpr std::uint64_t block = direct_write_alignment;
+        return std::min(segment_size_, wal_format::header_size + (bytes + batch_overhead + block - 1) / block * block);
+    }
+
+    result<> retire_first(const std::string& name) {
+        if (damaged_.erase(first_segment()) != 0) {
+            const std::string kept = std::string(detail::wal_damaged_prefix) + name;
+            const result<> renamed = fs_.rename(dir_, name, dir_, kept, rename_mode::replace);
+            return renamed.error() == errc::not_found ? result<>() : renamed;
+        }
+        const std::string spare = std::string(wal_spare_prefix) + std::to_string(first_segment());
+        const bool is_wanted =
+            (spares_.size() < spares_max_ || room_bytes() < room_kept_) && segments_.front().size == segment_size_;
+        if (!is_wanted || !fs_.rename(dir_, name, dir_, spare, rename_mode::replace))
+            return fs_.remove_file(dir_, name);
+        spares_.push_back(spare);
+        return {};
+    }
+
+    /// Adds a segment. Leaves nothing behind on a full disk.
+    storage_error create(std::uint64_t size) {
+        storage_error error;
+        for (const std::uint64_t before = last_segment(); last_segment() == before && !error.code;) error = step(size);
+        (void)ignore_full_disk(error);
+        return error;
+    }
 
     void append_base(const wal_format::base_record& base) {
         const std::uint64_t at = offset_ + buffer_.size();
@@ -283,7 +374,7 @@ private:
     storage_error prepare_with(const room_maker& make_room) {
         constexpr int attempts_max = 8;
         for (int attempt = 1; make_room && current_ == last_segment() && spares_.empty();) {
-            storage_error error = step();
+            storage_error error = step(segment_size_);
             if (!error.code) continue;
             if (error.code != errc::no_space || attempt == attempts_max) return error;
             (void)ignore_full_disk(std::move(error));
@@ -297,7 +388,7 @@ private:
     storage_error advance(std::uint64_t size) {
         if (auto error = erase_old_bytes(); error.code) return error;
         while (current_ == last_segment()) {
-            if (auto error = spares_.empty() ? step() : reuse_spare(); error.code) return error;
+            if (auto error = spares_.empty() ? step(segment_size_) : reuse_spare(); error.code) return error;
         }
         ++current_;
         offset_ = wal_format::header_size;
@@ -337,7 +428,7 @@ private:
         if (!opened) return {};
         if (const auto found = fs_.status(*opened); !found || found->size != segment_size_) return {};
         sometimes(probe::log_segment_reused);
-        return add_segment(*opened, name, /*is_reused=*/true);
+        return add_segment(*opened, name, segment_size_, /*is_reused=*/true);
     }
 
     /// Extends the file by step_size zero bytes, but not beyond `end`. Fsyncs the file once it reaches `end`.
@@ -357,25 +448,25 @@ private:
 
     /// Performs one step of creating the next segment. The file gets its final name only when it is completely durable,
     /// so recovery never finds half a segment.
-    storage_error step() {
+    storage_error step(std::uint64_t size) {
         if (!unfinished_) {
             auto made = fs_.open_file(dir_, wal_unfinished_name, open_mode::create_new, 0600);
             if (!made) return failure(made.error(), wal_unfinished_name, "cannot create");
             unfinished_.emplace(unfinished{std::move(*made), 0});
             if constexpr (allocates_space<FileSystem>)
-                if (usual_write_bytes_ >= large_write_bytes && fs_.allocate(unfinished_->handle, segment_size_))
-                    unfinished_->size = segment_size_;
+                if (usual_write_bytes_ >= large_write_bytes && fs_.allocate(unfinished_->handle, size))
+                    unfinished_->size = size;
         }
-        if (unfinished_->size < segment_size_) {
-            return extend(unfinished_->handle, unfinished_->size, segment_size_, wal_unfinished_name);
+        if (unfinished_->size < size) {
+            return extend(unfinished_->handle, unfinished_->size, size, wal_unfinished_name);
         }
-        const storage_error error = add_segment(unfinished_->handle, wal_unfinished_name, /*is_reused=*/false);
+        const storage_error error = add_segment(unfinished_->handle, wal_unfinished_name, size, /*is_reused=*/false);
         if (!error.code) unfinished_.reset();
         return error;
     }
 
-    /// Makes a file of segment_size_ bytes the last segment. Its new seed makes all old batches in it invalid.
-    storage_error add_segment(file& handle, std::string_view old_name, bool is_reused) {
+    /// Makes a file of `size` bytes the last segment. Its new seed makes all old batches in it invalid.
+    storage_error add_segment(file& handle, std::string_view old_name, std::uint64_t size, bool is_reused) {
         const wal_format::segment_header header{.sequence = last_segment() + 1, .salt = salt_, .is_reused = is_reused};
         if (auto written = fs_.write_at(handle, 0, wal_format::encode_header(header)); !written) {
             return failure(written.error(), old_name, "cannot write");
@@ -386,7 +477,7 @@ private:
             return failure(renamed.error(), name, "cannot rename the new segment");
         }
         if (auto synced = fs_.sync_directory(dir_); !synced) return {synced.error(), "cannot sync " + path_};
-        segments_.push_back({header, segment_size_});
+        segments_.push_back({header, size});
         return {};
     }
 
@@ -404,12 +495,14 @@ private:
     std::uint64_t first_needed_;                     ///< segments before this one may be removed
     std::uint64_t unsynced_needed_ = first_needed_;  ///< the value of first_needed_ once the buffer is fsynced
     std::vector<wal_segment> segments_;              ///< existing segments, with consecutive sequence numbers
+    std::set<std::uint64_t> damaged_;
     std::optional<file> file_;
     std::optional<file> synchronous_;  ///< a second handle of file_, whose writes need no sync
     bool is_synced_ = false;           ///< all of file_ is durable; a synchronous write covers only its own bytes
     std::optional<unfinished> unfinished_;
     std::vector<std::string> spares_;  ///< the names of their files
     std::uint64_t spares_max_ = 0;
+    std::uint64_t room_kept_ = 0;
     std::uint64_t usual_write_bytes_ = 0;  ///< a moving average, which a few large writes do not raise much
     bool preparation_failed_ = false;      ///< the disk was full; create the next segment only when it is needed
     byte_buffer buffer_;
