@@ -59,12 +59,12 @@ TEST_CASE("only a former member of this cluster is told that it was removed") {
         CHECK(reason(other, key_number(3), keyed) != refusal_reason::removed);
 }
 
-TEST_CASE("in an open cluster only the listed node proves a removal") {
+TEST_CASE("in an open cluster any node of that cluster proves a removal") {
     const auto believed = [](const hello& from) {
-        return proves_removal({protocol_version, refusal_reason::removed, from}, identity(3), node_id(1), false);
+        return proves_removal({protocol_version, refusal_reason::removed, from}, identity(3), false);
     };
     CHECK(believed(identity(1)));
-    CHECK_FALSE(believed(identity(2)));
+    CHECK(believed(identity(2)));
     CHECK_FALSE(believed(identity(1, 6)));
     CHECK_FALSE(believed(hello{}));
 }
@@ -87,4 +87,21 @@ TEST_CASE("a node that waits to be added admits only unlisted nodes that have a 
     CHECK_FALSE(admits(identity(7), false));
     CHECK_FALSE(admits(identity(7, 0), true));
     CHECK_FALSE(admits(identity(0), true));
+}
+
+TEST_CASE("a former member hears of its removal from a node that it has not expected") {
+    const auto rejected = judge_hello({protocol_version, identity(3), node_id(2)}, {}, identity(1), members(false));
+    CHECK(rejected.value().answer.reason == refusal_reason::removed);
+}
+
+TEST_CASE("a member admits guests only from its own cluster, and never with keys") {
+    const auto admits = [](const hello& from, bool keyed) {
+        peer_list list = members(keyed);
+        list.admits_guests = true;
+        return !judge_hello({protocol_version, from, node_id(1)}, key_number(7), identity(1), list);
+    };
+    CHECK(admits(identity(7), false));
+    CHECK_FALSE(admits(identity(7), true));
+    CHECK_FALSE(admits(identity(7, 6), false));
+    CHECK_FALSE(admits(identity(3), false));
 }

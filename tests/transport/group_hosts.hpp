@@ -138,12 +138,13 @@ struct site {
     }
 
     /// Starts a member with a new disk and run, in place of the group's member on that host.
-    watched_member& start(std::uint64_t home, std::uint64_t group, std::uint64_t id, peer_list peers) {
+    watched_member& start(std::uint64_t home, std::uint64_t group, std::uint64_t id, peer_list peers,
+                          cluster_id cluster = cluster_id::from(5, 5)) {
         members.erase({home, group});
         watched_member& m = members[{home, group}];
         m.rt = {&rt, &hosts.at(home), group_id(group)};
         ++starts;
-        m.self = {node_id(id), disk_id::from(starts, 1), cluster_id::from(5, 5), newest_log_format, starts};
+        m.self = {node_id(id), disk_id::from(starts, 1), cluster, newest_log_format, starts};
         m.link = std::make_unique<member_transport>(m.rt, net);
         m.link->set_peers(std::move(peers));
         transport_callbacks callbacks = m.callbacks();

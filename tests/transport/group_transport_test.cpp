@@ -77,7 +77,7 @@ TEST_CASE_METHOD(site, "no frame of an earlier disk follows the welcome of a new
 TEST_CASE_METHOD(site, "an absent member is greeted rarely and quietly, and is linked as soon as it starts") {
     start(1);
     rt.advance(60s);
-    CHECK(wire(1).bundles < 32);
+    CHECK(wire(1).bundles < 32 + 30);  // host 3 gets an inquiry every other second
     CHECK(on(1).why(2) == "its host does not run this group");
     CHECK(on(1).problems.size() + hosts.at(1).problems.size() + hosts.at(2).problems.size() == 0);
     for (std::size_t restarts = 0; restarts < 3; ++restarts) {
@@ -238,7 +238,7 @@ TEST_CASE_METHOD(site, "a newcomer hears its guests at once, and until its next 
     rt.advance(60s);
     peer_list waiting;
     waiting.admits_guests = true;
-    start(2, 1, 2, waiting);
+    start(2, 1, 2, waiting, cluster_id{});
     settle();
     REQUIRE(on(1).send(2, "notice"));
     settle();
@@ -263,6 +263,20 @@ TEST_CASE_METHOD(site, "a removal from one group does not concern another") {
     rt.advance(1s);
     CHECK(on(2).removed_by.at(0) == node_id(1));
     CHECK((is_linked(2) && on(2, 2).removed_by.empty() && on(2, 2).lost.empty()));
+}
+
+TEST_CASE_METHOD(site, "a removed member finds its group on a host that it does not list") {
+    peer_list present;
+    present.highest = node_id(4);
+    start(3, 1, 4, present);
+    start(3, 2, 4, present, cluster_id::from(6, 6));
+    start(1, 1);
+    start(1, 2);
+    SECTION("the host that it lists has erased the group") {}
+    SECTION("the host that it lists is gone") { kill(2); }
+    rt.advance(3s);
+    CHECK(on(1, 1).removed_by.at(0) == node_id(4));
+    CHECK((on(1, 2).removed_by.empty() && on(1, 2).problems.empty() && on(3, 2).problems.empty()));
 }
 
 TEST_CASE_METHOD(site, "the last frames of a member leave when it stops") {

@@ -44,8 +44,8 @@ struct peer_list {
     /// listed is told that it was removed.
     node_id highest;
     std::uint8_t log_format_min = first_log_format;  ///< an older peer is refused
-    /// This node has no cluster, and waits to hear from the one that adds it. So it also admits unlisted nodes that
-    /// have a cluster. It sends them nothing, and the next list closes their connections unless it lists them.
+    /// This node may have missed a change of members. So it also admits unlisted nodes of its cluster, or of any
+    /// cluster while it has none. It sends them nothing. The next list closes their connections unless it lists them.
     bool admits_guests = false;
     /// The streams have a key. Without `keyed`, a peer that asks for encryption is then dialled with it.
     bool has_key = false;

@@ -319,14 +319,9 @@ private:
         callbacks.frame =
             alive_.guard([this](node_id from, channel, const shared_bytes& frame) { received(from, frame); });
         callbacks.connected = alive_.guard([this](const hello& peer) {
-            if (membership_.is_guest(peer.node)) return;
-            if (callbacks_.peer_up && membership_.kind_of(peer.node) == member_kind::data)
-                callbacks_.peer_up(peer.node);
-            changes_.forget(peer.node);
-            membership_.connected(peer);
-            standings_.connected(peer);
-            divergence_.connected(peer);
-            tell_change();
+            links_.take_hello(peer.node);  // an earlier one is outdated
+            if (!membership_.is_guest(peer.node)) connected(peer);
+            else if (replica_) links_.keep_hello(peer);
         });
         callbacks.disconnected = alive_.guard([this](node_id peer) {
             if (callbacks_.peer_down) callbacks_.peer_down(peer);
@@ -355,10 +350,21 @@ private:
         return callbacks;
     }
 
+    void connected(const hello& peer) {
+        if (callbacks_.peer_up && membership_.kind_of(peer.node) == member_kind::data) callbacks_.peer_up(peer.node);
+        changes_.forget(peer.node);
+        membership_.connected(peer);
+        standings_.connected(peer);
+        divergence_.connected(peer);
+        tell_change();
+    }
+
     /// Starts the consensus core, once the cluster is known.
     void begin() {
         links_.transport().set_cluster(membership_.cluster());
-        if (membership_.known().has_founders()) links_.follow(membership_.known());  // no more guests
+        // From here on, the guests are nodes of this cluster.
+        if (membership_.known().admits_guests() && options_.log_format >= members_log_format)
+            links_.follow(membership_.known());
         if (membership_.follows_only() && !recovery_.state().copy_reported) condition_.tell_lost_vote();
         replica_callbacks callbacks;
         callbacks.numbered = true;
@@ -481,6 +487,7 @@ private:
             if (change && std::holds_alternative<members_notice>(change->body)) received(from, change->body);
             return;
         }
+        if (const std::optional<hello> kept = links_.take_hello(from)) connected(*kept);
         links_.heard(from);
         if (auto* m = std::get_if<raft::message>(body)) return received(from, std::move(*m));
         if (auto* query = std::get_if<founding_query>(body)) membership_.handle(from, *query);

@@ -65,7 +65,18 @@ public:
             heard_.erase(peer);
             unconnected_since_.erase(peer);
         }
+        std::erase_if(guests_, [this](const auto& guest) { return !linked_.contains(guest.first); });
         return gone;
+    }
+
+    /// A guest keeps its connection when it becomes a peer, so the transport does not report its hello again.
+    void keep_hello(const hello& guest) {
+        if (guests_.size() >= guests_max) guests_.erase(guests_.begin());
+        guests_[guest.node] = guest;
+    }
+    std::optional<hello> take_hello(node_id former_guest) {
+        const auto kept = guests_.extract(former_guest);
+        return kept ? std::optional(kept.mapped()) : std::nullopt;
     }
 
     bool send(node_id to, const envelope_body& message, channel on) {
@@ -154,6 +165,7 @@ public:
 
 private:
     static constexpr duration questions_apart_max = std::chrono::seconds(2);
+    static constexpr std::size_t guests_max = 256;
 
     duration timeout_for(node_id peer) const { return raft::timeout_max(options_.raft, round_trip(peer)); }
     duration unconnected_for(node_id peer) const {
@@ -175,6 +187,7 @@ private:
     std::set<node_id> linked_;             ///< the peers, as the transport has them
     std::map<node_id, time_point> heard_;  ///< time of the last valid message from each peer
     std::map<node_id, time_point> unconnected_since_;
+    std::map<node_id, hello> guests_;
     time_point started_at_{};
     time_point reported_at_{};
     duration reported_round_trip_{};

@@ -147,9 +147,11 @@ public:
     bool is_keyed() const noexcept { return committed_.value.keyed; }
     bool is_removed() const { return has_changed() && committed_.value.has_removed(own_.node); }
     bool has_founders() const noexcept { return !founders_.empty(); }
-    /// Whether the node takes a configuration from a stranger: it may be added by a member that is no founder.
-    bool admits_guests() const noexcept { return has_founders() && committed_.value.voters.empty(); }
-    bool waits_to_be_added() const { return admits_guests() && !committed_.value.members.contains(own_.node); }
+    /// Whether the node takes a configuration from an unlisted node. All members that it lists may have been replaced.
+    bool admits_guests() const noexcept { return !is_keyed() && (has_founders() || knows_voters()); }
+    bool waits_to_be_added() const {
+        return has_founders() && !knows_voters() && !committed_.value.members.contains(own_.node);
+    }
     const peer_address& own() const noexcept { return own_; }
     /// Stays as it was when this node is removed.
     member_kind own_kind() const noexcept { return own_kind_; }
@@ -243,6 +245,7 @@ public:
     }
 
 private:
+    bool knows_voters() const noexcept { return !committed_.value.voters.empty(); }
     std::optional<member_kind> listed_kind(node_id node) const {
         for (auto c = later_.rbegin(); c != later_.rend(); ++c)
             if (c->value.members.contains(node)) return c->value.members.at(node).kind;

@@ -29,10 +29,11 @@ struct rejection {
 LOCKSTEP_DECL std::optional<rejection> judge_hello(const hello_message& m, const public_key& key, const hello& self,
                                                    const peer_list& list);
 
-/// Whether the dialler `self` may believe that it was removed. With `keyed`, it has already checked the key of `peer`.
-inline bool proves_removal(const refusal_message& m, const hello& self, node_id peer, bool keyed) {
+/// Whether the dialler `self` may believe that it was removed. With `keyed`, it has already checked the sender's key.
+/// Otherwise any node of its cluster counts, since the node that it has dialled may have been replaced too.
+inline bool proves_removal(const refusal_message& m, const hello& self, bool keyed) {
     if (m.reason != refusal_reason::removed || self.cluster.empty()) return false;
-    return keyed || (m.from.node == peer && m.from.cluster == self.cluster);
+    return keyed || m.from.cluster == self.cluster;
 }
 
 // Lines for the operator of a dialler that gives up by itself.

@@ -218,7 +218,7 @@ private:
     }
 
     void refuse(const refusal_message& why) {
-        if (hub_->callbacks.removed && proves_removal(why, hub_->self, peer_.node, keyed_)) {
+        if (hub_->callbacks.removed && proves_removal(why, hub_->self, keyed_)) {
             ++hub_->counters.rejected;
             retry("it says that this node was removed");
             return hub_->callbacks.removed(peer_.node);

@@ -8,6 +8,7 @@
 #include <lockstep/transport/bundle_queue.hpp>
 #include <lockstep/transport/group_links_options.hpp>
 #include <lockstep/transport/host_address.hpp>
+#include <lockstep/transport/hub.hpp>
 #include <lockstep/transport/recent_problems.hpp>
 
 #include <algorithm>
@@ -33,6 +34,7 @@ public:
     virtual void arrived(node_id host, channel on, bundle_item item) = 0;
     virtual void host_changed(node_id host, host_link_change change) = 0;
     virtual void bulk_drained(link_number link) = 0;
+    virtual void may_inquire(node_id host) = 0;
 
 protected:
     ~group_endpoint() = default;
@@ -69,6 +71,7 @@ public:
         LOCKSTEP_TRY(transport_.start(self_, listen, {}, callbacks()));
         is_running_ = true;
         follow(hosts);
+        offer_inquiries(self_.node);
         return {};
     }
 
@@ -84,6 +87,7 @@ public:
         if (!is_running_) return;
         is_running_ = false;
         alive_.end();
+        inquiry_timer_.stop();
         transport_.stop();
         follow({});
     }
@@ -238,6 +242,18 @@ private:
         for (const auto& [group, member] : groups_) member->host_changed(host, what);
     }
 
+    /// The connected hosts take turns, so the cost does not grow with their number.
+    void offer_inquiries(node_id last) {
+        const auto is_connected = [](const auto& host) { return host.second.is_connected; };
+        auto next = std::find_if(hosts_.upper_bound(last), hosts_.end(), is_connected);
+        if (next == hosts_.end()) next = std::ranges::find_if(hosts_, is_connected);
+        if (next != hosts_.end()) {
+            last = next->first;
+            for (const auto& [group, member] : groups_) member->may_inquire(last);
+        }
+        inquiry_timer_.set(rt_.now() + options_.inquiry_interval, [this, last] { offer_inquiries(last); });
+    }
+
     // --- sending ---
 
     /// All frames that the groups send until the posted task runs share its bundles.
@@ -330,6 +346,7 @@ private:
     /// Shared, since it may destroy this object.
     std::shared_ptr<unique_function<void(std::string)>> problem_;
     detail::recent_problems problems_;
+    framing::timer<Runtime> inquiry_timer_{rt_};
     lifetime alive_;
 };
 

@@ -25,6 +25,9 @@ struct group_links_options {
     std::size_t window_bytes = 4u << 20;
     /// How often a full window is checked. A transport does not report that its queue has become shorter.
     duration window_check_interval = std::chrono::milliseconds(2);
+
+    /// How often a member that lacks a link asks one more host whether the group has removed it.
+    duration inquiry_interval = std::chrono::seconds(1);
 };
 
 }  // namespace lockstep

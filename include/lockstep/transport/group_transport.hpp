@@ -9,6 +9,7 @@
 #include <lockstep/transport/incoming_group_links.hpp>
 #include <lockstep/transport/outgoing_group_link.hpp>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -50,7 +51,8 @@ public:
         is_running_ = true;
         follow_list();
         // The peers of a newcomer get no greeting from it, and would wait for their back-off.
-        if (state_.list.admits_guests) rt_.links().send_signal_to_all({item_kind::waiting, rt_.group(), {}});
+        if (state_.list.admits_guests && self.cluster.empty())
+            rt_.links().send_signal_to_all({item_kind::waiting, rt_.group(), {}});
         return {};
     }
 
@@ -127,6 +129,7 @@ private:
         void arrived(node_id host, channel on, item next) override { owner.arrived(host, on, std::move(next)); }
         void host_changed(node_id host, change what) override { owner.host_changed(host, what); }
         void bulk_drained(detail::link_number link) override { owner.bulk_drained(link); }
+        void may_inquire(node_id host) override { owner.inquire(host); }
         group_transport& owner;
     };
 
@@ -187,6 +190,17 @@ private:
         report_soon();
     }
 
+    /// Nobody greets a removed member, and its group may have left all hosts that it knows. So it greets the others.
+    void inquire(node_id host) {
+        const auto is_open = [](const auto& link) { return link.second.is_open(); };
+        const auto leads_there = [host](const auto& link) { return link.second.leads_to(host); };
+        if (state_.self.cluster.empty() || std::ranges::all_of(outgoing_, is_open)) return;
+        if (std::ranges::any_of(outgoing_, leads_there)) return;
+        const framing::hello_message to_nobody{framing::protocol_version, state_.self, no_node};
+        state_.send_signal(host, item_kind::greeting, inquiry_number(), framing::encode(to_nobody));
+    }
+    detail::link_number inquiry_number() const { return detail::link_number(state_.self.run); }
+
     /// decode_bundle() has checked the payloads of signals.
     void arrived(node_id host, channel on, item next) {
         if (next.kind == item_kind::frame) return handle_frame(host, on, std::move(next));
@@ -221,6 +235,11 @@ private:
 
     void handle_answer(node_id host, const item& answer) {
         const byte_view payload = answer.payload.view();
+        if (answer.kind == item_kind::refusal && answer.number == inquiry_number()) {
+            const framing::refusal_message why = *framing::decode_refusal(payload);
+            if (framing::proves_removal(why, state_.self, /*keyed=*/false))
+                state_.note(event_kind::removed, why.from.node);
+        }
         for (auto& [peer, link] : outgoing_) {
             if (link.number() != answer.number || !link.leads_to(host)) continue;
             if (answer.kind == item_kind::welcome) handle_welcome(host, link, *detail::decode_link_welcome(payload));

@@ -115,7 +115,7 @@ public:
 
     void handle_refusal(node_id host, const framing::refusal_message& why) {
         if (open_) return;
-        if (framing::proves_removal(why, state_.self, peer_, /*keyed=*/false)) {
+        if (framing::proves_removal(why, state_.self, /*keyed=*/false)) {
             ++state_.counters.rejected;
             last_failure_ = "it says that this node was removed";
             return state_.note(link_event::kind::removed, peer_);

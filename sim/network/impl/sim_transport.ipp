@@ -157,7 +157,7 @@ LOCKSTEP_DECL bool sim_transport::is_welcome(node_id to, sim_transport& other) {
         tell_problem(framing::describe_old_format(other.self_, list_));
         return false;
     }
-    if (callbacks_->removed && framing::proves_removal(rejected->answer, self_, to, list_.keyed))
+    if (callbacks_->removed && framing::proves_removal(rejected->answer, self_, list_.keyed))
         call([callbacks = callbacks_, to] { callbacks->removed(to); });
     else tell_problem(framing::describe(rejected->answer, self_, listed));
     if (!rejected->problem.empty()) other.tell_problem(rejected->problem);

@@ -116,8 +116,8 @@ public:
             if (member.joining) nodes.insert(node);
         return nodes;
     }
-    /// Whether the transport has admitted `node` only to hear whether its cluster has added this node.
-    bool is_guest(node_id node) const { return known_.admits_guests() && !peers_.contains(node); }
+    /// Whether the transport has admitted `node` only to hear its configuration.
+    bool is_guest(node_id node) const { return known_.admits_guests() && !known_.kind_of(node); }
     /// This node and its configured peers.
     std::set<node_id> listed() const {
         std::set<node_id> nodes = peers_;

@@ -61,10 +61,11 @@ LOCKSTEP_DECL std::optional<rejection> judge_hello(const hello_message& m, const
         return reject(refusal_reason::own_id, "another node uses this node's id " + std::to_string(self.node.value) +
                                                   ": give each node its own id");
     }
-    if (m.expected != self.node) return reject(refusal_reason::wrong_node);
     if (detail::was_removed(m.from, self, list)) return reject(refusal_reason::removed);
+    if (m.expected != self.node) return reject(refusal_reason::wrong_node);
     const std::string refused = "refused a connection from " + detail::name_of(m.from.node);
-    const bool is_guest = list.admits_guests && m.from.node != no_node && !m.from.cluster.empty();
+    const bool is_guest = list.admits_guests && m.from.node != no_node && !m.from.cluster.empty() &&
+                          same_cluster(m.from.cluster, self.cluster);
     if (!listed && !is_guest)
         return reject(refusal_reason::unknown_node,
                       refused + ": it is not a peer of this node. Check the peer lists of both nodes");
