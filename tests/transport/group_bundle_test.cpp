@@ -69,3 +69,16 @@ TEST_CASE("the signals that wait for a host are bounded, and leave in valid bund
     }
     CHECK(taken == bundle_queue::signals_max);
 }
+
+TEST_CASE("links with frames of different sizes send equal numbers of bytes") {
+    bundle_queue queue;
+    std::vector<std::shared_ptr<link_queue>> links;
+    for (const std::size_t size : {1000u, 10'000u}) {
+        links.push_back(std::make_shared<link_queue>(link_queue{group_id(links.size()), {}, {1u << 20, 1000}}));
+        const shared_bytes frame{byte_buffer(size - bundle_item_header_bytes)};
+        while (links.back()->frames.push(frame)) queue.line_up(links.back());
+    }
+    std::vector<std::size_t> sent(2);
+    for (const bundle_item& item : queue.take(200'000).items) sent.at(item.group.value) += item.encoded_bytes();
+    CHECK(sent == std::vector<std::size_t>{100'000, 100'000});
+}

@@ -11,9 +11,9 @@ namespace {
 
 constexpr group_links_options narrow{.queue_bytes_max = 1u << 20, .bulk_queue_bytes_max = 1u << 20, .window_bytes = 1};
 
-/// Fills the queue to member 2 with frames that take one turn each. Returns their number.
+/// Fills the queue to member 2 with frames of 64 KiB. Returns their number.
 std::size_t fill(watched_member& m, channel on) {
-    const shared_bytes frame{byte_buffer(lockstep::detail::bundle_queue::turn_bytes)};
+    const shared_bytes frame{byte_buffer(64u << 10)};
     std::size_t sent = 0;
     while (m.link->send(node_id(2), on, frame)) ++sent;
     return sent;
@@ -185,9 +185,28 @@ TEST_CASE("a group with a full queue takes neither the room nor the turn of anot
         std::size_t ahead = 0;
         s.on(2, 2).in_callback = [&] { ahead = s.on(2, 1).received(); };
         s.rt.advance(1s);
-        CHECK(ahead == 4 + 1);
+        CHECK(ahead == 4);
         CHECK(s.on(2, 1).received() == sent);
     }
+}
+
+TEST_CASE_METHOD(site, "a small frame passes the backlog of twenty groups") {
+    const channel way = GENERATE(channel::control, channel::bulk);
+    start_pairs(21);
+    open_bulk(*this);
+    net.stall(true);
+    std::size_t arrived = 0, ahead = 0;
+    for (std::uint64_t group = 1; group <= 20; ++group) {
+        on(1, group).send(2, std::string(200'000, 'x'), way);
+        on(2, group).in_callback = [&] { ++arrived; };
+    }
+    rt.advance(10ms);
+    on(1, 21).send(2, "small", way);
+    on(2, 21).in_callback = [&] { ahead = arrived; };
+    net.stall(false);
+    rt.advance(100ms);
+    CHECK(ahead == 3);  // the first window
+    CHECK(arrived == 20);
 }
 
 TEST_CASE("a bundle waits for room in the transport, unless it can never fit") {

@@ -11,6 +11,7 @@
 #include <concepts>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -145,6 +146,12 @@ concept measures_links = transport<T> && requires(const T& ct, node_id peer, cha
     // When bytes of the peer last arrived that did not complete a frame. time_point{} if they never did.
     { ct.arriving_at(peer, on) } -> std::same_as<time_point>;
     { ct.why_unconnected(peer) } -> std::same_as<std::string>;  // for people; empty if the peer is connected
+};
+
+/// A transport that knows how many more bytes would reach a peer without a long wait. Empty: it cannot tell now.
+template <class T>
+concept measures_room = transport<T> && requires(T& t, node_id to, channel on) {
+    { t.room(to, on) } -> std::same_as<std::optional<std::size_t>>;
 };
 
 /// A transport whose peers can change. With any other, the members of a cluster are fixed.

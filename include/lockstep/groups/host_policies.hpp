@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -44,6 +45,7 @@ public:
     virtual void set_peers(peer_list list) = 0;
     virtual bool send(node_id to, channel on, shared_bytes frame) = 0;
     virtual std::size_t queued_bytes(node_id to, channel on) const = 0;
+    virtual std::optional<std::size_t> room(node_id to, channel on) = 0;
     virtual bool is_connected(node_id to, channel on) const = 0;
     virtual duration round_trip(node_id peer) const = 0;
     virtual std::string why_unconnected(node_id peer) const = 0;
@@ -68,6 +70,10 @@ public:
         return inner_.send(to, carrier(on), std::move(frame));
     }
     std::size_t queued_bytes(node_id to, channel on) const override { return inner_.queued_bytes(to, carrier(on)); }
+    std::optional<std::size_t> room(node_id to, channel on) override {
+        if constexpr (measures_room<Transport>) return inner_.room(to, carrier(on));
+        else return std::nullopt;
+    }
     bool is_connected(node_id to, channel on) const override { return inner_.is_connected(to, carrier(on)); }
     duration round_trip(node_id peer) const override {
         if constexpr (measures_links<Transport>) return inner_.round_trip(peer);

@@ -5,6 +5,7 @@
 #include <lockstep/transport/framed_stream.hpp>
 #include <lockstep/transport/hub.hpp>
 #include <lockstep/transport/send_queue.hpp>
+#include <lockstep/transport/send_window.hpp>
 
 #include <algorithm>
 #include <array>
@@ -48,6 +49,13 @@ public:
         if (!queue_.push(std::move(payload))) return false;
         write_queued();
         return true;
+    }
+
+    /// How many more bytes would arrive soon. The first call starts the probes. Precondition: the connection is two-way.
+    std::size_t room() {
+        if (!window_) window_.emplace();
+        const std::size_t unused = window_->room(now());
+        return unused - std::min(unused, queue_.waiting_bytes());
     }
 
     /// Whether the peer has answered a ping that was sent after the first call with this `run`. Other bytes would prove
@@ -113,11 +121,20 @@ private:
         batch b;
         if (pong_owed_) b.add(frame_type::pong, *std::exchange(pong_owed_, std::nullopt));
         if (std::exchange(ping_owed_, false)) b.add(frame_type::ping, stamp());
+        probe_if_due(b);
         while (!queue_.empty() && b.bytes() < hub_.options.write_bytes) {
+            if (window_) window_->add_written(queue_.front().size());
             b.add(frame_type::data, queue_.pop());
             ++hub_.counters.frames_sent;
+            probe_if_due(b);
         }
         if (!b.empty()) connection_->write(std::move(b));
+    }
+
+    void probe_if_due(batch& b) {
+        if (!window_ || !window_->needs_probe(now())) return;
+        window_->add_probe(now());
+        b.add(frame_type::ping, stamp());
     }
 
     /// The payload of a ping, which its pong repeats.
@@ -146,6 +163,10 @@ private:
         const duration age(static_cast<duration::rep>(ticks - load_le<std::uint64_t>(payload.view().data())));
         if (age >= duration::zero()) answered_ping_at_ = now() - age;
         add_sample(std::clamp(age, duration::zero(), hub_.options.silence_max));
+        if (window_) {
+            window_->confirm(answered_ping_at_, now(), hub_.round_trip_to(ends_.peer.node));
+            write_queued();  // a smaller window may need a probe
+        }
         return true;
     }
 
@@ -173,6 +194,7 @@ private:
     unique_function<void()> silent_;
     timer<Runtime> timer_;
     send_queue queue_;
+    std::optional<send_window> window_;  ///< only for a sender that asks for room()
 
     time_point heard_at_;
     time_point continued_at_{};  ///< when bytes last continued a frame

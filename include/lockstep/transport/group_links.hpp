@@ -279,8 +279,9 @@ private:
         while (!out.bundle.empty() || !out.waiting.empty()) {
             const channel on = carrier_of(host, wanted);
             const std::size_t queued = transport_.queued_bytes(host, on);
-            if (queued >= options_.window_bytes) return obstacle::no_room;
-            if (out.bundle.empty()) out.bundle = next_bundle(wanted, out.waiting);
+            const std::size_t room = room_for(host, on);
+            if (queued >= options_.window_bytes || room == 0) return obstacle::no_room;
+            if (out.bundle.empty()) out.bundle = next_bundle(wanted, out.waiting, room);
             const bool is_taken = transport_.send(host, on, out.bundle);
             if (!is_taken && queued > 0) return obstacle::no_room;
             if (!is_taken && !transport_.is_connected(host, on)) return obstacle::no_connection;
@@ -291,13 +292,19 @@ private:
         return obstacle::none;
     }
 
+    std::size_t room_for(node_id host, channel on) {
+        constexpr std::size_t unknown = detail::bundle_queue::any_room;
+        if constexpr (measures_room<Transport>) return transport_.room(host, on).value_or(unknown);
+        else return unknown;
+    }
+
     channel carrier_of(node_id host, channel wanted) const {
         if (wanted != channel::urgent) return wanted;
         return measures_links<Transport> && transport_.is_connected(host, wanted) ? wanted : channel::control;
     }
 
-    shared_bytes next_bundle(channel on, detail::bundle_queue& waiting) {
-        detail::bundle_queue::load load = waiting.take();
+    shared_bytes next_bundle(channel on, detail::bundle_queue& waiting, std::size_t room) {
+        detail::bundle_queue::load load = waiting.take(room);
         if (on == channel::bulk)
             for (const auto& [group, link] : load.drained) groups_.at(group)->bulk_drained(link);
         return detail::encode_bundle({{self_.run, ++last_serial_}, std::move(load.items)});

@@ -20,8 +20,8 @@ struct group_links_options {
     std::size_t bulk_queue_bytes_max = 4u << 20;
     std::size_t queue_frames_max = 8192;
 
-    /// The transport between the hosts gets no bundle while it queues this much for a host and channel. The frames then
-    /// wait in the queues of their groups, which take turns.
+    /// The transport between the hosts gets no bundle while it queues this much for a host and channel, or has no
+    /// room(). The frames then wait in the queues of their groups, which take turns.
     std::size_t window_bytes = 4u << 20;
     /// How often a full window is checked. A transport does not report that its queue has become shorter.
     duration window_check_interval = std::chrono::milliseconds(2);

@@ -34,6 +34,10 @@ public:
     bool empty() const noexcept { return frames_.empty(); }
     /// Size of all frames that are queued or being written.
     std::size_t bytes() const noexcept { return bytes_; }
+    /// The part of bytes() that pop() has not returned yet.
+    std::size_t waiting_bytes() const noexcept { return bytes_ - writing_; }
+    /// Precondition: not empty().
+    const shared_bytes& front() const { return frames_.front(); }
 
     /// Removes the next frame. It still counts in bytes() until written(). Precondition: not empty().
     shared_bytes pop() {

@@ -18,6 +18,7 @@
 #include <iterator>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -62,6 +63,7 @@ public:
         hub_->broke = [this](const framing::link_ends& ends) { broke(ends); };
         hub_->is_served = [this](node_id peer, channel on) { return is_connected(peer, on); };
         hub_->rival_of = [this](const hello& peer) { return rival_of(peer); };
+        hub_->round_trip_to = [this](node_id peer) { return round_trip(peer); };
         acceptor_ = std::move(accepts);
         add_links();
         return {};
@@ -124,6 +126,12 @@ public:
     std::size_t queued_bytes(node_id to, channel on) const {
         const conversation* const talk = route(to, on);
         return talk ? talk->queued_bytes() : 0;
+    }
+    /// How many more bytes would reach the peer without a long wait (send_window.hpp). send() also takes more. Empty
+    /// if that is not measured: `urgent` carries little, and the pings of a one-way connection have no stamps.
+    std::optional<std::size_t> room(node_id to, channel on) {
+        conversation* const talk = on == channel::urgent ? nullptr : route(to, on);
+        return talk && talk->ends().is_two_way ? std::optional(talk->room()) : std::nullopt;
     }
     bool is_connected(node_id to, channel on) const { return route(to, on) != nullptr; }
 
