@@ -37,6 +37,17 @@ inline constexpr std::uint8_t revival_log_format = 6;
 /// Two nodes that read this format have the channel `urgent`, and may send both ways on each connection.
 inline constexpr std::uint8_t two_way_log_format = 4;
 
+/// A random number that names the directory of a host of groups. 0 means "none".
+using host_badge = strong_number<struct host_badge_tag>;
+
+/// Tells the hosts of one service from those of another: docs/formats/hosts.md. Empty for any other node.
+struct known_badges {
+    std::vector<host_badge> own{};  ///< that of this directory, and then those of its predecessors
+    std::map<node_id, host_badge> peers{};
+
+    host_badge of(node_id peer) const { return peers.contains(peer) ? peers.at(peer) : host_badge{}; }
+};
+
 /// The nodes that a transport dials and admits.
 struct peer_list {
     std::vector<peer_address> peers;  ///< a peer without an address is admitted, but not dialled
@@ -55,6 +66,7 @@ struct peer_list {
     /// The peers that are readers. They have no address. A transport may give them smaller queues and frames.
     std::set<node_id> readers{};
     bool is_dialled = true;  ///< false: no peer dials this node
+    known_badges badges{};   ///< a transport may ignore them
 };
 
 /// The identity that each end of a connection sends in the handshake. Peers are identified by id, not by address.
@@ -65,6 +77,8 @@ struct hello {
     std::uint8_t log_format = first_log_format;  ///< the newest log format that the node can read
     /// A random number for each start of the node. 0 from a node that exchanges no standing reports.
     std::uint64_t run = 0;
+    host_badge badge{};       ///< of the sender; needs a `run`
+    host_badge remembered{};  ///< the badge that the sender knows for the receiver
     friend bool operator==(const hello&, const hello&) = default;
 };
 

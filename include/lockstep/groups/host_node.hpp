@@ -5,6 +5,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
+#include <lockstep/groups/badge_file.hpp>
 #include <lockstep/groups/host_directory.hpp>
 #include <lockstep/groups/log_keeper.hpp>
 #include <lockstep/groups/older_log.hpp>
@@ -45,6 +46,7 @@ public:
               typename P::byte_streams& streams, host_system& system, typename P::observer& observer,
               const host_tuning& tuning = {})
         : options_(std::move(options)), tuning_(tuning), rt_(rt), streams_(streams), observer_(observer),
+          badges_(rt, fs, options_.directory, [this](std::string text) { warn(std::move(text)); }),
           directory_(std::make_shared<directory_type>(fs, options_.directory, options_.id)), transport_(rt, streams),
           storage_(rt, fs, log_path_),
           keeper_(rt, fs, log_, storage_,
@@ -64,6 +66,7 @@ public:
     void stop() {
         is_open_ = false;
         alive_.end();
+        badges_.stop();
         links_.stop();
         keeper_.stop();
     }
@@ -187,11 +190,19 @@ private:
         if (directory_->key() && key_.empty())
             return fail({errc::unsupported, options_.directory + " has a key: this host needs tls_policies",
                          start_option::directory});
+        if (key_.empty()) badges_.read([this](known_badges known) { start_links(std::move(known)); });
+        else start_links({});  // keys already tell services apart
+    }
+
+    void start_links(known_badges known) {
+        peer_list hosts = peers_of(options_.hosts);
+        hosts.badges = std::move(known);
         // Only the groups have disks that count. For the transport, each run of a host is a new one.
         const std::uint64_t run = rt_.random() | 1;
         const hello self{options_.id, disk_id::from(run, run), cluster_of_hosts(), newest_log_format, run};
-        const result<> up = links_.start(self, options_.listen, peers_of(options_.hosts),
-                                         [this](std::string text) { warn(std::move(text)); });
+        const result<> up = links_.start(
+            self, options_.listen, std::move(hosts), [this](std::string text) { warn(std::move(text)); },
+            [this](const known_badges& changed) { badges_.write(changed); });
         if (!up)
             return fail({up.error(), "cannot listen on " + options_.listen + ": " + up.error().message(),
                          start_option::listen});
@@ -242,6 +253,7 @@ private:
     runtime_type& rt_;
     typename P::byte_streams& streams_;
     typename P::observer& observer_;
+    badge_file<runtime_type, typename P::file_system> badges_;
     std::shared_ptr<directory_type> directory_;
     typename P::transport transport_;
     typename P::log_storage storage_;

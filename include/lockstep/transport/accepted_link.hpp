@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/transport/admission.hpp>
+#include <lockstep/transport/badges.hpp>
 #include <lockstep/transport/conversation.hpp>
 #include <lockstep/transport/framed_stream.hpp>
 #include <lockstep/transport/handshake.hpp>
@@ -103,7 +104,8 @@ private:
         channel_ = m->on;
         connection_->set_payload_max(hub_->options.frame_bytes_max);
         batch b;
-        b.add(frame_type::welcome, encode(welcome_message{protocol_version, hub_->self}));
+        const hello self = with_badges(hub_->self, peer_.node, hub_->peers.badges);
+        b.add(frame_type::welcome, encode(welcome_message{protocol_version, self}));
         connection_->write(std::move(b));
         timer_.stop();
         talk_.emplace(*hub_, connection_, hub_->ends(peer_, channel_, /*is_dialled=*/false),

@@ -59,6 +59,15 @@ public:
         return found == members_.end() ? nullptr : &found->second->talk();
     }
 
+    /// Closes the connections of a host that has the id of `listed`, but another directory. The list of hosts names the
+    /// right one by its address. A copy has the badge of its original, and does not displace it.
+    void make_way_for(const hello& listed) {
+        const auto* const control = find(listed.node, channel::control);
+        if (listed.badge == host_badge{} || !control || control->ends().peer.badge == listed.badge) return;
+        for (const channel on : {channel::control, channel::bulk, channel::urgent}) replace({listed.node, on}, nullptr);
+        control_disks_.erase(listed.node);
+    }
+
     void gone(const link& l) {
         std::erase_if(strangers_, [&](const auto& s) { return s.get() == &l; });
         std::erase_if(members_, [&](const auto& m) { return m.second.get() == &l; });

@@ -4,6 +4,7 @@
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/transport/address_choice.hpp>
 #include <lockstep/transport/admission.hpp>
+#include <lockstep/transport/badges.hpp>
 #include <lockstep/transport/conversation.hpp>
 #include <lockstep/transport/framed_stream.hpp>
 #include <lockstep/transport/handshake.hpp>
@@ -173,8 +174,15 @@ private:
         c.broken = guarded([](dialled_link& l, error_code error) { l.broken(error); });
         connection_->start(std::move(c));
         batch b;
-        b.add(frame_type::hello, encode(hello_message{protocol_version, hub_->self, peer_.node, channel_}));
+        b.add(frame_type::hello, encode(hello_message{protocol_version, own_hello(), peer_.node, channel_}));
         connection_->write(std::move(b));
+    }
+
+    hello own_hello() const {
+        hello self = with_badges(hub_->self, peer_.node, hub_->peers.badges);
+        // A process that has dialled this host may be the wrong one. Its badge must not put off the right one.
+        if (hub_->is_served(peer_.node, channel::control)) self.remembered = {};
+        return self;
     }
 
     void arrived(frame f) {
@@ -205,10 +213,15 @@ private:
             else if (!same_cluster(m->from.cluster, hub_->self.cluster)) why.reason = refusal_reason::wrong_cluster;
             else if (m->from.log_format < hub_->peers.log_format_min)
                 return give_up(describe_old_format(m->from, hub_->peers));
-            else if (hub_->rival_of(m->from) != rival::none) return retry("another process answers at its address");
-            else return up(m->from);
+            else return welcomed_by(m->from);
         }
         refuse(why);
+    }
+
+    void welcomed_by(const hello& peer) {
+        if (channel_ == channel::control) hub_->make_way_for(peer);
+        if (hub_->rival_of(peer) != rival::none) return retry("another process answers at its address");
+        up(peer);
     }
 
     void handle_refusal(const shared_bytes& payload) {

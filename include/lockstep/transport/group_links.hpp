@@ -5,6 +5,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/transport/badges.hpp>
 #include <lockstep/transport/bundle_queue.hpp>
 #include <lockstep/transport/group_links_options.hpp>
 #include <lockstep/transport/host_address.hpp>
@@ -60,17 +61,20 @@ public:
     group_links& operator=(const group_links&) = delete;
 
     /// Starts the transport, and returns its error. `hosts` may include this host. `problem` receives lines for the
-    /// operator, and may be empty. If `host.run` is 0, a random run is chosen. Precondition: called once.
+    /// operator, and may be empty. If `host.run` is 0, a random run is chosen. `store` gets the badges of `hosts` whenever
+    /// they have changed. Precondition: called once.
     result<> start(const hello& host, const std::string& listen, peer_list hosts,
-                   unique_function<void(std::string)> problem) {
+                   unique_function<void(std::string)> problem, unique_function<void(const known_badges&)> store = {}) {
         LOCKSTEP_ASSERT(self_.node == no_node && host.node != no_node);
         self_ = host;
         if (self_.run == 0) self_.run = rt_.random() | 1;
         if (problem) problem_ = std::make_shared<unique_function<void(std::string)>>(std::move(problem));
-        transport_.set_peers(hosts);
+        store_badges_ = std::move(store);
+        list_ = std::move(hosts);
+        transport_.set_peers(list_);
         LOCKSTEP_TRY(transport_.start(self_, listen, {}, callbacks()));
         is_running_ = true;
-        follow(hosts);
+        follow(list_);
         offer_inquiries(self_.node);
         return {};
     }
@@ -78,8 +82,10 @@ public:
     /// Replaces the hosts. The links to a host that is removed or has moved end. Has no effect unless this object runs.
     void set_hosts(peer_list hosts) {
         if (!is_running_) return;
-        transport_.set_peers(hosts);
-        follow(hosts);
+        hosts.badges = std::move(list_.badges);
+        list_ = std::move(hosts);
+        transport_.set_peers(list_);
+        follow(list_);
     }
 
     /// Stops the transport. The groups that still run lose their links.
@@ -228,6 +234,9 @@ private:
         state->is_connected = true;
         tell_groups(host.node, change::found);
         flush_soon(host.node, *state);
+        const bool is_news = framing::learn_badges(list_, host);
+        if (is_news) transport_.set_peers(list_);
+        if (is_news && store_badges_) store_badges_(list_.badges);
     }
 
     void lose(node_id host) {
@@ -346,6 +355,8 @@ private:
     Transport& transport_;
     const group_links_options options_;
     hello self_;
+    peer_list list_;
+    unique_function<void(const known_badges&)> store_badges_;
     bool is_running_ = false;
     std::uint64_t last_serial_ = 0;
     std::map<node_id, remote_host> hosts_;  ///< the listed hosts, without this one

@@ -42,6 +42,7 @@ enum class refusal_reason : std::uint8_t {
     removed = 8,           ///< the dialler was a member of the acceptor's cluster
     keys_required = 9,     ///< the connection is not encrypted
     already_running = 10,  ///< another process answers the acceptor under the dialler's id
+    another_service = 11,  ///< the dialler remembers another host in the acceptor's place
 };
 
 /// Sent by the accepting node if it refuses the connection, which it then closes.

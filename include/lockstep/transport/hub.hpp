@@ -48,6 +48,8 @@ struct hub {
     /// Whether a connection to the peer carries frames on this channel.
     unique_function<bool(node_id, channel)> is_served;
     unique_function<rival(const hello&)> rival_of;
+    /// Called with the peer that has answered at its listed address.
+    unique_function<void(const hello&)> make_way_for;
     unique_function<duration(node_id)> round_trip_to;
     /// The disk of each peer, as `connected` last reported it.
     std::map<node_id, disk_id> disks;

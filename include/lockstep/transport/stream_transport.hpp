@@ -63,6 +63,7 @@ public:
         hub_->broke = [this](const framing::link_ends& ends) { broke(ends); };
         hub_->is_served = [this](node_id peer, channel on) { return is_connected(peer, on); };
         hub_->rival_of = [this](const hello& peer) { return rival_of(peer); };
+        hub_->make_way_for = [this](const hello& peer) { acceptor_->make_way_for(peer); };
         hub_->round_trip_to = [this](node_id peer) { return round_trip(peer); };
         acceptor_ = std::move(accepts);
         add_links();

@@ -2,6 +2,8 @@
 
 #include <lockstep/transport/admission.hpp>
 
+#include <lockstep/transport/badges.hpp>
+
 #include <algorithm>
 #include <utility>
 
@@ -74,6 +76,10 @@ LOCKSTEP_DECL std::optional<rejection> judge_hello(const hello_message& m, const
             refusal_reason::wrong_cluster,
             refused +
                 ": it belongs to another cluster. Check its peer addresses and the state directories of both nodes");
+    if (is_of_another_service(m.from, list.badges))
+        return reject(refusal_reason::another_service,
+                      refused + ": it knew another host in this place. Unless this host was just emptied, that "
+                                "process belongs to another service: stop it");
     if (m.from.log_format < list.log_format_min)
         return rejection{{detail::version_for_old_formats, refusal_reason::protocol, self},
                          describe_old_format(m.from, list)};

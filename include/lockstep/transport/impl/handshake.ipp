@@ -15,6 +15,16 @@ inline void append_hello(byte_buffer& to, const hello& h) {
     for (const auto b : h.cluster.bytes) to.push_back(static_cast<std::byte>(b));
 }
 
+/// The last fields of a hello or welcome.
+inline void append_optional_fields(byte_buffer& to, const hello& h) {
+    append_le(to, h.log_format);
+    if (h.run == 0) return;
+    append_le(to, h.run);
+    if (h.badge == host_badge{}) return;
+    append_le(to, h.badge.value);
+    append_le(to, h.remembered.value);
+}
+
 inline byte_buffer begin_message(std::uint16_t version) {
     byte_buffer to;
     append_le(to, handshake_magic);
@@ -39,13 +49,20 @@ public:
         for (auto& b : h.cluster.bytes) b = number<std::uint8_t>();
         return h;
     }
-    /// Reads the newest log format that the peer supports. Release 0.1 does not send this field.
-    std::uint8_t log_format() {
-        return rest_.empty() ? first_log_format : std::max(first_log_format, number<std::uint8_t>());
+    /// Release 0.1 sends none of these fields.
+    void read_optional_fields(hello& h) {
+        h.log_format = std::max(first_log_format, number_or_zero<std::uint8_t>());
+        h.run = number_or_zero<std::uint64_t>();
+        h.badge = host_badge(number_or_zero<std::uint64_t>());
+        h.remembered = host_badge(number_or_zero<std::uint64_t>());
     }
-    std::uint64_t run() { return rest_.size() < sizeof(std::uint64_t) ? 0 : number<std::uint64_t>(); }
 
 private:
+    template <class T>
+    T number_or_zero() {
+        return rest_.size() < sizeof(T) ? T{} : number<T>();
+    }
+
     byte_view rest_;
 };
 
@@ -68,8 +85,7 @@ LOCKSTEP_DECL shared_bytes encode(const hello_message& m) {
     append_le(to, m.expected.value);
     if (m.version >= detail::first_version_with_channels) {
         append_le(to, static_cast<std::uint8_t>(m.on));
-        append_le(to, m.from.log_format);
-        if (m.from.run != 0) append_le(to, m.from.run);
+        detail::append_optional_fields(to, m.from);
     }
     return shared_bytes(std::move(to));
 }
@@ -77,8 +93,7 @@ LOCKSTEP_DECL shared_bytes encode(const hello_message& m) {
 LOCKSTEP_DECL shared_bytes encode(const welcome_message& m) {
     byte_buffer to = detail::begin_message(m.version);
     detail::append_hello(to, m.from);
-    append_le(to, m.from.log_format);
-    if (m.from.run != 0) append_le(to, m.from.run);
+    detail::append_optional_fields(to, m.from);
     return shared_bytes(std::move(to));
 }
 
@@ -99,8 +114,7 @@ LOCKSTEP_DECL result<hello_message> decode_hello(byte_view bytes) {
     if (m.version < detail::first_version_with_channels) return m;
     LOCKSTEP_TRY(detail::check_message(bytes, detail::hello_bytes + 8 + 1));
     m.on = static_cast<channel>(in.number<std::uint8_t>());
-    m.from.log_format = in.log_format();
-    m.from.run = in.run();
+    in.read_optional_fields(m.from);
     return m;
 }
 
@@ -110,8 +124,7 @@ LOCKSTEP_DECL result<welcome_message> decode_welcome(byte_view bytes) {
     welcome_message m;
     m.version = in.number<std::uint16_t>();
     m.from = in.who();
-    m.from.log_format = in.log_format();
-    m.from.run = in.run();
+    in.read_optional_fields(m.from);
     return m;
 }
 
@@ -149,6 +162,9 @@ LOCKSTEP_DECL std::string describe(const refusal_message& m, const hello& self, 
                          "check that address, or join with an invitation";
         case refusal_reason::already_running:
             return who + " is connected to another process that runs as " + me + ": stop the one that is a copy";
+        case refusal_reason::another_service:
+            return who + " belongs to another service, or was emptied and has dialled no host yet. If it belongs to "
+                         "this service and the refusal lasts, restart this host without its file `badges`";
         case refusal_reason::removed:
             if (m.from.node != no_node && m.from.node != peer.node) break;
             return who + " says that " + me + " was removed from the cluster";
