@@ -3,6 +3,8 @@
 
 #include <tests/groups/hosts.hpp>
 
+#include <filesystem>
+
 using namespace groups_test;
 
 TEST_CASE("hosts with keys link once each lists the key of the other", "[groups]") {
@@ -31,4 +33,13 @@ TEST_CASE("hosts with keys link once each lists the key of the other", "[groups]
     check_refusal(std::make_unique<group_host<>>(net.pool.get_executor(), in_clear), errc::unsupported, "tls_policies");
     CHECK(get(net.start_host(2).async_key(use_future)) == net.all[1].key);
     CHECK(read_all(net.start(2, 1)) == lines{"secret"});
+
+    net.destroy_host(2);
+    std::filesystem::remove(net.directory(2) + "/key");
+    const public_key fresh = get(net.start_host(2).async_key(use_future));
+    CHECK(net.reports_soon("give the new key " + fresh.to_string()));
+    CHECK(net.reports_soon("give its new key to async_set_hosts()"));
+    net.all[1].key = fresh;
+    get(net.host(1).async_set_hosts(net.all, use_future));
+    CHECK(add_line(net.start(2, 1), "with the same vote") == 2);
 }

@@ -114,7 +114,7 @@ TEST_CASE_METHOD(site, "a host that leaves the list is reported once, and may re
     const lines& problems = hosts.at(1).problems;
     REQUIRE(problems.size() == 2);
     CHECK(problems[0].starts_with("a group has a member on host 2, which is not in the list of hosts"));
-    CHECK(problems[1].starts_with("between hosts: refused a connection from node 2"));
+    CHECK(problems[1].starts_with("between hosts: refused a connection from host 2"));
     CHECK(on(1, 5).why(2) == "host 2 is not in the list of hosts");
     CHECK((on(1).lost.size() == 1 && on(1).problems.empty() && on(1, 4).lost.empty()));
     hosts.at(1).links.set_hosts(host_list({1, 2, 3}));

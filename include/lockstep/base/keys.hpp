@@ -6,9 +6,13 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <span>
+#include <string>
+#include <string_view>
 
 namespace lockstep {
 
@@ -17,6 +21,19 @@ struct public_key {
     std::array<std::uint8_t, 32> bytes{};
     friend constexpr auto operator<=>(const public_key&, const public_key&) = default;
     constexpr bool empty() const noexcept { return *this == public_key{}; }
+
+    /// Returns 64 lower-case hexadecimal digits.
+    std::string to_string() const { return content_hash{bytes}.to_string(); }
+    /// The inverse of to_string(), which also takes upper case. Returns nothing for any other text.
+    static std::optional<public_key> from_string(std::string_view text) {
+        public_key key;
+        if (text.size() != 2 * key.bytes.size()) return std::nullopt;
+        for (std::size_t i = 0; i < key.bytes.size(); ++i) {
+            const char* const digits = text.data() + 2 * i;
+            if (std::from_chars(digits, digits + 2, key.bytes[i], 16).ptr != digits + 2) return std::nullopt;
+        }
+        return key;
+    }
 };
 
 /// The private half of a node's Ed25519 key.

@@ -214,9 +214,18 @@ private:
         peer_list list;
         list.keyed = list.has_key = !key_.empty();
         for (peer_address& host : hosts) {
-            if (host.node == options_.id) continue;
-            if (!list.keyed || !host.key.empty()) list.peers.push_back(std::move(host));
-            else warn("host " + std::to_string(host.node.value) + " is listed without a key, and is not linked");
+            if (host.node == options_.id) {
+                if (!host.key.empty() && host.key != key_)
+                    warn("this host is listed with another key than its own. If it has lost its file `key`, give the "
+                         "new key " +
+                         key_.to_string() + " to async_set_hosts() on all hosts");
+                continue;
+            }
+            if (list.keyed && host.key.empty()) {
+                warn("host " + std::to_string(host.node.value) + " is listed without a key, and is not linked");
+                host.address.clear();  // it is not dialled, and no connection proves an empty key
+            }
+            list.peers.push_back(std::move(host));
         }
         return list;
     }

@@ -5,10 +5,12 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/transport/admission.hpp>
 #include <lockstep/transport/badges.hpp>
 #include <lockstep/transport/bundle_queue.hpp>
 #include <lockstep/transport/group_links_options.hpp>
 #include <lockstep/transport/host_address.hpp>
+#include <lockstep/transport/host_wording.hpp>
 #include <lockstep/transport/hub.hpp>
 #include <lockstep/transport/recent_problems.hpp>
 
@@ -120,8 +122,11 @@ public:
     std::string why_unreached(node_id host) const {
         if (!is_running_) return "this host has stopped";
         if (!hosts_.contains(host)) return name_of(host) + " is not in the list of hosts";
+        if (list_.keyed && framing::find_peer(list_, host)->key.empty())
+            return name_of(host) + " is listed without a key";
         std::string why = name_of(host) + " is not connected";
-        if constexpr (measures_links<Transport>) why += ": " + transport_.why_unconnected(host);
+        if constexpr (measures_links<Transport>)
+            why += ": " + detail::worded_for_hosts(transport_.why_unconnected(host));
         return why;
     }
     duration round_trip(node_id host) const {
@@ -205,7 +210,7 @@ private:
         c.disconnected = [this](node_id host) { lose(host); };
         c.interrupted = [this](node_id host) { tell_groups(host, change::interrupted); };
         c.drained = [this](node_id host) { flush(host); };
-        c.problem = [this](const std::string& text) { report("between hosts: " + text); };
+        c.problem = [this](const std::string& text) { report("between hosts: " + detail::worded_for_hosts(text)); };
         c.removed = [this](node_id by) { report(name_of(by) + " has removed this host from its list of hosts"); };
         // `problem` reports these two as well.
         c.another_cluster = [](node_id) {};
