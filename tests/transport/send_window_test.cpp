@@ -31,7 +31,7 @@ struct buffered_link {
     }
     void write() {
         free_at = std::max(free_at, now) + duration(8us) * std::int64_t{frame_bytes} / mbit;
-        window.add_written(frame_bytes);
+        window.add_written(frame_bytes, now);
         probe();
     }
     void probe() {
@@ -79,6 +79,14 @@ TEST_CASE("neither a trickle nor an old measurement vouches for a burst") {
     link.mbit = 8;
     link.run(30s, 40ms);
     CHECK(link.window.room(link.now) <= send_window::initial_bytes);
+}
+
+TEST_CASE("bytes that were probed only after a pause do not widen the window") {
+    send_window window;
+    window.add_written(120'000, time_point(1s));
+    window.add_probe(time_point(2s));
+    window.confirm(time_point(2s), time_point(2001ms), 1ms);
+    CHECK(window.room(time_point(3s)) == send_window::initial_bytes);
 }
 
 }  // namespace send_window_test

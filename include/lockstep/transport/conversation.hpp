@@ -123,7 +123,7 @@ private:
         if (std::exchange(ping_owed_, false)) b.add(frame_type::ping, stamp());
         probe_if_due(b);
         while (!queue_.empty() && b.bytes() < hub_.options.write_bytes) {
-            if (window_) window_->add_written(queue_.front().size());
+            if (window_) window_->add_written(queue_.front().size(), now());
             b.add(frame_type::data, queue_.pop());
             ++hub_.counters.frames_sent;
             probe_if_due(b);

@@ -27,7 +27,10 @@ public:
     /// How many more bytes may be written.
     std::size_t room(time_point now) const { return size(now) - std::min(size(now), unconfirmed()); }
 
-    void add_written(std::size_t bytes) { written_ += bytes; }
+    void add_written(std::size_t bytes, time_point now) {
+        written_ += bytes;
+        written_at_ = now;
+    }
 
     /// A full window always has a probe on its way, or needs one.
     bool needs_probe(time_point now) const {
@@ -35,7 +38,9 @@ public:
         return written_ - last_.end >= size(now) / probes_per_window || now >= last_.sent_at + probe_interval;
     }
     void add_probe(time_point now) {
-        last_ = {now, written_, unconfirmed()};
+        // Bytes from before a pause may have arrived long ago, and would make the link look fast.
+        if (probes_.empty() && now >= written_at_ + probe_interval) before_pause_ = written_;
+        last_ = {now, written_, written_ - std::max(confirmed_, before_pause_)};
         probes_.push_back(last_);
     }
 
@@ -58,8 +63,8 @@ private:
 
     struct probe {
         time_point sent_at{};
-        std::uint64_t end = 0;        ///< the bytes that were written before it
-        std::size_t bytes_ahead = 0;  ///< the unconfirmed ones among them
+        std::uint64_t end = 0;          ///< the bytes that were written before it
+        std::uint64_t bytes_ahead = 0;  ///< those among them that were on their way
     };
 
     std::size_t unconfirmed() const { return static_cast<std::size_t>(written_ - confirmed_); }
@@ -76,6 +81,8 @@ private:
 
     std::uint64_t written_ = 0;
     std::uint64_t confirmed_ = 0;
+    std::uint64_t before_pause_ = 0;
+    time_point written_at_{};
     std::deque<probe> probes_;  ///< the unanswered ones, oldest first
     probe last_;
     std::size_t measured_bytes_ = initial_bytes;
