@@ -7,7 +7,7 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/transport/admission.hpp>
 #include <lockstep/transport/badges.hpp>
-#include <lockstep/transport/bundle_queue.hpp>
+#include <lockstep/transport/bundle_outlet.hpp>
 #include <lockstep/transport/group_links_options.hpp>
 #include <lockstep/transport/host_address.hpp>
 #include <lockstep/transport/host_wording.hpp>
@@ -70,6 +70,7 @@ public:
         LOCKSTEP_ASSERT(self_.node == no_node && host.node != no_node);
         self_ = host;
         if (self_.run == 0) self_.run = rt_.random() | 1;
+        last_stamp_.run = self_.run;
         if (problem) problem_ = std::make_shared<unique_function<void(std::string)>>(std::move(problem));
         store_badges_ = std::move(store);
         list_ = std::move(hosts);
@@ -144,7 +145,7 @@ public:
     void send_signal(node_id host, detail::bundle_item signal) {
         remote_host* const to = find(host);
         if (!to) return;
-        to->outlet_of(channel::control).waiting.add_signal(std::move(signal));
+        to->outlet_of(channel::control).waiting().add_signal(std::move(signal));
         flush_soon(host, *to);
     }
     void send_signal_to_all(const detail::bundle_item& signal) {
@@ -153,7 +154,7 @@ public:
     /// Call after a frame was added to `queue`. Precondition: the host was not lost since the link was opened.
     void send_frames(node_id host, channel on, const std::shared_ptr<detail::link_queue>& queue) {
         remote_host& to = hosts_.at(host);
-        to.outlet_of(on).waiting.line_up(queue);
+        to.outlet_of(on).waiting().line_up(queue);
         flush_soon(host, to);
     }
 
@@ -171,12 +172,9 @@ public:
 
 private:
     using change = detail::host_link_change;
-    enum class obstacle : std::uint8_t { none, no_room, no_connection };
+    using outlet = detail::bundle_outlet;
+    using obstacle = outlet::obstacle;
 
-    struct outlet {
-        detail::bundle_queue waiting;
-        shared_bytes bundle;  ///< the next bundle, which the transport has not taken yet
-    };
     struct remote_host {
         std::array<outlet, 3> outlets;
         std::uint64_t run = 0;              ///< from its last hello; 0 if the transport carries none
@@ -290,38 +288,17 @@ private:
     }
 
     obstacle fill_window(node_id host, channel wanted, outlet& out) {
-        while (!out.bundle.empty() || !out.waiting.empty()) {
-            const channel on = carrier_of(host, wanted);
-            const std::size_t queued = transport_.queued_bytes(host, on);
-            const std::size_t room = room_for(host, on);
-            if (queued >= options_.window_bytes || room == 0) return obstacle::no_room;
-            if (out.bundle.empty()) out.bundle = next_bundle(wanted, out.waiting, room);
-            const bool is_taken = transport_.send(host, on, out.bundle);
-            if (!is_taken && queued > 0) return obstacle::no_room;
-            if (!is_taken && !transport_.is_connected(host, on)) return obstacle::no_connection;
-            // An empty queue has refused the bundle, so it will never fit. It must not block the other groups.
-            if (!is_taken) report("dropped frames for " + name_of(host) + ": they are too long for the transport");
-            out.bundle = {};
-        }
-        return obstacle::none;
-    }
-
-    std::size_t room_for(node_id host, channel on) {
-        constexpr std::size_t unknown = detail::bundle_queue::any_room;
-        if constexpr (measures_room<Transport>) return transport_.room(host, on).value_or(unknown);
-        else return unknown;
+        if (out.empty()) return obstacle::none;
+        const auto done = out.flush(transport_, host, carrier_of(host, wanted), options_.window_bytes, last_stamp_);
+        if (done.has_dropped) report("dropped frames for " + name_of(host) + ": they are too long for the transport");
+        if (wanted == channel::bulk)
+            for (const auto& [group, link] : done.drained) groups_.at(group)->bulk_drained(link);
+        return done.met;
     }
 
     channel carrier_of(node_id host, channel wanted) const {
         if (wanted != channel::urgent) return wanted;
         return measures_links<Transport> && transport_.is_connected(host, wanted) ? wanted : channel::control;
-    }
-
-    shared_bytes next_bundle(channel on, detail::bundle_queue& waiting, std::size_t room) {
-        detail::bundle_queue::load load = waiting.take(room);
-        if (on == channel::bulk)
-            for (const auto& [group, link] : load.drained) groups_.at(group)->bulk_drained(link);
-        return detail::encode_bundle({{self_.run, ++last_serial_}, std::move(load.items)});
     }
 
     // --- receiving ---
@@ -363,7 +340,7 @@ private:
     peer_list list_;
     unique_function<void(const known_badges&)> store_badges_;
     bool is_running_ = false;
-    std::uint64_t last_serial_ = 0;
+    detail::bundle_stamp last_stamp_;
     std::map<node_id, remote_host> hosts_;  ///< the listed hosts, without this one
     std::map<group_id, detail::group_endpoint*> groups_;
     /// Shared, since it may destroy this object.
