@@ -311,7 +311,8 @@ TEST_CASE("any callback may end its member, a neighbour or the host") {
             const bool ends_member = way < 2, ends_host = way >= 4;
             CHECK((ends_member ? calls == last : calls >= last));
             CHECK(s.on(2).rt.exceptions == (way == 3 ? 1u : 0u));
-            CHECK(s.on(2, 3).frames.size() == (ends_host && last < 5 ? 0u : 2u));
+            const std::size_t whole_rounds = last < 3 ? 0 : last - 3;  // each group has one frame in a round
+            CHECK(s.on(2, 3).frames.size() == (ends_host ? whole_rounds : 2u));
             CHECK(!s.on(2, 3).reaches(1));
         }
     }
