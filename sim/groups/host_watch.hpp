@@ -54,10 +54,12 @@ public:
     bool has_started() const noexcept { return has_started_; }
 
     disk_refusals refusals() const { return {machine_.disk().refused_for_room(), machine_.counts().failed_calls}; }
+    /// Without the damaged segments, which are kept for the operator.
     std::uint64_t log_file_bytes() const {
         std::uint64_t bytes = 0;
-        if (const inode_ptr log = machine_.disk().find(lockstep::detail::host_log_path(host_path)))
-            for_each_file(*log, [&](const disk_inode& file) { bytes += file.content.size(); });
+        if (const inode_ptr log = machine_.disk().find(lockstep::detail::host_log_path(host_path) + "/wal"))
+            for (const auto& [name, file] : log->entries)
+                if (!name.starts_with("damaged-")) bytes += file->content.size();
         return bytes;
     }
 

@@ -14,15 +14,16 @@
 
 namespace lockstep::sim {
 
+/// A record of a group, or else a summary or the header of a batch.
 struct stored_record {
     inode_ptr file;
     std::uint64_t offset = 0;
     std::uint64_t bytes = 0;
-    group_id group;
-    storage::detail::log_slot serial;
-    storage::detail::group_head head;
+    group_id group{};
+    storage::detail::log_slot serial{};
+    storage::detail::group_head head{};
     bool has_entries = false;
-    bool is_needed = true;
+    bool is_needed = false;
 
     /// An erasure has no stamp.
     bool outdates(const stored_record& old) const noexcept {
@@ -42,14 +43,16 @@ inline void add_records(std::vector<stored_record>& records, const kept_place& s
     for (std::uint64_t at = format::header_size; at < segment.to;) {
         const auto batch = format::read_batch_header(bytes, at, seed);
         if (!batch) return;
+        records.push_back({segment.file, at, format::batch_header_size});
         at += format::batch_header_size;
         for (std::uint32_t i = 0; i < batch->count; ++i) {
             const auto inner = format::read_record(bytes.subspan(static_cast<std::size_t>(at)), at, seed);
             if (!inner) return;
             const std::uint64_t size = format::record_size(inner->data.size());
-            const log_record stored{inner->index, inner->term, 0, shared_bytes::copy_of(inner->data)};
-            if (const auto r = storage::detail::decode_group_record(stored))
-                records.push_back({segment.file, at, size, r->group, r->serial, r->head, r->count != 0});
+            const log_record stored{inner->index, inner->term, static_cast<std::uint8_t>(inner->kind), shared_bytes::copy_of(inner->data)};
+            const auto r = storage::detail::decode_group_record(stored);
+            if (inner->kind != 0 || !r) records.push_back({segment.file, at, size});
+            else records.push_back({segment.file, at, size, r->group, r->serial, r->head, r->count != 0, true});
             at += size;
         }
     }
@@ -63,7 +66,7 @@ inline std::vector<stored_record> stored_records(const sim_disk& disk) {
     for (const kept_place& place : kept_places(disk, lockstep::detail::host_log_path(host_path)))
         if (place.kind == kept_kind::log) detail::add_records(records, place);
     for (stored_record& old : records)
-        old.is_needed = std::ranges::none_of(records, [&](const stored_record& r) { return r.outdates(old); });
+        old.is_needed = old.is_needed && std::ranges::none_of(records, [&](const stored_record& r) { return r.outdates(old); });
     return records;
 }
 
