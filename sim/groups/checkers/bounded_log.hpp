@@ -19,7 +19,7 @@ namespace lockstep::sim {
 class bounded_log {
 public:
     bounded_log(world& w, node_id host, const storage::shared_log_options& options, std::uint64_t segment_bytes)
-        : world_(w), host_(host), slack_bytes_(2 * options.slack_bytes + 4 * options.piece_bytes),
+        : world_(w), host_(host), slack_bytes_(2 * options.slack_bytes + 5 * options.piece_bytes),
           segment_bytes_(segment_bytes) {}
 
     void appended(group_id group, const log_batch& batch) {
@@ -42,8 +42,9 @@ public:
 private:
     /// The inner log adds headers to its records, batches and segments.
     static constexpr std::uint64_t file_bytes_per_byte = 2;
-    /// The oldest and the newest are partly used, one is prepared, and one is kept for reuse.
-    static constexpr std::uint64_t spare_segments = 4;
+    /// The oldest and the newest are partly used, one is prepared, and one is kept for reuse. The reserve
+    /// for a full disk takes two more, and two pieces.
+    static constexpr std::uint64_t spare_segments = 6;
 
     struct group_records {
         std::map<log_index, std::uint64_t> bytes;  ///< by the last index of a record; includes truncated records
