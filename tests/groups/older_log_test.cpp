@@ -22,8 +22,11 @@ struct restored_hosts : hosts<> {
         destroy_host(1);
         start_host(1);
     }
-    void exchange_logs() {
+    /// Without the log's summaries, only the groups' directories reveal an older log.
+    void exchange_logs(bool keeps_summaries = false) {
         destroy_host(1);
+        if (!keeps_summaries)
+            for (const char* name : {"summary.0", "summary.1"}) fs::remove(home / name);
         fs::rename(home / "log", home / "aside");
         fs::rename(home / "other", home / "log");
         fs::rename(home / "aside", home / "other");
@@ -72,15 +75,17 @@ TEST_CASE("a sole member does not start on an older log, and both of its remedie
         get(net.at(1, id).async_snapshot(use_future));
         add_line(net.at(1, id), "logged");
     }
-    net.exchange_logs();
+    const bool keeps_summaries = GENERATE(false, true);
+    net.exchange_logs(keeps_summaries);
     for (const std::uint64_t id : {1U, 2U, 1U}) check_refusal(net.make(1, id), errc::corrupt, "found_anew");
 
+    cluster_options o = net.options(1);
     SECTION("the newer log") {
-        net.exchange_logs();
-        for (const std::uint64_t id : {1U, 2U}) CHECK(read_all(net.start(1, id)) == lines{"saved", "logged"});
+        net.exchange_logs(keeps_summaries);
+        if (keeps_summaries) o.found_anew = "despite the mark";
+        for (const std::uint64_t id : {1U, 2U}) CHECK(read_all(net.start(1, id, o)) == lines{"saved", "logged"});
     }
     SECTION("found_anew") {
-        cluster_options o = net.options(1);
         o.found_anew = "after the loss";
         for (const std::uint64_t id : {1U, 2U}) net.start(1, id, o);
         net.restart();

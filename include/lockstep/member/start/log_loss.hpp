@@ -25,10 +25,9 @@ inline bool can_outlive_loss(const member_start& with, const recovered_log& log)
 }
 
 inline start_result sole_loss_failure(const std::string& loss, const member_start& with, const recovered_log& log) {
-    const std::string why = loss + ", and there is no other member";
-    const std::string put_back = with.is_log_doubted ? "" : ". If a newer log exists, put it back";
-    if (!can_outlive_loss(with, log)) return needs_new_state(errc::corrupt, why + put_back);
-    return {errc::corrupt, why + put_back + ". To go on with what is left, start with a new name in `found_anew`"};
+    const std::string why = loss + ", and there is no other member. If a newer log exists, put it back first";
+    if (!can_outlive_loss(with, log)) return needs_new_state(errc::corrupt, why);
+    return {errc::corrupt, why + ". To go on with the log as it is, start with a new name in `found_anew`"};
 }
 
 }  // namespace lockstep::detail
