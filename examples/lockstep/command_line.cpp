@@ -68,6 +68,12 @@ void add_run(CLI::App& app, command_line& line) {
     command.add_flag("--state-moved", given.state_moved,
                      "let this node vote although its state directory is a copy. Use it for one start only, after "
                      "moving the node or restoring all nodes");
+    add_text(command, "--owners", given.owners,
+             "replicate users, groups and ACLs, and match them by names or by numbers; the node must run as root or as "
+             "the system's service");
+    command.add_flag("--xattrs", given.xattrs, "replicate the extended attributes user.*");
+    command.add_flag("--hide-conflicts", given.hide_conflicts,
+                     "begin the names of this node's conflict copies with a dot, so that servers do not load them");
     command.add_option("--watcher", given.watcher, "how to find changes: auto, inotify or polling (default: auto)");
     command.add_option(
         "--inline-max", given.inline_max,

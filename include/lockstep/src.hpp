@@ -22,6 +22,8 @@
 #include <lockstep/folder/impl/apply.ipp>
 #include <lockstep/folder/impl/glob.ipp>
 #include <lockstep/folder/impl/ignore_rules.ipp>
+#include <lockstep/folder/impl/metadata.ipp>
+#include <lockstep/folder/impl/metadata_format.ipp>
 #include <lockstep/folder/impl/tree.ipp>
 #include <lockstep/folder/impl/tree_builder.ipp>
 #include <lockstep/folder_codec/impl/command.ipp>
@@ -73,10 +75,12 @@
 #ifndef LOCKSTEP_PORTABLE
 #include <lockstep/os/impl/linux_kernel_events.ipp>
 #include <lockstep/os/impl/mount_points.ipp>
+#include <lockstep/os/impl/posix_accounts.ipp>
 #include <lockstep/os/impl/posix_attributes.ipp>
 #include <lockstep/os/impl/posix_file_system.ipp>
 #include <lockstep/os/impl/posix_file_system_files.ipp>
 #include <lockstep/os/impl/posix_many_files.ipp>
+#include <lockstep/os/impl/posix_metadata.ipp>
 #include <lockstep/os/impl/posix_open_files.ipp>
 #include <lockstep/os/impl/posix_owners.ipp>
 #include <lockstep/os/impl/trusted_path.ipp>

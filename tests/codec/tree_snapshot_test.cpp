@@ -222,20 +222,20 @@ TEST_CASE("changing a tree while it is encoded does not change the encoding") {
 }
 
 TEST_CASE("truncated, damaged and newer snapshots are rejected") {
-    torture(encode(tree{}), decode_whole, encode_whole, 3);
-    torture(encode(example()), decode_whole, encode_whole, 3);
+    torture(encode(tree{}), decode_whole, encode_whole, 4);
+    torture(encode(example()), decode_whole, encode_whole, 4);
     random_generator random(5);
     for (std::uint64_t seed = 0; seed < 10; ++seed) {
         folder::test::history log;
         folder::test::run(seed, 30, log, [](auto&&...) {});
-        fuzz(random, encode(log.committed), 1000, decode_whole, encode_whole, 3);
+        fuzz(random, encode(log.committed), 1000, decode_whole, encode_whole, 4);
     }
 }
 
 TEST_CASE("a tree_decoder repeats its first error") {
     const auto good = encode(example());
     tree_decoder newer;
-    const std::byte version{4};
+    const std::byte version{5};
     CHECK(newer.feed(byte_view(&version, 1)).error() == errc::newer_format);
     CHECK(newer.feed(from_hex("00").view()).error() == errc::newer_format);
     CHECK(newer.feed(good.view()).error() == errc::newer_format);
@@ -405,5 +405,5 @@ TEST_CASE("a snapshot has the newest purges, in version 2, and they count in the
 
     tree one = example();
     one.add_purge({log_index(9), id_of(9), "a"});
-    torture(encode(one), decode_whole, encode_whole, 3);
+    torture(encode(one), decode_whole, encode_whole, 4);
 }

@@ -189,7 +189,7 @@ TEST_CASE("a command needs one valid mode for each directory of its path, or non
     w.make("d", directory);
     command c = w.b.create(w.seen, "d/f", file, "1");
     SECTION("too many") { c.parent_modes = {0700, 0700}; }
-    SECTION("too large") { c.parent_modes = {01000}; }
+    SECTION("too large") { c.parent_modes = {02000}; }
     CHECK(w.add(c).kind == outcome_kind::invalid);
 }
 

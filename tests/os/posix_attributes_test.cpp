@@ -213,7 +213,7 @@ TEST_CASE("a new file gets the exact mtime of the old one, even outside the 64-b
     CHECK(os::detail::nanoseconds(-1, 999'999'999) == -1);
 }
 
-TEST_CASE("with an ACL, the mode shows the owning group's permissions, and set_mode() keeps the mask") {
+TEST_CASE("with an ACL, the mode shows the owning group's permissions, and only their change sets the mask") {
     world w;
     w.make("place", "file", 0640);
     if (!w.set("place/file", access_acl, acl_for_user_1234())) return;
@@ -221,16 +221,20 @@ TEST_CASE("with an ACL, the mode shows the owning group's permissions, and set_m
     CHECK(w.real_mode("place", "file") == 0700);
     auto file = w.fs.open_file(w.open("place"), "file", open_mode::read, 0);
     REQUIRE(file.has_value());
-    for (const std::uint32_t mode : {0644u, 0600u, 0770u}) {
+    REQUIRE(w.fs.set_mode(*file, 0600));
+    CHECK(w.mode("place/file") == 0670);
+    for (const std::uint32_t mode : {0644u, 0600u, 0770u, 0640u}) {
         REQUIRE(w.fs.set_mode(*file, mode));
         CHECK(w.fs.status(*file).value().mode == mode);
-        CHECK(w.mode("place/file") == (mode | 070u));
+        CHECK(w.mode("place/file") == mode);
     }
-    // A user's chmod() narrows the mask. set_mode() then widens it only as far as the group's permissions need.
-    REQUIRE(::chmod(w.path("place/file").c_str(), 0600) == 0);
-    CHECK(w.real_mode("place", "file") == 0600);
-    REQUIRE(w.fs.set_mode(*file, 0640));
-    CHECK(w.mode("place/file") == 0640);
+    // Below a default ACL, the mask becomes that of a new file.
+    REQUIRE(w.set("place", default_acl, acl_for_user_1234()));
+    for (const auto& [mode, shown] : {std::pair(0600u, 0600u), {0644u, 0664u}, {0750u, 0770u}, {0700u, 0700u}}) {
+        REQUIRE(w.fs.set_mode_in(w.open("place"), *file, mode));
+        CHECK(w.real_mode("place", "file") == mode);
+        CHECK(w.mode("place/file") == shown);
+    }
 }
 
 TEST_CASE("attributes are copied and inherited without /proc") {

@@ -59,7 +59,7 @@ TEST_CASE("ACL permissions are not replicated, and edits from other nodes preser
     CHECK(nodes::list(page) == before);
     REQUIRE(::chmod((n.dir[1] / "page").c_str(), 0600) == 0);
     REQUIRE(n.barrier(1).code == 0);
-    CHECK(nodes::list(page) == "user::rw- user:33:rw- group::--- mask::rw- other::---");
+    CHECK(nodes::list(page) == "user::rw- user:33:rw- group::r-- mask::--- other::---");
     REQUIRE(n.barrier(2).code == 0);
     CHECK(n.mode(1, "page") == 0600);
     CHECK(n.mode(3, "page") == 0600);

@@ -2,6 +2,7 @@
 
 #include <lockstep/folder/path.hpp>
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/mirror/local/set_metadata.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/impl/attribute_access.hpp>
 
@@ -45,6 +46,28 @@ void guarded_directory::give_owner(const directory& parent, std::string_view nam
     if (!owner_) return;
     std::ignore = ::fchownat(parent.native_handle(), std::string(name).c_str(), owner_->first, owner_->second,
                              AT_SYMLINK_NOFOLLOW);
+}
+
+lockstep::result<> guarded_directory::give_metadata(open_file& entry, const lockstep::file_metadata& metadata,
+                                                    std::optional<std::uint32_t> mode) {
+    namespace rights = lockstep::sync::detail;
+    if (metadata.known() == 0) return {};
+    const auto status = files_.status(entry);
+    if (!status) return status.error();
+    const auto now = rights::read_rights(
+        files_, entry, metadata.owner || metadata.acls ? lockstep::all_metadata_parts : lockstep::xattrs_part);
+    if (!now) return now.error();
+    LOCKSTEP_TRY(rights::set_metadata(files_, entry, *now,
+                                      rights::rights_after(*now, status->type, mode.value_or(now->mode), metadata)));
+    return {};
+}
+
+lockstep::result<> guarded_directory::give_metadata(const directory& parent, std::string_view name,
+                                                    const lockstep::file_metadata& metadata,
+                                                    std::optional<std::uint32_t> mode) {
+    if (metadata.known() == 0) return {};
+    auto entry = files_.open_entry(parent, name);
+    return entry ? give_metadata(*entry, metadata, mode) : entry.error();
 }
 
 lockstep::result<const guarded_directory::directory*> guarded_directory::parent_of(const std::string& path,
@@ -143,22 +166,48 @@ lockstep::result<> guarded_directory::move_to(const std::string& path, const std
     return retired->take_replaced(**parent, last_name(path), old->retired_sha256, overwrite);
 }
 
-lockstep::result<> guarded_directory::make_directory(const std::string& path, std::uint32_t mode) {
+/// Builds it in `.lockstep`. At its path, a user could exchange it for another directory, and become that one's owner.
+lockstep::result<> guarded_directory::make_owned_directory(const std::string& path, std::uint32_t mode,
+                                                           const lockstep::file_metadata& metadata) {
+    LOCKSTEP_TRY(prepare_staging(path));
+    if (!staging_) return make_error_code(errc::foreign_owner);
+    const directory& control = staging_->control;
+    LOCKSTEP_TRY(files_.make_directory(control, staged_name_, mode));
+    give_owner(control, staged_name_);
+    const auto inherited = files_.inherit_attributes(parent_->handle, control, staged_name_);
+    auto made = inherited ? give_metadata(control, staged_name_, metadata) : inherited.error();
+    if (made) made = move_to(path, std::nullopt, control, staged_name_);
+    if (!made) std::ignore = files_.remove_directory(control, staged_name_);
+    return made;
+}
+
+lockstep::result<> guarded_directory::make_directory(const std::string& path, std::uint32_t mode,
+                                                     const lockstep::file_metadata& metadata) {
+    if (metadata.owner || metadata.acls) return make_owned_directory(path, mode, metadata);
     const auto parent = parent_of(path, use::write);
     if (!parent) return parent.error();
     LOCKSTEP_TRY(files_.make_directory(**parent, last_name(path), mode | 0700));
     give_owner(**parent, last_name(path));
     LOCKSTEP_TRY(files_.inherit_attributes(**parent, **parent, last_name(path)));
-    return (mode & 0700) == 0700 ? lockstep::result<>() : set_directory_mode(path, mode);
+    return (mode & 0700) == 0700 && !metadata.xattrs ? lockstep::result<>()
+                                                     : set_directory_rights(path, mode, metadata);
 }
 
-lockstep::result<> guarded_directory::set_directory_mode(const std::string& path, std::uint32_t mode) {
+lockstep::result<> guarded_directory::set_directory_rights(const std::string& path, std::uint32_t mode,
+                                                           const lockstep::file_metadata& metadata) {
     const auto parent = parent_of(path, use::read);
     if (!parent) return parent.error();
     const auto status = files_.status_at(**parent, last_name(path));
     if (!status) return status.error();
-    const std::uint32_t whole = mode | (status->mode & 07000);
-    LOCKSTEP_TRY(files_.set_directory_mode_at(**parent, last_name(path), whole | 0700));
+    const std::uint32_t whole = mode | (status->mode & 06000);
+    const bool sets_owner = metadata.owner || metadata.acls;  // such a process needs no permissions
+    if (!sets_owner && (status->mode & 0700) != 0700)
+        LOCKSTEP_TRY(files_.set_directory_mode_at(**parent, last_name(path), status->mode | 0700));
+    const auto opened = files_.open_directory_at(**parent, last_name(path));
+    if (!opened) return opened.error();
+    LOCKSTEP_TRY(give_metadata(*opened, "", metadata, whole));
+    if (sets_owner) return {};
+    LOCKSTEP_TRY(files_.set_mode_in(*opened, *opened, whole | 0700));
     if ((mode & 0700) == 0700) final_modes_.erase(path);
     else final_modes_[path] = whole;
     return {};
@@ -243,7 +292,7 @@ void guarded_directory::leave_volume() {
     staging_.reset();
 }
 
-lockstep::result<> guarded_directory::stage(const std::string& path, const tree_item& item) {
+lockstep::result<> guarded_directory::prepare_staging(const std::string& path) {
     LOCKSTEP_TRY(parent_of(path, use::write));
     if (!parent_->volume) {
         auto volume = volume_of(parent_->path);
@@ -252,6 +301,11 @@ lockstep::result<> guarded_directory::stage(const std::string& path, const tree_
     }
     LOCKSTEP_TRY(enter_volume(*parent_->volume));
     if (staging_) std::ignore = files_.remove_file(staging_->control, staged_name_);
+    return {};
+}
+
+lockstep::result<> guarded_directory::stage(const std::string& path, const tree_item& item) {
+    LOCKSTEP_TRY(prepare_staging(path));
     staged_hash_.finish();
     staged_item_ = item;
     staged_bytes_ = 0;
@@ -329,15 +383,17 @@ lockstep::result<> guarded_directory::append_all_of(const open_file& source) {
 lockstep::result<> guarded_directory::seal() {
     if (staged_hash_.finish().to_string() != staged_item_.sha256) return make_error_code(errc::corrupt);
     if (!staged_file_) return staging_ ? name_staged(staging_->control, staged_name_) : lockstep::result<>();
-    LOCKSTEP_TRY(files_.set_mode(*staged_file_, staged_item_.mode));
+    LOCKSTEP_TRY(files_.set_mode_in(parent_->handle, *staged_file_, staged_item_.mode));
     LOCKSTEP_TRY(files_.set_mtime(*staged_file_, staged_item_.mtime_ns));
     if (staging_) staged_file_.reset();
     return {};
 }
 
-lockstep::result<> guarded_directory::install(const std::string& path, const std::optional<old_entry>& old) {
+lockstep::result<> guarded_directory::install(const std::string& path, const std::optional<old_entry>& old,
+                                              const lockstep::file_metadata& metadata) {
     const auto parent = parent_of(path, use::write);
     if (!parent) return parent.error();
+    if (staged_file_) LOCKSTEP_TRY(give_metadata(*staged_file_, metadata));
     if (!staging_) return old ? replace_with_unnamed(**parent, path, *old) : name_staged(**parent, last_name(path));
     const directory& control = staging_->control;
     if (old) {
@@ -346,6 +402,7 @@ lockstep::result<> guarded_directory::install(const std::string& path, const std
         give_owner(control, staged_name_);
         LOCKSTEP_TRY(files_.inherit_attributes(**parent, control, staged_name_));
     }
+    LOCKSTEP_TRY(give_metadata(control, staged_name_, metadata));
     return move_to(path, old, control, staged_name_);
 }
 

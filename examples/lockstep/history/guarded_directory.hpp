@@ -46,8 +46,11 @@ public:
     /// Both paths are in the same directory.
     lockstep::result<> rename(const std::string& from, const std::string& to, const std::optional<old_entry>& old);
 
-    lockstep::result<> make_directory(const std::string& path, std::uint32_t mode);
-    lockstep::result<> set_directory_mode(const std::string& path, std::uint32_t mode);
+    /// Each `metadata` has this machine's numbers. Its unknown parts are kept or inherited.
+    lockstep::result<> make_directory(const std::string& path, std::uint32_t mode,
+                                      const lockstep::file_metadata& metadata);
+    lockstep::result<> set_directory_rights(const std::string& path, std::uint32_t mode,
+                                            const lockstep::file_metadata& metadata);
 
     /// A file or link is built in the `.lockstep` of its file system, one at a time: stage(), append(), seal(), and
     /// install(). It may be abandoned at any step. If `.lockstep` is another user's, the file is built without a name.
@@ -56,7 +59,8 @@ public:
     lockstep::result<> append_all_of(const open_file& source);
     /// Fails with errc::corrupt if the bytes are not those of the item.
     lockstep::result<> seal();
-    lockstep::result<> install(const std::string& path, const std::optional<old_entry>& old);
+    lockstep::result<> install(const std::string& path, const std::optional<old_entry>& old,
+                               const lockstep::file_metadata& metadata);
 
     /// Sets the final modes of directories, and removes what is staged. Calls `failed` for each error.
     void finish(const std::function<void(const std::string& path, lockstep::error_code)>& failed);
@@ -80,6 +84,14 @@ private:
     lockstep::result<> name_staged(const directory& parent, std::string_view name);
     lockstep::result<> replace_with_unnamed(const directory& parent, const std::string& path, const old_entry& old);
     void give_owner(const directory& parent, std::string_view name) const;
+    /// Without a `mode`, the entry keeps its own.
+    lockstep::result<> give_metadata(open_file& entry, const lockstep::file_metadata& metadata,
+                                     std::optional<std::uint32_t> mode = {});
+    lockstep::result<> give_metadata(const directory& parent, std::string_view name,
+                                     const lockstep::file_metadata& metadata, std::optional<std::uint32_t> mode = {});
+    lockstep::result<> prepare_staging(const std::string& path);
+    lockstep::result<> make_owned_directory(const std::string& path, std::uint32_t mode,
+                                            const lockstep::file_metadata& metadata);
 
     lockstep::os::posix_file_system files_;
     std::optional<directory> top_;

@@ -22,6 +22,14 @@ lockstep::folder::entry_type type_in(const boost::json::object& line) {
     return name == "directory" ? type::directory : name == "symlink" ? type::symlink : type::file;
 }
 
+/// Root applies it, so it is checked like a command.
+lockstep::file_metadata metadata_in(const boost::json::object& line) {
+    const std::string bytes = lockstep::detail::from_base64(text_of(line, "metadata"));
+    lockstep::byte_reader from(lockstep::as_bytes(bytes));
+    const lockstep::file_metadata value = lockstep::folder::read_metadata(from);
+    return from.finished() && may_have(type_in(line), value) ? value : lockstep::file_metadata();
+}
+
 std::uint64_t index_of_answer(const node_connection& node, const answer& got) {
     return got.status == 0 ? 0 : lockstep::detail::parse_number(node.header("Lockstep-Index")).value_or(0);
 }
@@ -43,6 +51,7 @@ std::string change_text(const lockstep::history::change& change) {
     if (!change.old_path.empty()) text += printable(change.old_path) + end + " -> ";
     text += printable(change.path) + end;
     if (!change.conflict_of.empty()) text += " (conflict copy of " + printable(change.conflict_of) + ")";
+    if (!change.owner.empty()) text += " (owner " + printable(change.owner) + ")";
     return change.on_disk ? text : text + " (not on this disk: see `lockstep status`)";
 }
 
@@ -50,8 +59,9 @@ std::string change_text(const lockstep::history::change& change) {
 
 tree_item item_of(const boost::json::object& line) {
     const bool has_time = has(line, "mtime_ns", boost::json::kind::int64);
-    return {type_in(line), static_cast<std::uint32_t>(number_of(line, "mode") & 0777), number_of(line, "size"),
-            has_time ? line.at("mtime_ns").get_int64() : 0, text_of(line, "sha256")};
+    return {type_in(line),           static_cast<std::uint32_t>(number_of(line, "mode") & mode_bits_of(type_in(line))),
+            number_of(line, "size"), has_time ? line.at("mtime_ns").get_int64() : 0,
+            text_of(line, "sha256"), metadata_in(line)};
 }
 
 lockstep::history::record record_of(const boost::json::object& line) {
@@ -68,7 +78,7 @@ lockstep::history::record record_of(const boost::json::object& line) {
             name == std::end(change_names) ? what_changed::changed : static_cast<what_changed>(name - change_names);
         record.changes.push_back({what, get_path(*one, "path"), get_path(*one, "old_path"),
                                   get_path(*one, "conflict_of"), type_in(*one), number_of(*one, "size"),
-                                  !one->contains("on_disk") || is_true(*one, "on_disk")});
+                                  !one->contains("on_disk") || is_true(*one, "on_disk"), get_path(*one, "owner")});
     }
     return record;
 }

@@ -22,6 +22,7 @@ struct tree_item {
     std::uint64_t size = 0;
     std::int64_t mtime_ns = 0;
     std::string sha256;
+    lockstep::folder::shared_metadata metadata{};
 
     bool is_directory() const { return type == lockstep::folder::entry_type::directory; }
     friend bool operator==(const tree_item&, const tree_item&) = default;

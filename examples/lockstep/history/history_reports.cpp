@@ -25,6 +25,7 @@ std::string mode_text(const tree_item& item) {
     std::string text = item.is_directory() ? "drwxrwxrwx" : "-rwxrwxrwx";
     for (std::size_t bit = 0; bit < 9; ++bit)
         if ((item.mode >> bit & 1) == 0) text[9 - bit] = '-';
+    if ((item.mode & lockstep::folder::sticky_bit) != 0) text[9] = text[9] == 'x' ? 't' : 'T';
     return text;
 }
 

@@ -108,12 +108,15 @@ bool restorer::replace(const std::string& path, const wanted_item& wanted, const
     const auto known = current_.find(path);
     const bool is_known = known != current_.end();
     if (wanted.item.is_directory() && seen.type == lockstep::file_type::directory) {
-        if (!is_known || known->second == wanted.item) return true;
-        if (asked_.is_dry || check(path, disk_.set_directory_mode(path, wanted.item.mode)))
+        if (!is_known || metadata_.is_same(known->second, wanted.item)) return true;
+        const auto metadata = metadata_for(path, wanted.item);
+        // A sticky bit that the cluster does not know stays.
+        const std::uint32_t mode = wanted.item.mode | (seen.mode & ~known->second.mode & lockstep::folder::sticky_bit);
+        if (metadata && (asked_.is_dry || check(path, disk_.set_directory_rights(path, mode, *metadata))))
             done("restore", path, tally_.restored);
         return true;
     }
-    const bool is_as_wanted = is_known && known->second == wanted.item;
+    const bool is_as_wanted = is_known && metadata_.is_same(known->second, wanted.item);
     if (is_as_wanted && seen.size == wanted.item.size && seen.mtime_ns == wanted.item.mtime_ns) return true;
     if ((is_as_wanted || !is_known) && disk_.holds(path, seen, wanted.item)) return true;
     const auto old = release(path, seen);
@@ -126,7 +129,8 @@ bool restorer::replace(const std::string& path, const wanted_item& wanted, const
 }
 
 bool restorer::create(const std::string& path, const wanted_item& wanted, std::optional<old_entry> old) {
-    if (!wanted.item.is_directory() && !fetch(path, wanted)) {
+    const auto metadata = metadata_for(path, wanted.item);
+    if (!metadata || (!wanted.item.is_directory() && !fetch(path, wanted))) {
         has_missed_content_ = true;
         return false;
     }
@@ -137,9 +141,16 @@ bool restorer::create(const std::string& path, const wanted_item& wanted, std::o
         old.reset();
     }
     if (asked_.is_dry) return done("restore", path, tally_.restored);
-    const auto made =
-        wanted.item.is_directory() ? disk_.make_directory(path, wanted.item.mode) : disk_.install(path, old);
+    const auto made = wanted.item.is_directory() ? disk_.make_directory(path, wanted.item.mode, *metadata)
+                                                 : disk_.install(path, old, *metadata);
     return check(path, made) && done("restore", path, tally_.restored);
+}
+
+std::optional<lockstep::file_metadata> restorer::metadata_for(const std::string& path, const tree_item& item) {
+    auto metadata = metadata_.for_disk(item);
+    if (metadata) return std::move(*metadata);
+    fail(path, metadata.error().message() + " (" + printable(metadata_.failed_at()) + ")");
+    return std::nullopt;
 }
 
 bool restorer::fetch(const std::string& path, const wanted_item& wanted) {
@@ -262,6 +273,7 @@ bool restorer::is_stopped() const { return is_hopeless_ || is_interrupted != 0; 
 restorer::tally restorer::finish() {
     disk_.finish([this](const std::string& path, lockstep::error_code why) { check(path, why); });
     handle_stopping_signals(SIG_DFL);
+    if (const std::string text = metadata_.left_out_text(); !text.empty()) complain(text, 0);
     if (is_stopped()) {
         complain("stopped before the end: give the command again");
         ++tally_.failed;

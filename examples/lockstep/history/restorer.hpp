@@ -5,6 +5,7 @@
 #include "guarded_directory.hpp"
 #include "moved_contents.hpp"
 #include "restore_plan.hpp"
+#include "restored_metadata.hpp"
 #include "small_contents.hpp"
 
 #include <cstdint>
@@ -48,6 +49,8 @@ private:
     bool leave_in_place(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen);
     bool replace(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen);
     bool create(const std::string& path, const wanted_item& wanted, std::optional<old_entry> old);
+    /// Complains, and returns nothing, if an account has no match on this machine.
+    std::optional<lockstep::file_metadata> metadata_for(const std::string& path, const tree_item& item);
     bool fetch(const std::string& path, const wanted_item& wanted);
     bool holds_unknown(const std::string& top);
     bool remove(const std::string& path);
@@ -61,6 +64,7 @@ private:
     tree_items current_;
     small_contents ahead_;
     moved_contents moved_;
+    restored_metadata metadata_{node_};
     tally tally_;
     bool has_missed_content_ = false;
     bool is_hopeless_ = false;  ///< the node is gone, or the disk is full

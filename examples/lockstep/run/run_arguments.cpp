@@ -184,6 +184,13 @@ std::string check_spares(const run_arguments& given, run_settings& out) {
     return "--spare-max " + text + ": no spare fits into " + text + " bytes. Add a unit, or write 0";
 }
 
+std::string check_owners(const run_arguments& given, run_settings& out) {
+    if (given.owners == "names") out.node.owners = lockstep::owner_matching::names;
+    else if (given.owners == "numbers") out.node.owners = lockstep::owner_matching::numbers;
+    else if (given.owners) return "--owners " + *given.owners + ": expected names or numbers";
+    return {};
+}
+
 std::string check_tuning(const run_arguments& given, run_settings& out) {
     const std::map<std::string, lockstep::watcher_choice> watchers{{"auto", lockstep::watcher_choice::automatic},
                                                                    {"inotify", lockstep::watcher_choice::inotify},
@@ -213,12 +220,14 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     if (given.id && !parse_id(*given.id, out.node.id))
         return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
     for (const auto check : {check_addresses, check_peers, check_group, check_election_timeout, check_preferred_leader,
-                             check_history, check_spares, check_tuning, read_cluster_arguments})
+                             check_history, check_spares, check_owners, check_tuning, read_cluster_arguments})
         if (auto wrong = check(given, out); !wrong.empty()) return wrong;
     out.node.directory = *given.directory;
     out.node.state_directory = given.state.value_or("");
     out.node.state_moved = given.state_moved;
     out.node.reader = given.reader;
+    out.node.xattrs = given.xattrs;
+    out.node.hide_conflicts = given.hide_conflicts;
     out.insecure = given.insecure;
     out.found_on_request = given.found_on_request;
     return given.join ? read_invitation(*given.join, out.node.join) : "";

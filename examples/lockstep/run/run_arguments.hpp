@@ -12,11 +12,12 @@ namespace program {
 /// As the user wrote them.
 struct run_arguments {
     std::optional<std::string> id, directory, listen, advertise, join, admin, admin_group, metrics, state, history_max;
-    std::optional<std::string> cluster, secret, reader_secret, spare_max, preferred_leader;
+    std::optional<std::string> cluster, secret, reader_secret, spare_max, preferred_leader, owners;
     std::string watcher = "auto", log_level = "info", inline_max = "64K", log_size = "64M", kept_max = "1G";
     std::string election_timeout = "500ms", history_age = "30d";
     std::vector<std::string> peers, admin_hosts;
     bool insecure = false, state_moved = false, found_on_request = false, reader = false;
+    bool xattrs = false, hide_conflicts = false;
 };
 
 /// Returns an error message, or nothing. Changes no file.

@@ -28,7 +28,10 @@ lockstep::option_names names_of_options() {
             .state_moved = "--state-moved",
             .kept_bytes_max = "--kept-max",
             .spare_max = "--spare-max",
-            .promote = "`lockstep member promote ID`"};
+            .promote = "`lockstep member promote ID`",
+            .owners = "--owners",
+            .xattrs = "--xattrs",
+            .hide_conflicts = "--hide-conflicts"};
 }
 
 std::string advice_for(lockstep::report_kind kind, const std::string& directory) {

@@ -77,6 +77,11 @@ enum class errc {
     lock_lost,  ///< the lock was not renewed in time, and another holder may have it
     // files that are stored once
     no_content,  ///< no reachable node has the bytes of a file
+    // replicated owners
+    unknown_account,  ///< a user or group has no match on this machine
+    lookup_failed,    ///< the machine's database of users and groups did not answer
+    rights_refused,   ///< the file system does not store an owner or an ACL
+    quota_exceeded,   ///< the quota of a file's new owner is full
 };
 
 /// The error category of `errc`. message() returns a short lower-case phrase without a full stop.
@@ -156,6 +161,10 @@ public:
             case errc::foreign_owner: return "the node's state or .lockstep belongs to another user";
             case errc::lock_lost: return "the lock was lost";
             case errc::no_content: return "no reachable node has its content";
+            case errc::unknown_account: return "this machine has no matching account";
+            case errc::lookup_failed: return "an account could not be looked up";
+            case errc::rights_refused: return "this disk refuses its owner or its ACL";
+            case errc::quota_exceeded: return "the disk quota of its owner is full";
             case errc::foreign_link:
                 return "the path contains a symbolic link that another user could have placed: name its target instead";
             case errc::other: break;

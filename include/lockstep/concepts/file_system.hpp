@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 namespace lockstep {
@@ -32,7 +33,15 @@ struct file_status {
     std::int64_t ctime_ns = 0;
     std::int64_t birth_ns = 0;                 ///< 0 if the file system does not record it
     mount_point mount = mount_point::unknown;  ///< unknown if the kernel does not report it
-    friend bool operator==(const file_status&, const file_status&) = default;
+    std::uint32_t user = 0;                    ///< only for messages: it is optional, and neither stored nor compared
+
+    friend bool operator==(const file_status& a, const file_status& b) noexcept {
+        const auto fields = [](const file_status& s) {
+            return std::tie(s.type, s.mode, s.size, s.device, s.inode, s.links, s.mtime_ns, s.ctime_ns, s.birth_ns,
+                            s.mount);
+        };
+        return fields(a) == fields(b);
+    }
 };
 
 struct directory_item {
@@ -397,6 +406,14 @@ result<typename F::directory> open_state_directory(F& fs, const std::string& nat
     if constexpr (knows_users<F>)
         if (fs.guards_states()) return open_own_directory(fs, native_path);
     return fs.open_directory(native_path);
+}
+
+/// Like set_mode(). Optional: if the group's bits change, a `file_system` may give an ACL the mask that a new file with
+/// this mode gets in `parent`.
+template <class F, class Handle>
+result<> set_mode_in(F& fs, [[maybe_unused]] const typename F::directory& parent, Handle& opened, std::uint32_t mode) {
+    if constexpr (requires { fs.set_mode_in(parent, opened, mode); }) return fs.set_mode_in(parent, opened, mode);
+    else return fs.set_mode(opened, mode);
 }
 
 /// The result of copying or inheriting attributes.

@@ -31,6 +31,9 @@ struct option_names {
     std::string kept_bytes_max = "the option kept_bytes_max";
     std::string spare_max = "the option spare_max";
     std::string promote = "async_promote()";
+    std::string owners = "the option owners";
+    std::string xattrs = "the option xattrs";
+    std::string hide_conflicts = "the option hide_conflicts";
 };
 
 /// observe() runs on the event loop and must not call the node. After a `fatal` report the node has stopped for good.

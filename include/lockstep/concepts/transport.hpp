@@ -32,7 +32,7 @@ inline constexpr std::uint8_t newest_log_format = 6;
 inline constexpr std::uint8_t members_log_format = 4;
 /// The first format with readers, witnesses and locks. A cluster uses it once its configuration says so.
 inline constexpr std::uint8_t shapes_log_format = 5;
-/// The first format in which a removed directory returns with its mode.
+/// The first format in which a removed directory returns with its mode. It also has sticky bits and metadata.
 inline constexpr std::uint8_t revival_log_format = 6;
 /// Two nodes that read this format have the channel `urgent`, and may send both ways on each connection.
 inline constexpr std::uint8_t two_way_log_format = 4;

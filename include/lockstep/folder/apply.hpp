@@ -52,7 +52,9 @@ LOCKSTEP_DECL bool well_formed(const command& c) noexcept;
 ///
 /// The extension is everything from the last dot on, if the dot is not the first byte and at most 16 bytes follow it.
 /// If the name would be too long, the stem is cut at its end, without splitting a UTF-8 character.
-LOCKSTEP_DECL std::string conflict_name(std::string_view name, node_id node, log_index index, std::uint64_t counter);
+/// A hidden name begins with a dot.
+LOCKSTEP_DECL std::string conflict_name(std::string_view name, node_id node, log_index index, std::uint64_t counter,
+                                        bool is_hidden = false);
 
 /// Applies the command at `index`. Precondition (not checked): indexes increase from call to call. Complexity: O(log n)
 /// per changed entry. Moving a directory to a longer path also visits everything below it.

@@ -15,7 +15,7 @@ enum class operation : std::uint8_t {
     write = 2,         ///< new content of an entry, with mode and mtime
     move = 3,          ///< rename or move
     remove = 4,
-    set_attributes = 5,  ///< only mode and mtime
+    set_attributes = 5,  ///< only mode, mtime and metadata
     replace = 6,         ///< a change of type (`rm a; mkdir a`): removes `entry`, then acts like `create`
     /// Destroys the former contents at and below `path`. It has no sequence number; `entry` identifies the request.
     purge = 7,
@@ -69,11 +69,22 @@ struct command {
     detail::parent_modes parent_modes{};
     /// For set_attributes: if `entry` was removed, it applies to the directory that was recreated at `path`.
     bool follows_revival = false;
+    bool hides_conflicts = false;  ///< its conflict copies get names that begin with a dot
+    /// The whole value, for a new entry. A write and set_attributes give an existing entry only the `changes`.
+    shared_metadata metadata{};
+    metadata_changes changes{};
     friend bool operator==(const command&, const command&) = default;
 };
 
 namespace detail {
-inline bool keeps_directory_modes(const command& c) noexcept { return c.follows_revival || !c.parent_modes.empty(); }
+/// Whether the command would give its entry other rights in a log format below 6.
+inline bool is_extended(const command& c) noexcept {
+    return c.metadata || !c.changes.empty() || (c.type == entry_type::directory && (c.mode & sticky_bit) != 0);
+}
+/// Whether a log format below 6 lacks any of its fields.
+inline bool uses_format_6(const command& c) noexcept {
+    return c.follows_revival || !c.parent_modes.empty() || c.hides_conflicts || is_extended(c);
+}
 }  // namespace detail
 
 }  // namespace lockstep::folder

@@ -34,11 +34,19 @@ inline std::optional<conflict_mark> conflict_mark_of(std::string_view name) noex
 }
 
 /// `path` with the name of the original in the place of each conflict copy. A long name that was cut stays cut.
-inline std::string without_conflict_marks(std::string path) {
+/// With `was_hidden`, a copy also loses its leading dot.
+inline std::string without_conflict_marks(std::string path, bool was_hidden = false) {
     for (auto at = path.find(".conflict-n"); at != path.npos; at = path.find(".conflict-n", at)) {
         const std::string_view mark = std::string_view(path).substr(at, path.find_first_of("./", at + 1) - at);
-        if (conflict_mark_of(mark)) path.erase(at, mark.size());
-        else ++at;
+        if (!conflict_mark_of(mark)) {
+            ++at;
+            continue;
+        }
+        const std::size_t name = path.rfind('/', at) + 1;
+        path.erase(at, mark.size());
+        if (!was_hidden || name == at || path[name] != '.') continue;
+        path.erase(name, 1);
+        --at;
     }
     return path;
 }

@@ -18,6 +18,8 @@ struct local_entry {
     version content_version;
     version placement_version;
     bool parked = false;  ///< temporarily moved to the staging directory; `where` is its previous location
+    shared_metadata
+        metadata{};  ///< with the accounts as the cluster names them; also the parts that this node does not apply
     friend bool operator==(const local_entry&, const local_entry&) = default;
 };
 

@@ -1,4 +1,4 @@
-// The modes of the directories above an edited file. An edit carries them, since it recreates removed directories.
+// The modes and metadata of the directories above an edited file. An edit carries them to recreate removed directories.
 #pragma once
 
 #include <lockstep/folder/entry.hpp>
@@ -15,8 +15,30 @@ inline constexpr std::uint32_t made_directory_mode = 0755;
 
 namespace detail {
 
-/// One mode for each directory of a path, from the top down. Empty if all have made_directory_mode.
-using parent_modes = std::vector<std::uint16_t>;
+struct parent_mode {
+    parent_mode(std::uint32_t bits = made_directory_mode, shared_metadata value = {})
+        : mode(static_cast<std::uint16_t>(bits)), metadata(std::move(value)) {}
+    std::uint16_t mode;
+    shared_metadata metadata;
+    friend bool operator==(const parent_mode&, const parent_mode&) = default;
+};
+
+/// One for each directory of a path, from the top down. Empty if all have made_directory_mode and no metadata.
+using parent_modes = std::vector<parent_mode>;
+
+/// Each edit repeats this metadata, so large attributes are left out. A directory whose ACLs find no room is private.
+inline void limit_metadata(parent_modes& parents) {
+    constexpr std::size_t with_xattrs_bytes_max = 1024;
+    std::size_t room = 2 * acls_bytes_max;
+    for (parent_mode& parent : parents) {
+        if (!parent.metadata) continue;
+        if (encode_metadata(*parent.metadata).size() > with_xattrs_bytes_max)
+            parent.metadata = parent.metadata->only(~xattrs_part);
+        const std::size_t bytes = encode_metadata(*parent.metadata).size();
+        if (bytes <= room) room -= bytes;
+        else parent = {parent.mode & 0700u, parent.metadata->only(owner_part)};
+    }
+}
 
 inline std::size_t parents_in(std::string_view path) noexcept {
     return static_cast<std::size_t>(std::ranges::count(path, '/'));
@@ -27,15 +49,16 @@ inline std::size_t parents_in(std::string_view path) noexcept {
 template <class Tree>
 parent_modes modes_above(const Tree& known, entry_id parent, std::string_view path) {
     parent_modes modes(parents_in(path));
-    std::uint32_t mode = made_directory_mode;
+    parent_mode mode;
     for (auto at = modes.rbegin(); at != modes.rend(); ++at) {
         if (const auto directory = known.find(parent)) {
-            mode = directory->mode;
+            mode = {directory->mode, directory->metadata};
             parent = directory->where.parent;
         }
-        *at = static_cast<std::uint16_t>(mode);
+        *at = mode;
     }
-    const bool are_plain = std::ranges::all_of(modes, [](std::uint32_t m) { return m == made_directory_mode; });
+    limit_metadata(modes);
+    const bool are_plain = std::ranges::all_of(modes, [](const parent_mode& m) { return m == parent_mode(); });
     return are_plain ? parent_modes() : modes;
 }
 

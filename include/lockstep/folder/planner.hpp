@@ -17,15 +17,15 @@ namespace lockstep::folder {
 /// plans steps for entries that occupy their names, and for the directories above them. All other entries are ignored.
 ///
 /// `is_busy(entry_id)` returns true if the disk has a user's edit of the entry that is not committed yet. Such entries,
-/// and everything below them, are left alone.
+/// and everything below them, are left alone. Only metadata within `scope` needs steps.
 ///
 /// Precondition: the content of every local file that is not busy is committed or stored elsewhere. The plan may
 /// overwrite or remove such files.
 template <disk_view View, class Busy>
 requires std::predicate<Busy&, entry_id> plan make_plan(const tree& committed, const View& local,
                                                         const std::vector<entry_id>& entries, Busy is_busy,
-                                                        plan_limits limits = {}) {
-    return detail::planner<View, Busy>(committed, local, std::move(is_busy), limits).run(entries);
+                                                        plan_limits limits = {}, metadata_scope scope = {}) {
+    return detail::planner<View, Busy>(committed, local, std::move(is_busy), limits, scope).run(entries);
 }
 
 }  // namespace lockstep::folder

@@ -121,10 +121,12 @@ public:
     std::uint64_t links() const noexcept { return links_; }
     /// Total size of all files.
     std::uint64_t bytes() const noexcept { return bytes_; }
+    /// Whether is_extended() holds for an entry.
+    bool has_extended_entries() const noexcept { return extended_ != 0; }
 
     /// Returns a hash of all entries, sessions, purges and locks. It does not depend on the order of changes.
     LOCKSTEP_DECL std::uint64_t digest() const noexcept;
-    /// Like digest(), but only of the entries.
+    /// Like digest(), but only of the entries, and without their extended attributes: a purge destroys former ones.
     std::uint64_t entries_digest() const noexcept { return entries_sum_; }
 
     /// The newest purges, oldest first.
@@ -201,6 +203,8 @@ private:
     std::uint64_t files_ = 0;
     std::uint64_t links_ = 0;
     std::uint64_t bytes_ = 0;
+    std::uint64_t extended_ = 0;
+    recent_metadata recent_;
     /// The basis of digest(): two sums of independent hashes over all entries and sessions. A sum does not depend on
     /// the order of changes, and removing an entry just subtracts its hashes.
     std::uint64_t sum_[2] = {0, 0};

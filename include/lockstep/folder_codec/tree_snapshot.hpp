@@ -12,6 +12,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <set>
 #include <utility>
 
 namespace lockstep {
@@ -35,9 +37,12 @@ public:
 
 private:
     LOCKSTEP_DECL void append_end(byte_buffer& to) const;
+    LOCKSTEP_DECL void switch_metadata(byte_buffer& to, const folder::shared_metadata& next);
 
     folder::tree tree_;
-    entry_id last_;  // the last entry encoded; root_entry before the first
+    entry_id last_;                     // the last entry encoded; root_entry before the first
+    folder::shared_metadata metadata_;  // of that entry
+    std::set<content_hash> written_metadata_;
     bool begun_ = false;
     bool done_ = false;
 };
@@ -61,12 +66,15 @@ public:
 private:
     LOCKSTEP_DECL void take(byte_view piece);
     LOCKSTEP_DECL void take_record(const shared_bytes& bytes);
+    LOCKSTEP_DECL bool add_metadata(byte_view bytes);
 
     enum class stage : std::uint8_t { version, entries, sessions, purges, locks, ended };
     stage stage_ = stage::version;
     std::uint8_t version_ = 0;
     byte_buffer held_;  // the start of an incomplete record
     folder::tree_builder builder_;
+    folder::shared_metadata metadata_;  // of the next entries
+    std::map<content_hash, folder::shared_metadata> known_metadata_;
     std::uint64_t digest_ = 0;
     error_code failed_;
 };

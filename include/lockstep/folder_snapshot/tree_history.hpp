@@ -27,6 +27,7 @@ struct tree_history_callbacks {
     unique_function<bool(log_index)> is_writing;
     /// Why the directory may keep contents after the purge at the index, for a person.
     unique_function<std::vector<std::string>(log_index)> purge_obstacles;
+    unique_function<void()> purged;  ///< optional; the log and the packs have lost the contents of a purge
 };
 
 /// `Member` is a lockstep::member, `State` an applied_state and `Keeper` its snapshot_keeper. Runs on the event loop.
@@ -178,6 +179,7 @@ private:
         if (outcome.is_held_up) keeper_.exchange().forget_unconfirmed_requests();
         turn_soon();
         for (auto& done : outcome.trims) rt_.post(alive_.guard(std::move(done)));
+        if (outcome.has_purged && callbacks_.purged) callbacks_.purged();
         if (outcome.has_purged) service_.erased(callbacks_.purge_obstacles(service_.purged()));
     }
 

@@ -7,6 +7,7 @@
 #include <lockstep/history/segment.hpp>
 
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -46,6 +47,8 @@ public:
 
     /// Drops the records up to this index.
     LOCKSTEP_DECL void drop_up_to(log_index last);
+    /// Calls `change` with each record, and stores those for which it returns true. It must leave their points alone.
+    LOCKSTEP_DECL result<> rewrite(const std::function<bool(stored_record&)>& change);
     /// Remembers that this node has carried out the purges up to this index.
     LOCKSTEP_DECL void note_purged(log_index index);
 
@@ -81,6 +84,8 @@ private:
     LOCKSTEP_DECL result<std::vector<stored_record>> read_segment(log_index inside);
     LOCKSTEP_DECL result<> write_unwritten();
     LOCKSTEP_DECL result<> begin_segment(const stored_record* first);
+    LOCKSTEP_DECL result<> replace_segment(std::size_t number, const segment_head& head,
+                                           std::span<const stored_record> records);
     LOCKSTEP_DECL void drop_segments(std::size_t count);
     LOCKSTEP_DECL void lose_segments(std::size_t count);
 

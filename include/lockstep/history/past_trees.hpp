@@ -28,6 +28,9 @@ public:
         undo_on(walk, std::move(done));
     }
 
+    /// Call after a purge, which may have changed the past.
+    void forget() { last_.reset(); }
+
     void turn() {
         if (last_ && host_.now() >= forget_at_) last_.reset();
     }

@@ -44,6 +44,21 @@ public:
         return found != contents_.end() && ended <= found->second;
     }
 
+    /// Whether strip_xattrs() changes any record.
+    bool covers_xattrs() const noexcept { return covers_xattrs_; }
+    /// Makes the extended attributes of purged versions unknown. Returns whether the record has changed.
+    bool strip_xattrs(stored_record& r) const {
+        bool has_changed = false;
+        for (edit& e : r.edits) {
+            for (auto* side : {&e.before, &e.after}) {
+                if (!has_xattrs(*side) || purge_of(e, r) < first_index_of(r)) continue;
+                (*side)->entry.metadata = (*side)->entry.metadata->only(~xattrs_part);
+                has_changed = true;
+            }
+        }
+        return has_changed;
+    }
+
     /// Whether the sorted `needed` chunks include the manifest of a purged content that no file of `tree` has.
     bool has_former_among(const std::vector<content_hash>& needed, const folder::tree& tree) const {
         std::set<content_hash> former = manifests_;
@@ -108,9 +123,12 @@ private:
             if (!*side) continue;
             const std::string& path = (*side)->path;
             const std::string original = e.conflict_of.empty() ? folder::without_conflict_marks(path) : e.conflict_of;
+            const std::string unhidden =
+                e.conflict_of.empty() ? folder::without_conflict_marks(path, /*was_hidden=*/true) : original;
             for (const name& n : names_)
                 if (n.from <= index && index <= n.to &&
-                    (folder::is_within(path, n.path) || folder::is_within(original, n.path)))
+                    (folder::is_within(path, n.path) || folder::is_within(original, n.path) ||
+                     folder::is_within(unhidden, n.path)))
                     raise(files_[(*side)->entry.id], n.purge);
         }
         add_conflict(e);
@@ -132,12 +150,22 @@ private:
     }
 
     /// A file that was removed in a gap may have had any name before.
-    void add_content(const edit& e, const stored_record& r) {
+    log_index purge_of(const edit& e, const stored_record& r) const {
         const auto file = files_.find((e.before ? e.before : e.after)->entry.id);
         log_index purge = file == files_.end() ? log_index{} : file->second;
         if (r.gap_from && !e.after)
             for (const name& n : names_) raise(purge, n.purge);
+        return purge;
+    }
+
+    static bool has_xattrs(const std::optional<placed_entry>& side) {
+        return side && side->entry.metadata->xattrs && !side->entry.metadata->xattrs->empty();
+    }
+
+    void add_content(const edit& e, const stored_record& r) {
+        const log_index purge = purge_of(e, r);
         if (purge < first_index_of(r)) return;
+        covers_xattrs_ = covers_xattrs_ || has_xattrs(e.before) || has_xattrs(e.after);
         for (const auto* side : {&e.before, &e.after}) {
             if (!*side || (*side)->entry.size == 0) continue;
             const folder::entry& version = (*side)->entry;
@@ -149,6 +177,7 @@ private:
     static void raise(log_index& value, log_index at_least) noexcept { value = std::max(value, at_least); }
 
     pass pass_ = pass::moves;
+    bool covers_xattrs_ = false;
     std::vector<name> names_;
     std::vector<directory_move> moves_;
     std::map<folder::placement, std::vector<entry_id>> copies_beside_;

@@ -21,6 +21,7 @@ struct change {
     folder::entry_type type = folder::entry_type::file;
     std::uint64_t size = 0;
     bool on_disk = true;  ///< false only from reader::follow(): this node cannot write the path until a person helps
+    std::string owner{};  ///< "user:group", if an existing path has got another one
     friend bool operator==(const change&, const change&) = default;
 };
 

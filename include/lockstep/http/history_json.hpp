@@ -72,6 +72,7 @@ inline boost::json::object to_json_object(const history::change& change) {
     out["type"] = name_of(change.type);
     out["size"] = change.size;
     if (!change.on_disk) out["on_disk"] = false;
+    if (!change.owner.empty()) out["owner"] = json_text(change.owner);
     return out;
 }
 
@@ -92,6 +93,8 @@ inline boost::json::object to_json_object(std::string_view path, const folder::e
     out["size"] = entry.size;
     out["mtime_ns"] = entry.mtime_ns;
     out["sha256"] = entry.hash.empty() ? std::string() : entry.hash.to_string();
+    if (entry.metadata->owner) out["owner"] = json_text(folder::owner_text(*entry.metadata->owner));
+    if (entry.metadata) out["metadata"] = to_base64(as_text(byte_view(folder::encode_metadata(*entry.metadata))));
     return out;
 }
 

@@ -187,6 +187,8 @@ inline std::string to_json(const node_status& s) {
         {"may_fail", s.members.may_fail},
         {"preferred_leader", s.members.preferred_leader.value},
         {"machine", detail::json_text(s.machine)},
+        {"owners", to_string(s.owners)},
+        {"xattrs", s.xattrs},
     };
     if (s.spare_max) out["spare_max"] = *s.spare_max;
     return boost::json::serialize(out);

@@ -1,8 +1,7 @@
 // GET /tree, GET /conflicts, GET /file and GET /copy: the directory at one moment. API: docs/formats/admin.md.
 #pragma once
 
-#include <lockstep/folder/apply.hpp>
-#include <lockstep/folder/conflict_mark.hpp>
+#include <lockstep/folder/conflict_original.hpp>
 #include <lockstep/http/history_json.hpp>
 #include <lockstep/http/history_source.hpp>
 #include <lockstep/http/tree_walk.hpp>
@@ -72,23 +71,9 @@ inline std::optional<boost::json::object> describe_entry(const tree_walk& walk, 
     return to_json_object(walk.path(), entry);
 }
 
-/// The name from which folder::conflict_name() has made that of `copy`.
-inline std::string original_name(const folder::tree& tree, const folder::entry& copy, folder::conflict_mark mark) {
-    const std::string& name = copy.where.name;
-    const std::size_t begin = name.rfind(".conflict-n"), end = std::min(name.find('.', begin + 1), name.size());
-    std::string original = name.substr(0, begin) + name.substr(end);
-    // A long name was cut to make room for the mark, at most three bytes more than needed.
-    if (name.size() + 3 >= folder::name_bytes_max)
-        tree.for_each_child(copy.where.parent, [&](const folder::entry& other) {
-            if (other.id != copy.id && folder::conflict_name(other.where.name, mark.node, mark.index, 0) == name)
-                original = other.where.name;
-        });
-    return original;
-}
-
 inline std::optional<boost::json::object> describe_conflict(const tree_walk& walk, const folder::entry& entry) {
     const auto mark = folder::conflict_mark_of(entry.where.name);
-    const std::string original = mark ? original_name(walk.tree(), entry, *mark) : "";
+    const std::string original = mark ? folder::original_name(walk.tree(), entry, *mark) : "";
     if (!mark || !folder::valid_name(original)) return std::nullopt;
     boost::json::object out;
     put_path(out, "path", walk.path());

@@ -8,6 +8,7 @@
 #include <lockstep/mirror/edits/edit_tracker.hpp>
 #include <lockstep/mirror/edits/mirror_reports.hpp>
 #include <lockstep/mirror/edits/proposal_log.hpp>
+#include <lockstep/mirror/edits/rights_log.hpp>
 #include <lockstep/mirror/edits/set_back.hpp>
 #include <lockstep/mirror/edits/unconfirmed_edits.hpp>
 #include <lockstep/mirror/large/recent_contents.hpp>
@@ -45,7 +46,8 @@ struct mirror_context {
     log_index committed_index{1};  ///< the log index of `committed`
     std::uint64_t generation = 1;  ///< the barrier generation of new scans (edit_flushes.hpp)
     edit_flushes flushes{};
-    bool scanned_once = false;  ///< the whole directory was scanned since the start
+    bool scanned_once = false;   ///< the whole directory was scanned since the start
+    replicated_rights rights{};  ///< changes only between two pieces of disk work
 
     sync::edit_tracker tracker{{.settle = options.settle,
                                 .open_file_interval = options.open_file_interval,
@@ -61,6 +63,7 @@ struct mirror_context {
     /// The paths to which the latest batch of writes renames files, until the watcher reports them.
     std::set<std::string> own_renames{};
     mirror_reports reports{root.native_path, node};
+    detail::rights_log rights_log{committed, options, node, detail::own_user(fs)};
     proposal_log<Runtime, FileSystem, Journal> proposals{rt, fs, root, journal, node, reports};
 
     static constexpr duration short_turns_for = std::chrono::seconds(1);

@@ -23,6 +23,7 @@
 #include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/scan/folder_reader.hpp>
 #include <lockstep/mirror/scan/ignore_keeper.hpp>
+#include <lockstep/mirror/scan/rights_keeper.hpp>
 #include <lockstep/mirror/write/folder_writer.hpp>
 
 #include <algorithm>
@@ -73,6 +74,7 @@ public:
         reader_.hold_removals(recovered.emptied);
         if (recovered.has_retired) context_.staged(context_.root.thin_bytes_min);
         started_ = true;
+        rights_.start();
         reader_.scan_everything();
         turn();
     }
@@ -86,6 +88,14 @@ public:
 
     /// Call when folder_mirror_callbacks::is_in_touch has become true.
     void in_touch() { turn_soon(); }
+    /// Call after a purge. The journal may hold former attributes.
+    void purged() {
+        if (tracker_.local().has_had_metadata()) writer_.records().compactor().compact_now();
+    }
+    /// See folder_mirror_callbacks::rights.
+    void follow_rights() {
+        if (!busy_ && is_running() && rights_.follow()) turn();
+    }
     /// Whether a scan could send a file that a missed rule ignores. A reader sends nothing.
     bool has_ignore_rules() const noexcept { return ignore_.has_rules() && !context_.options.is_reader; }
 
@@ -232,6 +242,7 @@ public:
         writer_.fill(status);
         status.to_write += context_.set_back.size();
         reader_.fill(status);
+        rights_.fill(status);
     }
 
     /// Calls `done` with how `path` stands on this node.
@@ -335,6 +346,7 @@ private:
                 return context_.node.fatal(std::move(*why));
             }
         }
+        rights_.follow();
         if (!distrusted_.empty()) scan_distrusted();
         reader_.prepare();
         plan_set_back();
@@ -362,7 +374,7 @@ private:
 
     /// Returns false if no work of this kind can start.
     bool begin(disk_work kind) {
-        if (paused_for_) return false;
+        if (paused_for_ || context_.rights.is_undecided) return false;
         if (kind == disk_work::scan) return begin_scan();
         return kind == disk_work::batch ? begin_batch() : begin_check();
     }
@@ -370,6 +382,7 @@ private:
     /// Call when no disk work can start.
     void rest() {
         const bool all_scanned = !paused_for_ && context_.scans.idle();
+        if (all_scanned && rights_.scans_ended()) return turn();
         if (context_.scanned_once) {
             if (large_reader_.idle() && builder_.idle()) reader_.all_files_read();
             // Listings wait for the end of all edits. Record them here, since the next scan can be far off.
@@ -527,6 +540,7 @@ private:
     // --- writing ----------------------------------------------------------------------------------------------------
 
     bool begin_batch() {
+        if (rights_.is_comparing() && context_.scanned_once) return false;
         ignore_.store();
         auto batch = writer_.plan_batch();
         if (batch.empty()) return false;
@@ -597,6 +611,7 @@ private:
 
     ignore_keeper ignore_{committed_, tracker_, context_.node, context_.options.is_reader};
     temporary_names names_;
+    detail::rights_keeper<context_type> rights_{context_};
     detail::fleeting_names<context_type> fleeting_{context_};
     doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_, context_.node.thin};
     detail::large_file_syncs<context_type> syncs_{context_, [this](entry_id id) { large_file_synced(id); }};

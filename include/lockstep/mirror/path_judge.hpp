@@ -82,6 +82,8 @@ private:
         if (has_undecided_edit()) return {path_state::sending, "an edit on this node is not committed yet"};
         if (here_ && differs_on_disk())
             return {path_state::sending, "it has changed on this node, which has not proposed the edit yet"};
+        if (is_written() && has_unequal_xattrs(*here_))
+            return {path_state::skipped, explain(why_unequal_xattrs(*here_))};
         if (is_written()) return {path_state::in_sync, in_sync_reason()};
         for (const entry_id id : {here_ ? here_->id : root_entry, there_ ? there_->id : root_entry})
             if (const auto why = obstacles_.obstacle_of(id))
@@ -104,7 +106,7 @@ private:
     bool differs_on_disk() const { return !disk_.status || !same_thing_but_ctime(*disk_.status, here_->disk); }
     bool is_written() const {
         if (!here_ || !there_ || here_->id != there_->id || here_->hash != there_->hash) return false;
-        return here_->mode == there_->mode &&
+        return here_->mode == there_->mode && here_->metadata == there_->metadata &&
                (here_->type != folder::entry_type::file || here_->mtime_ns == there_->mtime_ns);
     }
 

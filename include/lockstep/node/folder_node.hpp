@@ -16,6 +16,7 @@
 #include <lockstep/node/parts/folder_recovery.hpp>
 #include <lockstep/node/parts/folder_session.hpp>
 #include <lockstep/node/parts/folder_start.hpp>
+#include <lockstep/node/parts/server_options.hpp>
 #include <lockstep/node/parts/spare_budget.hpp>
 #include <lockstep/node/parts/spared_directory.hpp>
 #include <lockstep/node/report/folder_change_feed.hpp>
@@ -59,11 +60,14 @@ public:
         : options_(std::move(options)), rt_(rt), fs_(fs), observer_(observer),
           member_(member_options_of(options_), rt, fs, streams, observer, callbacks_for_member()),
           tree_(member_, rt, fs, tree_options_of(options_), spared_, callbacks_for_tree()),
-          watcher_(rt, fs, kernel, options_.watcher), session_(member_, rt, fs, tree_.committed(),
-                                                               {.resend_after = options_.resend_after,
-                                                                .resend_lost_after = options_.formation_interval,
-                                                                .log_format = options_.log_format,
-                                                                .stamps = options_.history.enabled}),
+          watcher_(rt, fs, kernel, options_.watcher),
+          session_(member_, rt, fs, tree_.committed(),
+                   {.resend_after = options_.resend_after,
+                    .resend_lost_after = options_.formation_interval,
+                    .log_format = options_.log_format,
+                    .stamps = options_.history.enabled,
+                    .hides_conflicts = options_.hide_conflicts,
+                    .prefers_newest = !detail::option_for_servers(options_).empty()}),
           recovery_(member_, rt, fs, options_.retry_after,
                     [this](sync::recovered_disk recovered) { start_mirror(std::move(recovered)); }),
           renewal_(member_, rt), start_(member_, tree_, rt, fs, streams, options_) {}
@@ -197,6 +201,7 @@ public:
         start_.fill(s);
         if (has_mirror()) mirror_->fill(s);
         budget_.fill(s, tree_.spares().status());
+        servers_.fill(s);
         s.damaged = tree_.spares().damaged();
         s.damages_found = tree_.spares().damage_found();
         reporter_.add_notes(s);
@@ -300,6 +305,9 @@ private:
         callbacks.history.kept_files = [this] { return condition_.kept_files(); };
         callbacks.history.is_writing = [this](log_index index) { return is_writing_up_to(condition_, index); };
         callbacks.history.purge_obstacles = [this](log_index index) { return obstacles_to_purge(condition_, index); };
+        callbacks.history.purged = [this] {
+            if (replicates()) mirror_->purged();
+        };
         return callbacks;
     }
 
@@ -319,6 +327,7 @@ private:
         callbacks.fatal = [this](std::string why) { member_.life().fail(std::move(why)); };
         callbacks.progress = [this] { member_.turn_soon(); };
         callbacks.thin = &tree_.spares();
+        callbacks.rights = [this] { return servers_.rights(rt_.now()); };
         callbacks.is_in_touch = [this] { return contact_.is_in_touch(); };
         callbacks.store_ignore_rules = [this](std::string rules) {
             // The lane is that of the writes. Errors are ignored, since only the next start needs this file.
@@ -393,8 +402,10 @@ private:
         mirror_ = std::make_unique<mirror_type>(rt_, fs_, watcher_, directory_->journal(), tree_.exchange(),
                                                 root_location(), mirror_options_, committed(), callbacks_for_mirror());
         phase_ = folder_phase::recovering;
-        recovery_.begin(committed(), root_location());
+        begin_recovery();
     }
+
+    void begin_recovery() { recovery_.begin(committed(), root_location(), servers_.rights(rt_.now()).metadata); }
 
     void begin_work(folder_phase phase) {
         phase_ = phase;
@@ -511,7 +522,7 @@ private:
         if (session_.is_ready_without_session()) session_opened();
         keeper_.turn(now, replicates() ? &mirror_->tracker().local() : nullptr);
         guard_.turn(now);
-        if (recovery_.is_due(now)) recovery_.begin(committed(), root_location());
+        if (recovery_.is_due(now)) begin_recovery();
         locks_.turn();
         mirror_options_.proposal_bytes_max = std::min(options_.proposal_bytes_max, locks_.edit_bytes_max());
         reporter_.watch_contact();
@@ -519,6 +530,8 @@ private:
         if (!member_.core()) return barriers_.expire();
         renewal_.turn(now);
         budget_.turn();
+        servers_.turn();
+        if (replicates()) mirror_->follow_rights();
         budget_.watch_disk(condition_.disk_trouble() == errc::no_space, tree_.spares());
         reporter_.watch_witness();
         if (replicates() && contact_.turn(mirror_->has_ignore_rules())) mirror_->in_touch();
@@ -550,6 +563,7 @@ private:
     detail::folder_start<P, tree_type> start_;
     folder_readiness readiness_;
     spare_budget<member_type> budget_{member_, options_};
+    detail::server_options<member_type, decltype(session_)> servers_{member_, session_, options_};
     cluster_contact<member_type, runtime_type, file_system_type> contact_{member_, rt_, fs_};
     keeper_type keeper_{rt_, options_.state_check_interval, callbacks_for_keeper()};
     state_guard<member_type, tree_type, runtime_type, file_system_type> guard_{member_, tree_, rt_, fs_, options_};

@@ -1,6 +1,7 @@
 // Options and limits of a node that replicates a directory.
 #pragma once
 
+#include <lockstep/base/file_metadata.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/concepts/observer.hpp>
@@ -132,7 +133,22 @@ struct node_options {
     lockstep::spares::options spares{};
 
     node_id preferred_leader{};  ///< as in cluster_options
+
+    // These three act once all members read log format 6. See docs/operating/servers.md.
+    /// Sends and applies users, groups, ACLs and the setgid bits of directories. The process needs CAP_CHOWN,
+    /// CAP_DAC_OVERRIDE, CAP_FOWNER and CAP_FSETID.
+    owner_matching owners = owner_matching::off;
+    bool xattrs = false;          ///< sends and applies the extended attributes `user.*`
+    bool hide_conflicts = false;  ///< the conflict copies of this node's edits begin with a dot
 };
+
+namespace detail {
+/// The name of an option that is set and needs log format 6, or an empty string.
+inline std::string option_for_servers(const node_options& o) {
+    if (o.owners != owner_matching::off) return o.names.owners;
+    return o.xattrs ? o.names.xattrs : o.hide_conflicts ? o.names.hide_conflicts : std::string();
+}
+}  // namespace detail
 
 /// The directory in which the node keeps its state.
 inline std::string state_path(const node_options& o) {

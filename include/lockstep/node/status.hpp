@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/duration_histogram.hpp>
+#include <lockstep/base/file_metadata.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/member/member_change.hpp>
@@ -128,6 +129,8 @@ struct node_status : mirror_status {
     /// What a node that works() still needs before it can stand in for another, such as "its vote"; or empty.
     /// Updated by ask_peers().
     std::string stand_in_waits_for{};
+    owner_matching owners = owner_matching::off;  ///< as in node_options, like the next
+    bool xattrs = false;
 
     void set_state(node_state to) {
         state_kind = to;

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/config.hpp>
 #include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/metadata.hpp>
 #include <lockstep/os/descriptor.hpp>
 #include <lockstep/os/portable_file_system.hpp>
 
@@ -53,6 +54,8 @@ public:
                                                            const directory& to, std::string_view new_name);
     LOCKSTEP_DECL result<attributes_given> inherit_attributes(const directory& parent, const directory& to,
                                                               std::string_view new_name);
+    LOCKSTEP_DECL result<> set_mode_in(const directory& parent, file& f, std::uint32_t mode);
+    LOCKSTEP_DECL result<> set_mode_in(const directory& parent, const directory& dir, std::uint32_t mode);
     /// The kernel's id of the current boot, read from /proc. Empty if /proc is not mounted.
     LOCKSTEP_DECL std::string boot_id() const;
     LOCKSTEP_DECL std::int64_t boot_ns() const noexcept;
@@ -68,6 +71,19 @@ public:
     LOCKSTEP_DECL result<privacy> keep_private(const directory& dir, std::string_view name, std::uint32_t forbidden);
     void guard_states() noexcept { guards_states_ = true; }
     bool guards_states() const noexcept { return guards_states_; }
+
+    // --- replicated metadata (concepts/metadata.hpp) ---
+    LOCKSTEP_DECL result<file> open_entry(const directory& dir, std::string_view name);
+    LOCKSTEP_DECL result<file_metadata> read_metadata(const file& f, metadata_parts parts);
+    LOCKSTEP_DECL result<> set_owner(file& f, const file_owner& owner);
+    LOCKSTEP_DECL result<> set_mode_and_mask(file& f, std::uint32_t mode);
+    LOCKSTEP_DECL result<> set_acl(file& f, acl_kind which, const acl_entries& acl);
+    LOCKSTEP_DECL result<> set_xattr(file& f, const std::string& name, const std::string* value);
+    LOCKSTEP_DECL result<system_account> find_account(account_kind kind, std::uint32_t number) const;
+    LOCKSTEP_DECL result<system_account> find_account(account_kind kind, const std::string& name) const;
+    LOCKSTEP_DECL file_owner own_accounts() const;
+    /// Whether the process has CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_FOWNER and CAP_FSETID.
+    LOCKSTEP_DECL bool may_set_owners() const;
 
     // --- files ---
 
@@ -126,15 +142,18 @@ static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_syst
               clones_files<posix_file_system> && knows_users<posix_file_system> &&
               tells_other_handles<posix_file_system> && releases_cache<posix_file_system> &&
               watches_writes<posix_file_system> && watches_files<posix_file_system> &&
-              syncs_volumes<posix_file_system> && writes_synchronously<posix_file_system>);
+              syncs_volumes<posix_file_system> && writes_synchronously<posix_file_system> &&
+              stores_metadata<posix_file_system>);
 
 }  // namespace lockstep::os
 
 #ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <lockstep/os/impl/posix_accounts.ipp>
 #include <lockstep/os/impl/posix_attributes.ipp>
 #include <lockstep/os/impl/posix_file_system.ipp>
 #include <lockstep/os/impl/posix_file_system_files.ipp>
 #include <lockstep/os/impl/posix_many_files.ipp>
+#include <lockstep/os/impl/posix_metadata.ipp>
 #include <lockstep/os/impl/posix_open_files.ipp>
 #include <lockstep/os/impl/posix_owners.ipp>
 #endif

@@ -60,6 +60,7 @@ public:
         std::uint64_t end = 0;  ///< the size of the journal when it began
         std::uint64_t measure_at = 0;
         std::optional<new_file> shorter{};
+        bool is_forced = false;
     };
 
     /// Uses the file `name` in `dir`, and `name`.new while rewriting it. `path` is its name in error messages.
@@ -153,6 +154,12 @@ public:
         return {};
     }
 
+    /// Drops the obsolete records, however few they are. While a compaction runs, the first append after it does so.
+    result<> compact_now() {
+        must_compact_ = true;
+        return append({}, /*sync=*/false);
+    }
+
     /// The first of three steps of a compaction that holds up no append. Returns nothing if none is due. From the first
     /// call on, append() compacts only at twice the usual size. Do not call rewrite() before the last step.
     std::optional<shortening> begin_compaction() {
@@ -233,9 +240,10 @@ private:
     }
 
     std::optional<shortening> begin_above(std::uint64_t bytes) {
-        if (!compaction_.needed || failed_ || is_compacting_ || size_ <= bytes) return std::nullopt;
+        if (!compaction_.needed || failed_ || is_compacting_ || (size_ <= bytes && !must_compact_)) return std::nullopt;
         is_compacting_ = true;
-        return shortening{salt_, size_, 2 * size_};  // retry later if the file cannot be shortened now
+        // Retry later if the file cannot be shortened now.
+        return shortening{salt_, size_, 2 * size_, {}, std::exchange(must_compact_, false)};
     }
 
     void copy_needed(file& from, shortening& job) {
@@ -251,7 +259,7 @@ private:
         if (!measured) return;
         const std::uint64_t limit = std::max(compaction_.bytes_min, 2 * live);
         // A file just below the limit is rewritten too. Otherwise the next few appends would measure it again.
-        if (4 * job.end <= 3 * limit) job.measure_at = limit;
+        if (4 * job.end <= 3 * limit && !job.is_forced) job.measure_at = limit;
         else if (auto made = make_file(shorter)) job.shorter.emplace(std::move(*made));
         else (void)fs_.remove_file(dir_, unfinished());
     }
@@ -406,6 +414,7 @@ private:
     journal_compaction compaction_;
     std::uint64_t measure_at_ = 0;  ///< compaction is tried when the file is larger than this
     bool is_compacting_ = false;
+    bool must_compact_ = false;
     bool is_compacted_aside_ = false;
     error_code failed_;
 };

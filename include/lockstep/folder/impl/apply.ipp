@@ -32,7 +32,16 @@ namespace detail {
 
 inline bool has_valid_parent_modes(const command& c) noexcept {
     if (c.parent_modes.empty()) return true;
-    return has_place(c.what) && c.parent_modes.size() == parents_in(c.path) && std::ranges::max(c.parent_modes) <= 0777;
+    const auto is_right = [](const parent_mode& p) {
+        return p.mode <= mode_bits_of(entry_type::directory) && may_have(entry_type::directory, *p.metadata);
+    };
+    return has_place(c.what) && c.parent_modes.size() == parents_in(c.path) &&
+           std::ranges::all_of(c.parent_modes, is_right);
+}
+
+inline bool has_valid_rights(const command& c) noexcept {
+    return c.mode <= (mode_bits_of(c.type) | 0777) && may_have(c.type, *c.metadata) &&
+           well_formed(c.changes, *c.metadata);
 }
 
 inline bool well_placed(const command& c) noexcept {
@@ -65,7 +74,7 @@ LOCKSTEP_DECL bool well_formed(const command& c) noexcept {
     if (!detail::has_valid_parent_modes(c) || (c.follows_revival && c.what != operation::set_attributes)) return false;
     if (c.what == operation::open_session) return c.sequence == 0;
     if (c.what == operation::purge) return c.sequence == 0 && (c.path.empty() || valid_path(c.path));
-    if (c.sequence == 0 || c.entry == root_entry || c.mode > 0777) return false;
+    if (c.sequence == 0 || c.entry == root_entry || !detail::has_valid_rights(c)) return false;
     if (is_about_lock(c.what) ? !valid_lock_name(c.path) : !c.path.empty() && !valid_path(c.path)) return false;
     if (detail::has_place(c.what) && !detail::well_placed(c)) return false;
     if (!(c.sets_mode && c.sets_mtime) && c.what != operation::write && c.what != operation::set_attributes)
@@ -91,7 +100,9 @@ LOCKSTEP_DECL bool exceeds_path_limits(const tree& t, const placement& where) {
     return t.is_directory(where.parent) && !is_within_limits(join(*t.path_of(where.parent), where.name));
 }
 
-LOCKSTEP_DECL std::string conflict_name(std::string_view name, node_id node, log_index index, std::uint64_t counter) {
+LOCKSTEP_DECL std::string conflict_name(std::string_view name, node_id node, log_index index, std::uint64_t counter,
+                                        bool is_hidden) {
+    if (is_hidden && !name.starts_with('.')) return conflict_name("." + std::string(name), node, index, counter);
     constexpr std::size_t extension_bytes_max = 16;
     const auto dot = name.rfind('.');
     const bool extended = dot != std::string_view::npos && dot != 0 && name.size() - dot - 1 <= extension_bytes_max;
@@ -316,7 +327,9 @@ private:
         while (tree_.find(e.id));
         e.where = std::move(where);
         e.type = entry_type::directory;
-        e.mode = command_.parent_modes.empty() ? made_directory_mode : command_.parent_modes[depth];
+        const parent_mode former = command_.parent_modes.empty() ? parent_mode() : command_.parent_modes[depth];
+        e.mode = former.mode;
+        e.metadata = edited(former.metadata, e.mode);
         e.content_version = e.placement_version = index_;
         put(e);
         return e.id;
@@ -364,8 +377,11 @@ private:
     }
 
     std::string free_name(const placement& where) const {
-        for (std::uint64_t counter = 0;; ++counter) {
-            std::string name = conflict_name(where.name, command_.session.node, index_, counter);
+        // Hidden copies of `a` and `.a` look alike. If both exist, only those of `a` have a counter.
+        const bool is_hidden = command_.hides_conflicts;
+        const bool has_twin = is_hidden && tree_.child(where.parent, "." + where.name);
+        for (std::uint64_t counter = has_twin ? 1 : 0;; ++counter) {
+            std::string name = conflict_name(where.name, command_.session.node, index_, counter, is_hidden);
             if (!tree_.child(where.parent, name)) return name;
         }
     }
@@ -393,6 +409,7 @@ private:
             // bytes may be inline in one command and chunked in another.
             occupant.content_version = index_;
             occupant.manifest = e.manifest;
+            occupant.metadata = occupant.metadata->with(e.metadata->known(), *e.metadata);
             put_with_attributes(occupant);
             return outcome_kind::merged;
         }
@@ -463,6 +480,7 @@ private:
         e.type = command_.type;
         e.mode = e.type == entry_type::symlink ? 0 : command_.mode;
         e.mtime_ns = e.type == entry_type::directory ? 0 : command_.mtime_ns;
+        e.metadata = edited(command_.metadata, e.mode);
         set_content_of(e);
         e.content_version = e.placement_version = index_;
         return e;
@@ -480,7 +498,7 @@ private:
         put(e);
     }
 
-    /// Applies the command's mode and mtime, and returns whether `e` changed. Attributes never conflict: the last
+    /// Applies the command's attributes, and returns whether `e` changed. Attributes never conflict: the last
     /// command in the log wins.
     bool apply_attributes(entry e) {
         const entry old = e;
@@ -493,10 +511,12 @@ private:
         set_attributes_of(e);
         put(e);
     }
-    void set_attributes_of(entry& e) const noexcept {
-        if (e.type != entry_type::symlink && command_.sets_mode) e.mode = command_.mode;
+    void set_attributes_of(entry& e) const {
+        if (command_.sets_mode) e.mode = command_.mode & mode_bits_of(e.type);
         sometimes(probe::mode_set_elsewhere_kept, !command_.sets_mode && e.mode != command_.mode);
         if (e.type != entry_type::directory && command_.sets_mtime) e.mtime_ns = command_.mtime_ns;
+        e.metadata = e.type == command_.type ? edited(e.metadata, e.mode, command_.changes, *command_.metadata)
+                                             : edited(e.metadata, e.mode);
     }
 
     void put(const entry& e) {

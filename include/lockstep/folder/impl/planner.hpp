@@ -21,8 +21,8 @@ namespace lockstep::folder::detail {
 template <disk_view View, class Busy>
 class planner {
 public:
-    planner(const tree& committed, const View& local, Busy is_busy, plan_limits limits)
-        : committed_(committed), disk_(local), is_busy_(std::move(is_busy)), limits_(limits) {}
+    planner(const tree& committed, const View& local, Busy is_busy, plan_limits limits, metadata_scope scope)
+        : committed_(committed), disk_(local), is_busy_(std::move(is_busy)), limits_(limits), scope_(scope) {}
 
     plan run(const std::vector<entry_id>& entries) {
         std::vector<entry_id> todo = entries;
@@ -162,7 +162,7 @@ private:
         const local_entry result = as_wanted(wanted);
         if (there == result) return verdict::done;
         const bool directory = wanted.type == entry_type::directory;
-        const bool same_attributes = there.mode == result.mode && there.mtime_ns == result.mtime_ns;
+        const bool same_attributes = has_rights_of(there, result) && there.mtime_ns == result.mtime_ns;
         if (!directory && (there.hash != wanted.hash || there.size != wanted.size)) {
             grant_access(wanted.where.parent, /*write=*/true);
             bytes_ += wanted.size;
@@ -178,6 +178,10 @@ private:
         return verdict::done;
     }
 
+    bool has_rights_of(const local_entry& there, const local_entry& wanted) const {
+        return there.mode == wanted.mode && scope_.outdated(there.metadata, wanted.metadata) == 0;
+    }
+
     /// Returns the target state of an entry on disk. A directory keeps its current mtime and a symlink its current
     /// mode, because those are not replicated.
     local_entry as_wanted(const entry& wanted) const {
@@ -190,6 +194,7 @@ private:
         if (wanted.type != entry_type::directory) result.mtime_ns = wanted.mtime_ns;
         result.hash = wanted.hash;
         result.size = wanted.size;
+        result.metadata = wanted.metadata;
         result.content_version = wanted.content_version;
         result.placement_version = wanted.placement_version;
         result.parked = false;
@@ -370,7 +375,7 @@ private:
             }
             const local_entry result = as_wanted(*wanted);
             if (*there != result) {
-                const kind what = there->mode == result.mode ? kind::adopt : kind::set_attributes;
+                const kind what = has_rights_of(*there, result) ? kind::adopt : kind::set_attributes;
                 emit(what, *path, {}, result);
             }
         }
@@ -402,6 +407,7 @@ private:
     disk_overlay<View> disk_;
     Busy is_busy_;
     plan_limits limits_;
+    metadata_scope scope_;
     plan plan_;
     std::uint64_t bytes_ = 0;
     int chain_ = 0;

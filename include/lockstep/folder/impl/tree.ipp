@@ -34,6 +34,15 @@ inline byte_buffer digest_bytes(const entry& e) {
     for (auto b : e.manifest.bytes) bytes.push_back(static_cast<std::byte>(b));
     append_le(bytes, e.content_version.value);
     append_le(bytes, e.placement_version.value);
+    if (e.metadata->owner || e.metadata->acls) append_metadata(bytes, e.metadata->only(~xattrs_part));
+    return bytes;
+}
+
+inline byte_buffer xattrs_digest_bytes(const entry& e) {
+    byte_buffer bytes;
+    append_le(bytes, std::uint8_t{'x'});
+    append_id(bytes, e.id);
+    append_metadata(bytes, e.metadata->only(xattrs_part));
     return bytes;
 }
 
@@ -125,6 +134,8 @@ LOCKSTEP_DECL void tree::account(const entry& e, bool in) {
     const std::uint64_t before = sum_[0];
     detail::add_to_sum(sum_, detail::digest_bytes(e), in);
     entries_sum_ += sum_[0] - before;
+    if (e.metadata->xattrs) detail::add_to_sum(sum_, detail::xattrs_digest_bytes(e), in);
+    if (is_extended(e)) extended_ += one;
 }
 
 LOCKSTEP_DECL void tree::put(const entry& e) {
@@ -133,7 +144,9 @@ LOCKSTEP_DECL void tree::put(const entry& e) {
     const bool stays = old && old->where == e.where;
     LOCKSTEP_ASSERT(stays || !by_place_.find(view_of(e.where)));
     // Copy `e` before releasing the old entry, because `e` may refer to the old entry.
-    shared_entry fresh = make_record(e);
+    entry copy = e;
+    copy.metadata = recent_.share(e.metadata);
+    shared_entry fresh = make_record(std::move(copy));
     if (old) {
         account(*old, /*in=*/false);
         if (!stays) by_place_.erase(view_of(old->where));
@@ -206,7 +219,8 @@ LOCKSTEP_DECL std::string_view find_fault(const entry& e) noexcept {
     if (!valid_name(e.where.name)) return "invalid name";
     if (e.where.parent == root_entry && e.where.name == reserved_name) return "reserved name";
     if (e.content_version == version{} || e.placement_version == version{}) return "missing version";
-    if (e.mode > 0777 || (linked && e.mode != 0)) return "invalid mode";
+    if (e.mode > mode_bits_of(e.type)) return "invalid mode";
+    if (!may_have(e.type, *e.metadata)) return "invalid metadata";
     if (!e.manifest.empty() && e.type != entry_type::file) return "manifest of a non-file";
     if (linked && (e.size == 0 || e.size > link_bytes_max)) return "invalid symlink size";
     if (e.type != entry_type::directory) return e.hash.empty() ? "missing hash" : std::string_view{};

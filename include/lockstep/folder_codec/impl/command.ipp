@@ -56,20 +56,57 @@ void serialize(Archive& ar, stamped_command& c) {
     ar(c.flags, c.command, c.command.stamp_ms);
 }
 
-/// Version 6 appends to version 4 what a removed directory needs to return with its mode.
+/// Version 6 appends to version 4 the rights of the entry and of the directories above it.
 struct reviving_command {
     std::uint8_t flags = 0;
     folder::command command;
 };
-inline void load(input_archive& ar, reviving_command& c) {
-    ar(c.flags, c.command, c.command.stamp_ms, c.command.follows_revival);
-    c.command.parent_modes.resize(ar.count(folder::depth_max, sizeof(std::uint16_t)));
-    for (std::uint16_t& mode : c.command.parent_modes) ar(mode);
+
+enum revival_flags : std::uint8_t { follows_revival = 1, hides_conflicts = 2, has_metadata = 4 };
+
+inline std::uint8_t revival_flags_of(const folder::command& c) {
+    const auto is_known = [](const folder::detail::parent_mode& parent) { return static_cast<bool>(parent.metadata); };
+    const bool has_any = c.metadata || !c.changes.empty() || std::ranges::any_of(c.parent_modes, is_known);
+    return static_cast<std::uint8_t>((c.follows_revival ? follows_revival : 0) |
+                                     (c.hides_conflicts ? hides_conflicts : 0) | (has_any ? has_metadata : 0));
 }
+
+inline void read_all_metadata(byte_view bytes, folder::command& c) {
+    constexpr std::size_t bytes_max = 8 * folder::metadata_bytes_max;
+    if (bytes.size() > bytes_max) throw malformed{errc::too_large};
+    byte_reader from(bytes);
+    for (auto& parent : c.parent_modes) parent.metadata = folder::read_metadata(from);
+    c.metadata = folder::read_metadata(from);
+    c.changes.sets = from.number<std::uint8_t>();
+    c.changes.offers = from.number<std::uint8_t>();
+    for (auto left = from.number<std::uint32_t>(); left != 0 && !from.failed(); --left)
+        c.changes.xattrs.push_back(from.text());
+    if (!from.finished()) throw malformed{};
+}
+
+inline void load(input_archive& ar, reviving_command& c) {
+    std::uint8_t flags = 0;
+    ar(c.flags, c.command, c.command.stamp_ms, flags);
+    c.command.follows_revival = (flags & follows_revival) != 0;
+    c.command.hides_conflicts = (flags & hides_conflicts) != 0;
+    c.command.parent_modes.resize(ar.count(folder::depth_max, sizeof(std::uint16_t)));
+    for (auto& parent : c.command.parent_modes) ar(parent.mode);
+    if ((flags & has_metadata) != 0) read_all_metadata(ar.take(ar.left()), c.command);
+    if (flags != revival_flags_of(c.command)) throw malformed{};
+}
+
 inline void append_revival(byte_buffer& bytes, const folder::command& c) {
-    append_le(bytes, static_cast<std::uint8_t>(c.follows_revival));
+    const std::uint8_t flags = revival_flags_of(c);
+    append_le(bytes, flags);
     append_le(bytes, static_cast<std::uint32_t>(c.parent_modes.size()));
-    for (const std::uint16_t mode : c.parent_modes) append_le(bytes, mode);
+    for (const auto& parent : c.parent_modes) append_le(bytes, parent.mode);
+    if ((flags & has_metadata) == 0) return;
+    for (const auto& parent : c.parent_modes) folder::append_metadata(bytes, *parent.metadata);
+    folder::append_metadata(bytes, *c.metadata);
+    append_le(bytes, static_cast<std::uint8_t>(c.changes.sets));
+    append_le(bytes, static_cast<std::uint8_t>(c.changes.offers));
+    append_le(bytes, static_cast<std::uint32_t>(c.changes.xattrs.size()));
+    for (const std::string& name : c.changes.xattrs) append_text(bytes, name);
 }
 
 /// Version 5 is only for commands about locks, and has only their fields.
@@ -88,7 +125,7 @@ void serialize(Archive& ar, command_about_lock& about) {
 /// The lowest version up to `newest` that holds as much of the command as possible.
 inline std::uint8_t version_for(const folder::command& c, std::uint8_t newest) noexcept {
     if (folder::is_about_lock(c.what)) return lock_command_version;
-    if (newest >= reviving_command_version && folder::detail::keeps_directory_modes(c)) return reviving_command_version;
+    if (newest >= reviving_command_version && folder::detail::uses_format_6(c)) return reviving_command_version;
     if (c.what == folder::operation::purge || (newest >= stamped_command_version && c.stamp_ms != 0))
         return stamped_command_version;
     if (newest >= flagged_command_version && !(c.sets_mode && c.sets_mtime)) return flagged_command_version;

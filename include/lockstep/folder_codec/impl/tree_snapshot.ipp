@@ -25,15 +25,27 @@ void serialize(Archive& ar, lock_request& r) {
 
 namespace codec {
 
-inline constexpr std::uint8_t tree_snapshot_version = 3;
-/// Version 2 adds purges, and version 3 locks. A tree is written in the lowest version that holds it.
+inline constexpr std::uint8_t tree_snapshot_version = 4;
+/// Version 2 adds purges, 3 locks, and 4 extended entries. A tree is written in the lowest version that holds it.
 inline std::uint8_t version_for(const folder::tree& tree) noexcept {
+    if (tree.has_extended_entries()) return 4;
     if (!tree.locks().empty()) return 3;
     return tree.purges().empty() ? 1 : 2;
 }
 
 /// The first byte of each record.
-enum class record_kind : std::uint8_t { file = 1, directory, symlink, chunked_file, session, end, purge, lock };
+enum class record_kind : std::uint8_t {
+    file = 1,
+    directory,
+    symlink,
+    chunked_file,
+    session,
+    end,
+    purge,
+    lock,
+    new_metadata,
+    known_metadata
+};
 
 inline record_kind kind_of(const folder::entry& e) noexcept {
     if (!e.manifest.empty()) return record_kind::chunked_file;
@@ -75,7 +87,14 @@ inline std::size_t entry_tail_bytes(record_kind kind) noexcept {
 inline std::optional<std::size_t> record_bytes(byte_view bytes) {
     if (bytes.empty()) return std::nullopt;
     const auto kind = static_cast<record_kind>(bytes.front());
-    if (kind < record_kind::file || kind > record_kind::lock) throw malformed{};
+    if (kind < record_kind::file || kind > record_kind::known_metadata) throw malformed{};
+    if (kind == record_kind::known_metadata) return 1 + 32;
+    if (kind == record_kind::new_metadata) {
+        if (bytes.size() < 1 + 4) return std::nullopt;
+        const auto size = load_le<std::uint32_t>(bytes.data() + 1);
+        if (size > folder::metadata_bytes_max) throw malformed{};
+        return 1 + 4 + size;
+    }
     if (kind == record_kind::session) return 1 + 24;
     if (kind == record_kind::end) return 1 + 8;
     if (kind == record_kind::purge || kind == record_kind::lock) {  // both end with a text
@@ -102,6 +121,7 @@ LOCKSTEP_DECL byte_buffer tree_encoder::next(std::size_t bytes_about) {
     codec::output_archive ar(bytes);
     bool full = false;
     tree_.for_each_after(last_, [&](const folder::entry& e) {
+        if (e.metadata != metadata_) switch_metadata(bytes, e.metadata);
         const auto kind = codec::kind_of(e);
         ar.number(static_cast<std::uint8_t>(kind));
         folder::entry copy = e;  // archives need a mutable reference
@@ -114,6 +134,17 @@ LOCKSTEP_DECL byte_buffer tree_encoder::next(std::size_t bytes_about) {
     append_end(bytes);
     done_ = true;
     return bytes;
+}
+
+/// A value that was written before is named by its hash, which does not depend on other entries as a number would.
+LOCKSTEP_DECL void tree_encoder::switch_metadata(byte_buffer& to, const folder::shared_metadata& next) {
+    metadata_ = next;
+    const byte_buffer value = folder::encode_metadata(*next);
+    const auto [hash, is_new] = written_metadata_.insert(sha256(value));
+    append_le(
+        to, static_cast<std::uint8_t>(is_new ? codec::record_kind::new_metadata : codec::record_kind::known_metadata));
+    if (is_new) append_text(to, as_text(byte_view(value)));
+    else codec::encode_to(to, *hash);
 }
 
 LOCKSTEP_DECL void tree_encoder::append_end(byte_buffer& to) const {
@@ -192,13 +223,27 @@ LOCKSTEP_DECL void tree_decoder::take_record(const shared_bytes& bytes) {
         ar(request);
         legal = builder_.add_lock(std::move(request));
         stage_ = stage::locks;
+    } else if (kind == codec::record_kind::new_metadata) {
+        legal = stage_ == stage::entries && add_metadata(ar.take(ar.number<std::uint32_t>()));
+    } else if (kind == codec::record_kind::known_metadata) {
+        content_hash hash;
+        ar(hash);
+        legal = stage_ == stage::entries && known_metadata_.contains(hash);
+        if (legal) metadata_ = known_metadata_.at(hash);
     } else {
         folder::entry e;
+        e.metadata = metadata_;
         e.type = codec::type_of(kind);
         ar(codec::entry_fields{e, kind});
         legal = stage_ == stage::entries && codec::kind_of(e) == kind && builder_.add(std::move(e));
     }
     if (!legal) throw codec::malformed{};
+}
+
+LOCKSTEP_DECL bool tree_decoder::add_metadata(byte_view bytes) {
+    byte_reader from(bytes);
+    metadata_ = folder::read_metadata(from);
+    return version_ >= 4 && from.finished() && known_metadata_.emplace(sha256(bytes), metadata_).second;
 }
 
 LOCKSTEP_DECL result<folder::tree> tree_decoder::finish() {

@@ -313,19 +313,42 @@ LOCKSTEP_DECL void archive::drop_up_to(log_index last) {
     const auto kept = std::ranges::partition_point(records, [last](const auto& r) { return r.at.index <= last; });
     if (kept == records.begin() || (stored_.size() == 1 && read->whole.end() != written_)) return;
 
-    byte_buffer bytes;
-    segment shorter({std::prev(kept)->at}, bytes);
-    for (auto r = kept; r != records.end(); ++r) shorter.add(*r, bytes);
-    const std::string unfinished = detail::unfinished_name;
-    if (!files_->write_from(unfinished, 0, bytes) || !files_->sync(unfinished) ||
-        !files_->rename(unfinished, stored_.front().name)) {
-        (void)files_->remove(unfinished);
-        return;
+    if (replace_segment(0, {std::prev(kept)->at}, {kept, records.end()})) first_time_ms_.reset();
+}
+
+LOCKSTEP_DECL result<> archive::rewrite(const std::function<bool(stored_record&)>& change) {
+    for (stored_record& r : tail_) change(r);
+    for (std::size_t number = 0; number < stored_.size(); ++number) {
+        const point& last = number + 1 < stored_.size() ? stored_[number + 1].head.start : written_;
+        auto read = load(number, last.index);
+        if (!read) return read.error();
+        if (read->whole.end() != last) return make_error_code(errc::corrupt);
+        bool has_changed = false;
+        for (stored_record& r : read->records) has_changed = change(r) || has_changed;
+        if (!has_changed) continue;
+        LOCKSTEP_TRY(replace_segment(number, stored_[number].head, read->records));
+        LOCKSTEP_TRY(files_->sync(stored_[number].name));
     }
-    stored_.front().head = shorter.head();
-    stored_.front().bytes = shorter.bytes();
-    first_time_ms_.reset();
-    if (stored_.size() == 1) open_ = shorter;
+    return {};
+}
+
+LOCKSTEP_DECL result<> archive::replace_segment(std::size_t number, const segment_head& head,
+                                                std::span<const stored_record> records) {
+    byte_buffer bytes;
+    segment fresh(head, bytes);
+    for (const stored_record& r : records) fresh.add(r, bytes);
+    const std::string unfinished = detail::unfinished_name;
+    result<> done = files_->write_from(unfinished, 0, bytes);
+    if (done) done = files_->sync(unfinished);
+    if (done) done = files_->rename(unfinished, stored_[number].name);
+    if (!done) {
+        (void)files_->remove(unfinished);
+        return done;
+    }
+    stored_[number].head = fresh.head();
+    stored_[number].bytes = fresh.bytes();
+    if (number + 1 == stored_.size()) open_ = fresh;
+    return {};
 }
 
 LOCKSTEP_DECL void archive::drop_segments(std::size_t count) {

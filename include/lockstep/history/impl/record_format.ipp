@@ -5,12 +5,20 @@
 #include <lockstep/base/byte_reader.hpp>
 #include <lockstep/folder/path.hpp>
 
+#include <algorithm>
 #include <cstring>
 
 namespace lockstep::history {
 namespace detail {
 
-inline constexpr std::uint8_t record_version = 1;
+/// Version 2 adds metadata and sticky bits. A record is written in the lowest version that holds it.
+inline std::uint8_t version_of(const stored_record& r) {
+    const auto is_extended = [](const edit& e) {
+        return (e.before && folder::is_extended(e.before->entry)) || (e.after && folder::is_extended(e.after->entry));
+    };
+    return std::ranges::any_of(r.edits, is_extended) ? 2 : 1;
+}
+
 enum edit_sides : std::uint8_t { has_before = 1, has_after = 2 };
 
 inline void append_entry_id(byte_buffer& to, entry_id id) {
@@ -36,7 +44,7 @@ inline content_hash read_hash(byte_reader& from) {
 }
 
 /// The entry's name is the end of its path.
-inline void append_placed(byte_buffer& to, const placed_entry& placed) {
+inline void append_placed(byte_buffer& to, const placed_entry& placed, std::uint8_t version) {
     const folder::entry& e = placed.entry;
     append_entry_id(to, e.id);
     append_entry_id(to, e.where.parent);
@@ -48,8 +56,9 @@ inline void append_placed(byte_buffer& to, const placed_entry& placed) {
         append_le(to, n);
     append_hash(to, e.hash);
     append_hash(to, e.manifest);
+    if (version > 1) folder::append_metadata(to, *e.metadata);
 }
-inline placed_entry read_placed(byte_reader& from) {
+inline placed_entry read_placed(byte_reader& from, std::uint8_t version) {
     placed_entry placed;
     folder::entry& e = placed.entry;
     e.id = read_entry_id(from);
@@ -63,17 +72,18 @@ inline placed_entry read_placed(byte_reader& from) {
         *n = from.number<std::uint64_t>();
     e.hash = read_hash(from);
     e.manifest = read_hash(from);
+    if (version > 1) e.metadata = folder::read_metadata(from);
     const bool has_type = e.type >= folder::entry_type::file && e.type <= folder::entry_type::symlink;
     if (!has_type || !folder::find_fault(e).empty()) from.fail();
     return placed;
 }
 
-inline edit read_edit(byte_reader& from) {
+inline edit read_edit(byte_reader& from, std::uint8_t version) {
     edit e;
     const unsigned sides = from.number<std::uint8_t>();
     if (sides == 0 || sides > (has_before | has_after)) from.fail();
-    if ((sides & has_before) != 0) e.before = read_placed(from);
-    if ((sides & has_after) != 0) e.after = read_placed(from);
+    if ((sides & has_before) != 0) e.before = read_placed(from, version);
+    if ((sides & has_after) != 0) e.after = read_placed(from, version);
     e.conflict_of = from.text();
     return e;
 }
@@ -85,8 +95,10 @@ LOCKSTEP_DECL std::uint64_t bytes_of(const stored_record& r) noexcept {
     std::uint64_t bytes = record_bytes;
     for (const edit& e : r.edits) {
         bytes += e.conflict_of.size();
-        for (const auto* side : {&e.before, &e.after})
+        for (const auto* side : {&e.before, &e.after}) {
             if (*side) bytes += side_bytes + (*side)->path.size();
+            if (*side && (*side)->entry.metadata) bytes += folder::encode_metadata(*(*side)->entry.metadata).size();
+        }
     }
     return bytes;
 }
@@ -94,7 +106,8 @@ LOCKSTEP_DECL std::uint64_t bytes_of(const stored_record& r) noexcept {
 LOCKSTEP_DECL byte_buffer encode(const stored_record& r) {
     byte_buffer to;
     to.reserve(static_cast<std::size_t>(bytes_of(r)));
-    append_le(to, detail::record_version);
+    const std::uint8_t version = detail::version_of(r);
+    append_le(to, version);
     append_le(to, static_cast<std::uint8_t>(r.gap_from.has_value()));
     for (const std::uint64_t n : {r.at.index.value, static_cast<std::uint64_t>(r.at.time_ms),
                                   static_cast<std::uint64_t>(r.at.age_clock_ms), r.at.digest, r.previous.value,
@@ -103,8 +116,8 @@ LOCKSTEP_DECL byte_buffer encode(const stored_record& r) {
     for (const edit& e : r.edits) {
         append_le(to,
                   static_cast<std::uint8_t>((e.before ? detail::has_before : 0) | (e.after ? detail::has_after : 0)));
-        if (e.before) detail::append_placed(to, *e.before);
-        if (e.after) detail::append_placed(to, *e.after);
+        if (e.before) detail::append_placed(to, *e.before, version);
+        if (e.after) detail::append_placed(to, *e.after, version);
         append_text(to, e.conflict_of);
     }
     return to;
@@ -112,7 +125,7 @@ LOCKSTEP_DECL byte_buffer encode(const stored_record& r) {
 
 LOCKSTEP_DECL std::optional<stored_record> decode_record(byte_view bytes) {
     byte_reader from(bytes);
-    if (from.number<std::uint8_t>() != detail::record_version) return std::nullopt;
+    const auto version = from.number<std::uint8_t>();
     const bool is_gap = from.number<std::uint8_t>() != 0;
     stored_record r;
     r.at.index.value = from.number<std::uint64_t>();
@@ -123,8 +136,8 @@ LOCKSTEP_DECL std::optional<stored_record> decode_record(byte_view bytes) {
          {&r.at.digest, &r.previous.value, &r.node.value, &gap_from.value, &r.tree_bytes, &r.tree_entries})
         *n = from.number<std::uint64_t>();
     if (is_gap) r.gap_from = gap_from;
-    while (from.left() != 0) r.edits.push_back(detail::read_edit(from));
-    return from.failed() ? std::nullopt : std::optional(std::move(r));
+    while (from.left() != 0) r.edits.push_back(detail::read_edit(from, version));
+    return from.failed() || version != detail::version_of(r) ? std::nullopt : std::optional(std::move(r));
 }
 
 }  // namespace lockstep::history

@@ -75,6 +75,8 @@ LOCKSTEP_DECL void retention::drop_records(const std::shared_ptr<choice>& c) {
                 is_full = gives_way(), store = host_.usage(), last_choice = chunk_bytes_.value_or(spare),
                 tree = host_.committed()](archive& a) {
         c->needs_purged = c->purged->has_former_among(c->needed, tree);
+        const auto strip = [&c](stored_record& r) { return c->purged->strip_xattrs(r); };
+        if (c->purged->covers_xattrs() && !a.rewrite(strip)) c->needs_purged = true;
         std::uint64_t limit = given.value_or(std::max(default_bytes_min, c->found.largest_tree_bytes()));
         const auto free = a.place().free_bytes();
         if (free && (!given || is_full)) {

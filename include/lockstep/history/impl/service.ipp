@@ -55,6 +55,7 @@ LOCKSTEP_DECL void service::erased(const std::vector<std::string>& obstacles) {
     const log_index index = purged();
     purges_.purged(host_.self(), index, detail::joined_reasons(obstacles));
     retention_.set_purged(index);
+    trees_.forget();
     if (records_.is_open()) records_.run([index](archive& a) { a.note_purged(index); }, [] {});
 }
 

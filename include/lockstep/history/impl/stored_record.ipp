@@ -65,8 +65,10 @@ inline std::vector<change> changes_of(const edit& e) {
             changes.back().old_path = e.before->path;
         }
         if (old.hash != now.hash) changes.push_back(change_of(change::kind::changed, *e.after));
-        else if (old.mode != now.mode || old.mtime_ns != now.mtime_ns)
+        else if (old.mode != now.mode || old.mtime_ns != now.mtime_ns || old.metadata != now.metadata)
             changes.push_back(change_of(change::kind::attributes, *e.after));
+        if (now.metadata->owner && old.metadata->owner != now.metadata->owner)
+            changes.back().owner = folder::owner_text(*now.metadata->owner);
     }
     if (!changes.empty()) changes.front().conflict_of = e.conflict_of;
     return changes;

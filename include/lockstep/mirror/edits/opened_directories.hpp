@@ -23,9 +23,8 @@ public:
         opened_.push_back({old.disk, committed_mode});
     }
 
-    /// The permissions to propose for a new directory. Forgets that directory.
-    std::uint32_t take_mode(const file_status& found) {
-        std::uint32_t mode = found.mode & 0777;
+    /// The permissions to propose for a new directory that shows `mode`. Forgets that directory.
+    std::uint32_t take_mode(const file_status& found, std::uint32_t mode) {
         for (const opened& each : opened_)
             if (same_inode(each.disk, found) && each.disk.mode == found.mode) mode = each.committed_mode;
         std::erase_if(opened_, [&found](const opened& each) { return same_inode(each.disk, found); });

@@ -2,7 +2,7 @@
 // planner then finds the steps back to the committed tree, as it does for a committed change. Does no I/O.
 //
 //   a missing entry               loses its record, and is written again
-//   other permissions or mtime    go into the record, and are set again
+//   other rights or mtime         go into the record, and are set again
 //   other content                 is recorded as a local version. It is replaced, and then goes aside
 //   a name that the cluster lacks is recorded under an id that no command has, and is removed
 #pragma once
@@ -129,7 +129,7 @@ private:
         tracker_.find(found, generation);
         local_record record = *local_.find(id);
         if (record.disk != found.disk) return;  // the tracker has asked for another scan
-        if (record.type != folder::entry_type::symlink) record.mode = found.disk.mode & 0777;
+        if (record.type != folder::entry_type::symlink) record.mode = found.mode();
         if (record.type == folder::entry_type::file) record.mtime_ns = found.disk.mtime_ns;
         put(record);
     }
@@ -142,8 +142,9 @@ private:
         record.id = is_exchanged ? wanted->id : entry_id{tracker_.session(), ++last_id_};
         record.type = is_exchanged ? wanted->type : entry_type_of(found.disk.type);
         record.where = where;
-        record.mode = found.disk.mode & 0777;
+        record.mode = found.mode();
         record.disk = found.disk;
+        record.metadata = found.metadata.named;
         if (!is_directory) make_local_version(record);
         return record;
     }
@@ -159,7 +160,7 @@ private:
     bool shares_attributes(const finding& found, const folder::placement& where) const {
         const folder::entry* const wanted = committed_at(where);
         if (found.disk.type != file_type::regular || found.disk.links <= 1 || !wanted) return false;
-        if ((found.disk.mode & 0777) == wanted->mode && found.disk.mtime_ns == wanted->mtime_ns) return false;
+        if (found.mode() == wanted->mode && found.disk.mtime_ns == wanted->mtime_ns) return false;
         const known_record known = local_.find_path(found.path);
         const auto is_committed = [this](const std::string& path) { return committed_.resolve(path).has_value(); };
         return known && std::ranges::any_of(local_.other_paths_of(*known), is_committed);

@@ -155,7 +155,9 @@ private:
             return false;
         }
         const auto now = fs_.status(*file);
-        if (!now || !same_inode(*now, found_.disk) || now->size < found_.disk.size) {
+        // The scan has read the owner and the ACLs, and a newer mode must not be sent with them.
+        const bool has_other_rights = now && found_.metadata.seen && now->mode != found_.disk.mode;
+        if (!now || !same_inode(*now, found_.disk) || now->size < found_.disk.size || has_other_rights) {
             out.changed = true;
             return false;
         }

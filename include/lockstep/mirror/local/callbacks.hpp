@@ -5,6 +5,7 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/content/chunk.hpp>
 #include <lockstep/folder/command.hpp>
+#include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/thin_files.hpp>
 
 #include <optional>
@@ -30,6 +31,8 @@ struct folder_mirror_callbacks {
     /// Optional. Like `read_content`, for ignore rules that were committed as chunks.
     unique_function<void(const content_hash& manifest, unique_function<void(std::optional<shared_bytes>)>)>
         read_chunked;
+    /// Optional. Call folder_mirror::follow_rights() when the answer may have changed.
+    unique_function<replicated_rights()> rights;
 };
 
 }  // namespace lockstep

@@ -38,6 +38,7 @@ struct disk_action {
     bool is_synced = false;      ///< large_file_syncs has made that edit durable
     bool moves_by_copy = false;  ///< for removals: the entry will be written again at another place
     folder::detail::parent_modes parent_modes{};  ///< above `path`, if the step may displace a file
+    std::string original{};  ///< for a new conflict copy: the name of the file beside it that has won
 };
 
 /// An old file or directory that this node moved to staging in order to replace or remove it. A user may have edited it
@@ -64,6 +65,7 @@ struct disk_outcome {
     status what = status::done;
     error_code error;
     std::optional<file_status> taken_by;  ///< with errc::name_taken: the file that has the name
+    std::string account{};                ///< the user or group that `error` is about, if any
     local_record record;  ///< after `done`, except for removals: the new local record, with its stat result
     std::optional<displaced_item> displaced;
     /// The step succeeded, but the file lost its set-id bits or capabilities on this node.
@@ -82,6 +84,7 @@ struct disk_request {
     entry_id volume_entry{};          ///< the top directory of `volume`
     std::uint64_t volume_number = 0;  ///< identifies `volume` (volume_identity.hpp); 0: unknown
     bool leaves_removed = false;      ///< the caller deletes disk_result::left_in_staging
+    folder::metadata_scope scope{};
 };
 
 struct disk_result {

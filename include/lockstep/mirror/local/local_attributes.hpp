@@ -1,5 +1,5 @@
-// Attributes that are not replicated and may differ between nodes: owner, group, ACL, extended attributes, and the
-// set-id and sticky bits. They are set on a new file or directory in staging, before it is renamed into place.
+// Attributes that a node keeps for itself: set-id bits and, unless it replicates them, owner, group, ACL and extended
+// attributes. They are set on a new file or directory in staging, before it is renamed into place.
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
@@ -12,12 +12,15 @@
 namespace lockstep::sync {
 
 inline constexpr std::uint32_t set_id_bits = 06000;
-/// Set-id and sticky bits.
-inline constexpr std::uint32_t special_bits = 07000;
 
-/// The mode for a directory: the replicated permissions with the special bits that it has on this node.
+/// The mode for a directory: the replicated permissions with the set-id bits that it has on this node.
 inline std::uint32_t with_special_bits(std::uint32_t replicated, std::uint32_t here) noexcept {
-    return (replicated & 0777) | (here & special_bits);
+    return replicated | (here & set_id_bits);
+}
+
+/// The mode for the existing directory `here`.
+inline std::uint32_t directory_mode(std::uint32_t replicated, const local_record& here) noexcept {
+    return with_special_bits(replicated, here.disk.mode) | (has_unsent_sticky_bit(here) ? folder::sticky_bit : 0);
 }
 
 /// The mode for a file whose current mode on this node is `here`. A change of permissions drops the set-id bits, as
@@ -50,6 +53,18 @@ result<attributes_given> give_attributes(FileSystem& fs, typename FileSystem::di
     if (replaced && replaced->disk.type == file_type::regular && (replaced->disk.mode & set_id_bits) != 0)
         given.rights_dropped = true;
     return given;
+}
+
+/// Gives the conflict copy `staged` the local attributes of the file `original`. Returns false if that is not possible.
+template <file_system FileSystem>
+bool give_attributes_of_original(FileSystem& fs, typename FileSystem::directory& parent, const std::string& original,
+                                 typename FileSystem::directory& staging, const std::string& staged) {
+    if constexpr (keeps_attributes<FileSystem>) {
+        if (original.empty()) return false;
+        const auto there = fs.status_at(parent, original);
+        return there && there->type == file_type::regular && fs.copy_attributes(parent, original, staging, staged);
+    }
+    return false;
 }
 
 }  // namespace lockstep::sync

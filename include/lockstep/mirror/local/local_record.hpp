@@ -39,8 +39,27 @@ struct local_record : folder::local_entry {
     bool subvolume = false;  ///< `volume` identifies a Btrfs subvolume, not a mounted file system
     /// The next scan reads the file even if its timestamps are trusted, to look for damage. Not stored in the journal.
     bool suspect = false;
+    /// The metadata that the disk had, in this machine's numbers. Only a difference from it is an edit. An unknown part
+    /// was never compared, and yields to the cluster.
+    folder::shared_metadata seen{};
     friend bool operator==(const local_record&, const local_record&) = default;
 };
+
+/// Whether the directory has a sticky bit that is not sent yet, because a member's program is too old for it.
+inline bool has_unsent_sticky_bit(const local_record& record) noexcept {
+    return record.type == folder::entry_type::directory && (record.disk.mode & ~record.mode & folder::sticky_bit) != 0;
+}
+
+/// The `mode` with which `record` describes a file that has `disk_mode`.
+inline std::uint32_t recorded_mode(const local_record& record, std::uint32_t disk_mode) noexcept {
+    return disk_mode & (has_unsent_sticky_bit(record) ? 0777 : folder::mode_bits_of(record.type));
+}
+
+/// Whether some attributes are too large to be sent, or this disk has refused some.
+inline bool has_unequal_xattrs(const local_record& record) {
+    return record.seen &&
+           (!record.seen->oversized.empty() || (record.seen->differences(*record.metadata) & xattrs_part) != 0);
+}
 
 /// A "local version" is a file on a reader whose content does not come from the cluster. Its record has a size that no
 /// file has. So no comparison finds the file unchanged, and nothing deletes it, even after a restart.

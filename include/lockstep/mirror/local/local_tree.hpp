@@ -165,6 +165,7 @@ public:
         if (!record->parked()) children_.erase(place_of{}(*record));
         by_inode_.erase(inode_of{}(*record));
         marked_.erase(id);
+        unequal_.erase(id);
         by_id_.erase(id);
     }
 
@@ -202,6 +203,14 @@ public:
         });
     }
 
+    /// Calls f(const local_record&) for the records for which has_unequal_xattrs() holds, until it returns false.
+    /// Returns the number of all such records.
+    template <class F>
+    std::size_t visit_unequal_xattrs(F f) const {
+        unequal_.visit_from(root_entry, [&](const packed_record& record) { return f(record.unpacked()); });
+        return unequal_.size();
+    }
+
     /// Whether the chain of parents leads from `id` to the root, or to an entry that is parked in staging.
     bool is_rooted(entry_id id) const {
         for (std::size_t steps = 0; id != root_entry; ++steps) {
@@ -214,6 +223,8 @@ public:
     }
 
     std::size_t size() const { return by_id_.size(); }
+    /// Whether any record has had metadata, also one that is erased.
+    bool has_had_metadata() const noexcept { return has_had_metadata_; }
 
     /// Calls f(const local_record&) with a temporary copy of each record, in order of id.
     template <class F>
@@ -268,7 +279,7 @@ private:
     }
 
     void store(const local_record& record, folder::shared_entry candidate) {
-        shared_packed fresh(new packed_record(record, std::move(candidate)));
+        shared_packed fresh(new packed_record(record, std::move(candidate), recent_));
         const packed_record* const old = by_id_.find(record.id);
         const bool stays = old && !old->parked() && !record.parked && old->where() == record.where;
         if (old && !old->parked() && !stays) children_.erase(place_of{}(*old));
@@ -280,6 +291,9 @@ private:
         by_inode_.put(fresh.get());
         if (is_mount_or_held(*fresh)) marked_.put(fresh.get());
         else marked_.erase(record.id);
+        if (has_unequal_xattrs(record)) unequal_.put(fresh.get());
+        else unequal_.erase(record.id);
+        has_had_metadata_ = has_had_metadata_ || record.metadata;
         by_id_.put(std::move(fresh));
     }
 
@@ -320,7 +334,10 @@ private:
     persistent_index<shared_packed, id_of> by_id_;  ///< keeps the records of the other indexes alive
     persistent_index<const packed_record*, place_of> children_;
     persistent_index<const packed_record*, inode_of> by_inode_;
-    persistent_index<const packed_record*, id_of> marked_;  ///< mount points and held entries
+    persistent_index<const packed_record*, id_of> marked_;   ///< mount points and held entries
+    persistent_index<const packed_record*, id_of> unequal_;  ///< see has_unequal_xattrs()
+    folder::recent_metadata recent_;
+    bool has_had_metadata_ = false;
 };
 
 }  // namespace lockstep::sync

@@ -3,12 +3,20 @@
 
 #include <lockstep/base/time.hpp>
 #include <lockstep/content/chunk.hpp>
+#include <lockstep/folder/metadata.hpp>
 
 #include <cstddef>
 #include <cstdint>
 #include <string>
 
 namespace lockstep {
+
+/// What a node replicates beyond contents, permissions and times. It depends on the programs of all members.
+struct replicated_rights {
+    bool sticky_bits = false;
+    folder::metadata_scope metadata{};
+    bool is_undecided = false;  ///< members are still connecting, so scans wait
+};
 
 struct mirror_options {
     // scans
@@ -43,6 +51,7 @@ struct mirror_options {
 
     /// Local edits are set back instead of proposed (edits/set_back.hpp).
     bool is_reader = false;
+    std::string owners_name;  ///< for messages; empty if the node has that option
 };
 
 }  // namespace lockstep

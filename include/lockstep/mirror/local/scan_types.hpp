@@ -4,6 +4,7 @@
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/mirror/local/ignore_view.hpp>
 #include <lockstep/mirror/local/local_tree.hpp>
+#include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/own_watch.hpp>
 #include <lockstep/mirror/local/root.hpp>
 #include <lockstep/mirror/local/skip_reason.hpp>
@@ -73,6 +74,16 @@ struct scan_request {
     /// A program that has not written for this long is not in the middle of a save.
     std::int64_t quiet_ns = 500'000'000;
     bool is_reader = false;  ///< see mirror_options
+    replicated_rights rights{};
+};
+
+/// The metadata of a finding. All parts that the node does not replicate are unknown.
+struct found_metadata {
+    folder::shared_metadata seen{};   ///< as on the disk
+    folder::shared_metadata named{};  ///< as for the cluster
+    metadata_parts offers = 0;        ///< the parts that the cluster does not know, and that somebody has chosen here
+    bool yields = false;              ///< no difference is an edit, as on a reader
+    bool is_unread = false;           ///< the entry has moved, and needs another scan for its metadata
 };
 
 /// One difference between the disk and the local tree.
@@ -131,7 +142,18 @@ struct finding {
     // Only for a file whose record is `doubted`.
     bool looks_torn = false;     ///< it is empty, or ends in zeros
     bool stamped_ahead = false;  ///< its ctime is in the future, so the boot has set the clock back
+
+    found_metadata metadata{};
+    bool sends_sticky_bit = false;
+
+    /// The replicated bits of the mode.
+    std::uint32_t mode() const noexcept { return disk.mode & (sends_sticky_bit ? folder::sticky_bit | 0777 : 0777); }
 };
+
+/// Precondition: has_unequal_xattrs(record).
+inline skip_reason why_unequal_xattrs(const local_record& record) {
+    return record.seen->oversized.empty() ? skip_reason::refused_xattrs : skip_reason::oversized_xattrs;
+}
 
 /// Makes `found` a `changed` or a `refreshed` finding, by comparing it with `known`, the local record of its path.
 inline void compare_with(finding& found, const local_record& known, bool content_changed) {
@@ -140,7 +162,7 @@ inline void compare_with(finding& found, const local_record& known, bool content
     // FAT ignores chmod, so a file's mode there may always differ from the replicated mode. That is not an edit as long
     // as the mode equals the one in the last stat result.
     const bool as_written = !directory && found.disk.mode == known.disk.mode;
-    const bool attributes = (!link && !as_written && known.mode != (found.disk.mode & 0777)) ||
+    const bool attributes = (!link && !as_written && known.mode != found.mode()) ||
                             (!link && !directory && !has_known_mtime(found.disk, known.disk, known.mtime_ns));
     found.what = content_changed || attributes ? finding::kind::changed : finding::kind::refreshed;
     found.content_changed = content_changed;

@@ -21,6 +21,8 @@ enum class skip_reason : std::uint8_t {
     ignored_in_the_way,
     rules_unknown,
     mounted_on_reader,
+    oversized_xattrs,
+    refused_xattrs,
 };
 
 inline std::string explain(skip_reason why) {
@@ -43,6 +45,9 @@ inline std::string explain(skip_reason why) {
         case skip_reason::rules_unknown: return "it waits until .lockstepignore can be used";
         case skip_reason::mounted_on_reader:
             return "it is a mount point that the cluster lacks, so this reader leaves it";
+        case skip_reason::oversized_xattrs:
+            return "its extended attributes exceed 64 KiB, so the largest stay on this node";
+        case skip_reason::refused_xattrs: return "this disk has refused some of its extended attributes";
     }
     return {};
 }

@@ -17,7 +17,8 @@ struct committed_changes {
     ended_sessions ended{};
     /// Commands of these sessions that were applied and changed nothing. A snapshot does not reveal them.
     std::set<entry_id> without_effect{};
-    bool is_reader = false;  ///< see mirror_options
+    bool is_reader = false;          ///< see mirror_options
+    folder::metadata_scope scope{};  ///< of the run that begins
 };
 
 }  // namespace lockstep::sync

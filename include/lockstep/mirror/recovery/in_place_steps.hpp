@@ -4,7 +4,9 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/mirror/local/local_attributes.hpp>
 #include <lockstep/mirror/recovery/entry_finder.hpp>
+#include <lockstep/mirror/recovery/metadata_remains.hpp>
 
 #include <map>
 #include <string>
@@ -83,7 +85,9 @@ private:
     void find_attributes(const local_record& wanted, local_record record) {
         const auto found = finder_.find(record);
         if (!found) return;
-        const bool has_mode = (found->disk.mode & 0777) == wanted.mode;
+        take_half_change(disk_, found->path, found->disk, wanted, record);
+        const std::uint32_t bits = folder::mode_bits_of(record.type) | 0777;
+        const bool has_mode = (found->disk.mode & bits) == (directory_mode(wanted.mode, record) & bits);
         const bool has_mtime = record.type == folder::entry_type::file && keeps_mtime(found->disk, wanted.mtime_ns);
         sometimes(probe::attributes_set_unrecorded, has_mode && record.mode != wanted.mode);
         if (has_mode) {

@@ -153,11 +153,11 @@ private:
     void place_directory(intent_record intent, const detail::sighting& found) {
         file_status disk = found.disk;
         const std::uint32_t mode = with_special_bits(intent.record.mode, disk.mode);
-        if ((disk.mode & 0777) == (intent.built.mode & 0777) && disk.mode != mode) {
+        if ((disk.mode & ~set_id_bits) == (intent.built.mode & ~set_id_bits) && disk.mode != mode) {
             disk_.unsynced.insert(found.path);
             auto opened = fs_.open_directory_at(*disk_.root, found.path);
             // On failure, put the actual mode in the local record, so that a later batch tries again.
-            if (!opened || !fs_.set_mode(*opened, mode)) intent.record.mode = disk.mode & 0777;
+            if (!opened || !fs_.set_mode(*opened, mode)) intent.record.mode = disk.mode & ~set_id_bits;
         }
         // Store the expected mode. If a user has set a different one, the first scan then sees the difference.
         disk.mode = with_special_bits(intent.record.mode, disk.mode);

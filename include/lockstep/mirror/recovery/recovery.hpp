@@ -90,6 +90,7 @@ private:
         for (const auto& [path, loosened] : by_path) restore_mode(loosened, finder);
         unrecorded_changes(disk_, finder, changes_).run();
         drop_orphans();
+        detail::forget_parts_beyond(changes_.scope, records_);
     }
 
     /// In the order of their steps, whose numbers end the names.
@@ -171,8 +172,9 @@ private:
         known_record record =
             records_.find_inode(found->disk, records_.resolve(split_path(loosened.path).parent).value_or(root_entry));
         if (!record || (record->disk.mode != found->disk.mode && record->disk.mode != loosened.disk.mode)) return;
-        record->disk.mode = is_restored ? loosened.disk.mode : found->disk.mode;
-        record->mode = record->disk.mode & 0777;
+        const std::uint32_t mode = is_restored ? loosened.disk.mode : found->disk.mode;
+        record->mode = recorded_mode(*record, mode);
+        record->disk.mode = mode;
         disk_.put(*record);
     }
 

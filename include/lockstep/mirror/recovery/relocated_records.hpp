@@ -80,6 +80,7 @@ private:
     /// The record takes these values, so that a scan sees no edit, and the node then restores the committed values.
     void adapt(local_record& record, const std::optional<file_status>& now) const {
         record.listed_ns = 0;
+        record.seen = {};  // a copy may have lost owners and attributes
         if (!now || entry_type_of(now->type) != record.type || now->type == file_type::other) {
             record.disk = {};
             record.stamps_trusted = false;
@@ -91,7 +92,8 @@ private:
             record.doubted = true;
         const bool same_times = now->mtime_ns == record.disk.mtime_ns;
         record.stamps_trusted = record.stamps_trusted && same_times && now->size == record.disk.size;
-        if (record.type == folder::entry_type::file || (is_directory && !same_times)) record.mode = now->mode & 0777;
+        if (record.type == folder::entry_type::file || (is_directory && !same_times))
+            record.mode = recorded_mode(record, now->mode);
         if (!same_times && !is_directory) record.mtime_ns = record.type == folder::entry_type::file ? now->mtime_ns : 0;
         // If the copy preserved a directory's mtime, a different mode is a user's chmod. Keep the old mode in the
         // record, so that the next scan finds the difference.

@@ -121,7 +121,7 @@ private:
         record.id = e.id;
         record.where = e.where;
         record.type = e.type;
-        record.mode = now.mode & 0777;  // if the committed mode differs, a later batch sets it
+        record.mode = now.mode & folder::mode_bits_of(e.type);  // if the committed mode differs, a later batch sets it
         record.mtime_ns = e.mtime_ns;
         record.hash = e.hash;
         record.size = e.size;

@@ -6,6 +6,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/local/torn_bytes.hpp>
 #include <lockstep/mirror/recovery/entry_finder.hpp>
+#include <lockstep/mirror/recovery/metadata_remains.hpp>
 #include <lockstep/mirror/recovery/own_edits.hpp>
 
 #include <algorithm>
@@ -151,6 +152,7 @@ private:
     /// Gives `record` the attributes and bytes that the power failure has left. A user's later edit stays a difference.
     local_record as_found(local_record record, const sighting& found, const entry_states& states) {
         const file_status& now = found.disk;
+        if (record.seen) take_lost_metadata(record, found, states);
         if (record.type == folder::entry_type::symlink) return record;
         // Within one tick of the clock, a loss is the likelier cause only if the node had not stopped cleanly.
         const boot_times& boot = disk_.out.state.boot;
@@ -162,7 +164,7 @@ private:
         const bool may_be_old_mode = is_untouched || had_mode || (is_new && is_wider(now, record));
         if (now.mode != record.disk.mode && may_be_old_mode && !was_narrowed(now, record) &&
             !has_newer_inode(now, record, states)) {
-            record.mode = now.mode & 0777;
+            record.mode = recorded_mode(record, now.mode);
             record.disk.mode = now.mode;
         }
         record.listed_ns = 0;
@@ -179,6 +181,22 @@ private:
         return record;
     }
 
+    /// An inode from before the boot may show any moment of the edits, also one between two scans.
+    void take_lost_metadata(local_record& record, const sighting& found, const entry_states& states) {
+        const file_status& now = found.disk;
+        if (has_newer_inode(now, record, states)) return;
+        const bool is_new = !states.front() || !same_inode(states.front()->disk, now);
+        if (now.ctime_ns <=
+            (is_new ? std::max(disk_.out.state.boot.boot_ns, record.disk.ctime_ns) : record.disk.ctime_ns)) {
+            record.seen = {};
+            return;
+        }
+        std::vector<file_metadata> versions;
+        for (const known_record& state : states)
+            if (state) versions.push_back(*state->seen);
+        forget_remains(disk_, found.path, record, versions);
+    }
+
     /// Whether the disk has kept a later change than `record`. A file's mode reaches the disk with its ctime and size.
     bool has_newer_inode(const file_status& now, const local_record& record, const entry_states& states) const {
         if (record.type != folder::entry_type::file || now.ctime_ns > disk_.out.state.boot.boot_ns) return false;
@@ -190,12 +208,13 @@ private:
     /// Whether a chmod after the boot may have taken rights away. In doubt, the narrower mode wins.
     bool was_narrowed(const file_status& now, const local_record& record) const {
         const std::int64_t boot_ns = disk_.out.state.boot.boot_ns;
-        return (now.mode & ~record.disk.mode) == 0 && now.ctime_ns > boot_ns && now.mtime_ns <= boot_ns;
+        return folder::wider_bits(now.mode, record.disk.mode) == 0 && now.ctime_ns > boot_ns && now.mtime_ns <= boot_ns;
     }
 
     /// The mode with which a file was created is unknown. So a wider one from before the boot counts as that mode.
     bool is_wider(const file_status& now, const local_record& record) const {
-        return (now.mode & ~record.disk.mode & 0077) != 0 && now.ctime_ns <= disk_.out.state.boot.boot_ns;
+        return (folder::wider_bits(now.mode, record.disk.mode) & 01077) != 0 &&
+               now.ctime_ns <= disk_.out.state.boot.boot_ns;
     }
 
     /// Lets the writer replace bytes that are an old version, or a part of the committed one. Other bytes may be a later

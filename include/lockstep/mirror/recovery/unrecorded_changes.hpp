@@ -100,6 +100,7 @@ private:
         record.where = now.where;
         record.type = now.type;
         record.mode = now.mode;
+        record.metadata = now.metadata;
         record.mtime_ns = now.mtime_ns;
         record.hash = now.hash;
         record.size = now.size;
@@ -115,6 +116,12 @@ private:
     /// a new one, and it is not deleted.
     void forget_if_elsewhere(const local_record& record) {
         if (!finder_.has_left(record)) return;
+        // After a save by rename, only the record knows the owner and ACL that the returning file must have.
+        const bool keeps_metadata =
+            record.metadata && record.type == folder::entry_type::file && disk_.out.state.knows_all_own_edits;
+        if (const auto now = keeps_metadata ? finder_.occupant(record) : std::nullopt;
+            now && now->disk.type == file_type::regular)
+            return forget_if_replaced(record);
         sometimes(probe::removed_elsewhere_while_down);
         // Otherwise a power failure could bring the name back, without a record.
         if (const auto path = finder_.path_of(record.where)) disk_.unsynced.insert(split_path(*path).parent);

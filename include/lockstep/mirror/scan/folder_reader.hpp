@@ -212,6 +212,7 @@ public:
         request.guesses_renames = context_.scanned_once && context_.watcher.counters().polling;
         request.open_max = open_max_;
         request.is_reader = options_.is_reader;
+        request.rights = context_.rights;
         (void)tracker_.take_filled();
         auto targets = request.targets;
         std::erase_if(targets, [](const sync::scan_target& target) { return target.names_only; });
@@ -546,6 +547,7 @@ private:
                 return tracker_.end_suspicion(known->id);
             if (context_.node.thin) context_.node.thin->found_damage(*known);
         }
+        context_.rights_log.found(found, known, context_.rights.metadata);
         if (options_.is_reader) {
             for (auto& target : context_.set_back.find(found, generation, context_.now()))
                 queue_.add(std::move(target), generation);
@@ -553,13 +555,16 @@ private:
         }
         tracker_.note_replaced_directory(found, committed_);
         if (!lacks_records_ || !tracker_.recognise(found, generation, committed_)) tracker_.find(found, generation);
+        else context_.rights_log.recognised(found);
     }
 
     /// Whether the finding gives an unchanged file a new stat result, so that postponed writes are worth retrying. A
     /// known stat result must not count: the write would fail again and request another scan, in an endless loop.
     bool has_new_stat_result(const sync::finding& found) const {
         const auto known = tracker_.local().find(found.entry);
-        return found.what == sync::finding::kind::refreshed && known && !sync::same_state(known->disk, found.disk);
+        return found.what == sync::finding::kind::refreshed && known &&
+               (!sync::same_state(known->disk, found.disk) ||
+                (found.metadata.seen && found.metadata.seen != known->seen));
     }
 
     /// Whether the missing file `gone`, or a file below that directory, is being read as a large file at another path.

@@ -26,7 +26,7 @@ inline bool is_overtaken(const local_record& known, const folder::tree& committe
     if (tracker.is_busy(known.id)) return false;
     const folder::entry* const now = committed.find(known.id);
     return !now || now->content_version != known.content_version || now->where != known.where ||
-           now->mode != known.mode || now->mtime_ns != known.mtime_ns;
+           now->mode != known.mode || now->mtime_ns != known.mtime_ns || now->metadata != known.metadata;
 }
 
 /// Releases the saves that have the content of a missing file, and returns their paths. After `cp a b; rm a` or

@@ -7,6 +7,7 @@
 #include <lockstep/mirror/local/volumes.hpp>
 #include <lockstep/mirror/scan/ignored_names.hpp>
 #include <lockstep/mirror/scan/listings.hpp>
+#include <lockstep/mirror/scan/metadata_reader.hpp>
 #include <lockstep/mirror/scan/new_mounts.hpp>
 #include <lockstep/mirror/scan/read_content.hpp>
 #include <lockstep/mirror/scan/removal_evidence.hpp>
@@ -271,6 +272,7 @@ private:
             (how.moved_here && !how.inside) || (request_.guesses_renames && status->ctime_ns != status->mtime_ns);
         found.changing = how.changing;
         found.changing_since = how.changing_since;
+        found.sends_sticky_bit = status->type == file_type::directory && sends_sticky_bit(known);
         const bool has_older_ctime = known && status->ctime_ns < known->disk.ctime_ns;
         // An earlier ctime suggests that the disk was rolled back. But renaming a directory can also bring a different,
         // older file to this path. So for a different inode, the parent's ctime must be earlier too.
@@ -298,6 +300,7 @@ private:
             }
         }
         const std::size_t told = out_.findings.size();
+        [[maybe_unused]] const auto unread = request_.rights.metadata.empty() ? std::nullopt : std::optional(found);
         if (status->type == file_type::directory) scan_directory(std::move(found), known, how.deep);
         else {
             check_time_grain(path, found.disk);
@@ -305,8 +308,52 @@ private:
                 watch(path, name, found.disk.inode);
             scan_content(parent, name, std::move(found), known, how);
         }
+        if constexpr (stores_metadata<FileSystem>)
+            if (unread) scan_metadata(parent, *unread, known, how, told);
         if (parent_path.empty() || out_.findings.size() == told) return;
         if (const auto here = fs_.status(parent)) out_.findings[told].directory = *here;
+    }
+
+    /// A sticky bit that is sent late waits for a committed chmod, which it would otherwise undo.
+    bool sends_sticky_bit(const known_record& known) const {
+        if (known && (known->mode & folder::sticky_bit) != 0) return true;
+        const folder::entry* const e =
+            known && has_unsent_sticky_bit(*known) ? request_.committed.find(known->id) : nullptr;
+        return request_.rights.sticky_bits && (!e || e->mode == known->mode);
+    }
+
+    /// Adds the metadata to the finding with the number `told`. If there is none, other metadata makes `unread` one.
+    void scan_metadata(directory& parent, finding unread, const known_record& known, const scan_target& how,
+                       std::size_t told) requires stores_metadata<FileSystem> {
+        using kind = finding::kind;
+        const bool is_told = out_.findings.size() > told;
+        if (!is_told && (!known || !metadata_.may_differ(*known, how))) return;
+        finding& found = is_told ? out_.findings[told] : unread;
+        if (!is_told) {
+            found.what = kind::refreshed;
+            found.entry = known->id;
+            found.stamps_trusted = known->stamps_trusted;
+            found.maybe_open = known->maybe_open;
+        }
+        if (found.what == kind::moved) found.metadata.is_unread = true;
+        if (found.what != kind::appeared && found.what != kind::changed && found.what != kind::refreshed &&
+            found.what != kind::large)
+            return;
+        const auto read = handles_.checked(metadata_.read(parent, split_path(found.path).name, found, known));
+        if (read) {
+            if (!is_told && found.metadata.seen && found.metadata.seen != known->seen)
+                out_.findings.push_back(std::move(found));
+            return;
+        }
+        // Without its owner and ACLs, the edit could give others more rights.
+        out_.findings.resize(told);
+        std::erase_if(out_.directories, [&](const auto& below) { return below.path == unread.path; });
+        const entry_id id = known ? known->id : root_entry;
+        if (read.error() == errc::busy) return scan_again(unread, id);
+        if (read.error() == errc::would_block)
+            return out_.rest.push_back({.path = unread.path, .deep = true, .moved_here = unread.moved_here});
+        note(kind::unreadable, unread.path, id);
+        out_.findings.back().disk.type = unread.disk.type;
     }
 
     /// Whether a program has the file open for writing, or nothing if the kernel does not say.
@@ -342,7 +389,7 @@ private:
                                        mount_away(fs_, *root_, path, *known) != hold::none;
             const bool is_mount_now = (is_mount && !was_mount) || is_other_disk;
             // Even without a chmod since the last scan, `known->mode` may differ from the disk. Report that too.
-            if (is_back || is_mount_now || changed != 0 || known->mode != (found.disk.mode & 0777))
+            if (is_back || is_mount_now || changed != 0 || known->mode != found.mode())
                 add_change(std::move(found), *known, /*content=*/false);
         } else if (const known_record from = request_.local.find_inode(found.disk, parent_entry(request_.local, path));
                    from && from->type == folder::entry_type::directory && renames_.has_left(*from, found)) {
@@ -354,7 +401,7 @@ private:
             fresh = true;
         } else if (same_place && !arrived) {
             // A new inode, as after `rm -r d; mkdir d`. The directory keeps its id, and its children are scanned again.
-            found.what = known->mode == (found.disk.mode & 0777) ? finding::kind::refreshed : finding::kind::changed;
+            found.what = known->mode == found.mode() ? finding::kind::refreshed : finding::kind::changed;
             found.entry = known->id;
             if (!evidence_.was_changed(known->id, found.disk)) found.missing = hold::unexplained;
             out_.findings.push_back(std::move(found));
@@ -531,6 +578,7 @@ private:
     rename_evidence<FileSystem> renames_;
     new_mounts<FileSystem> new_mounts_;
     ignored_names<FileSystem> ignored_;
+    detail::metadata_reader<FileSystem> metadata_{fs_, request_};
     result_type out_;
     std::vector<finding> removals_;
     std::shared_ptr<directory> root_;

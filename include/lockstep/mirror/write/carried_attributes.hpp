@@ -73,11 +73,11 @@ private:
         return place_.has_value();
     }
 
+    /// The carrier has the group's permissions of `old`, so that an ACL keeps its mask.
     result<> make_carrier(const std::string& name, const file_status& old) {
-        if (old.type == file_type::directory)
-            return fs_.make_directory(*place_, name, with_special_bits(0700, old.mode));
+        if (old.type == file_type::directory) return fs_.make_directory(*place_, name, old.mode | 0700);
         if (old.type == file_type::symlink) return fs_.make_symlink(*place_, name, name);
-        auto file = fs_.open_file(*place_, name, open_mode::create_new, 0600);
+        auto file = fs_.open_file(*place_, name, open_mode::create_new, 0600 | (old.mode & 070));
         if (!file) return file.error();
         // An mtime may be outside the range of `mtime_ns`. copy_attributes() copies the exact time in that case, but
         // only if both files have the same `mtime_ns`.

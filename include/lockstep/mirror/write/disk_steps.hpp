@@ -2,6 +2,7 @@
 // local records: the expected state of the file or directory before the step, and its state afterwards.
 #pragma once
 
+#include <lockstep/folder/conflict_original.hpp>
 #include <lockstep/folder/planner.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
 #include <lockstep/mirror/edits/unconfirmed_edits.hpp>
@@ -14,11 +15,20 @@
 
 namespace lockstep {
 
+/// Whether new rights need a new inode. Another name of the old one may lie outside the replicated directory.
+inline bool needs_new_inode(const sync::local_record& old, const folder::local_entry& wanted,
+                            folder::metadata_scope scope) {
+    const bool is_shared = old.type == folder::entry_type::file && sync::may_have_more_names(old.disk);
+    if (!is_shared && old.type != folder::entry_type::symlink) return false;
+    return scope.outdated(old.metadata, wanted.metadata) != 0 || (scope.has_owners() && old.mode != wanted.mode);
+}
+
 /// Returns the disk actions for `planned`. A step that changes only version numbers needs no disk action; its new local
 /// record is passed to `adopt` instead.
 template <class F>
 std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& planned, const sync::edit_tracker& tracker,
-                                          const unconfirmed_edits& unconfirmed, F adopt) {
+                                          const unconfirmed_edits& unconfirmed, const folder::tree& committed,
+                                          folder::metadata_scope scope, F adopt) {
     using kind = sync::disk_action::kind;
     using planned_kind = folder::action::kind;
     static constexpr kind kinds[] = {
@@ -31,16 +41,21 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
         const sync::known_record local = before != latest.end() ? before->second : tracker.local().find(step.entry);
         sync::local_record record = local ? *local : sync::local_record{};
         static_cast<folder::local_entry&>(record) = step.result;
-        if (step.what == planned_kind::write_content) record.doubted = record.suspect = false;
+        const bool writes =
+            step.what == planned_kind::write_content ||
+            (step.what == planned_kind::set_attributes && local && needs_new_inode(*local, record, scope));
+        if (writes) record.doubted = record.suspect = false;
         if (step.what == planned_kind::adopt) {
             adopt(record);
         } else {
             sync::disk_action action;
-            action.what = kinds[static_cast<std::size_t>(step.what)];
+            action.what = writes ? kind::write : kinds[static_cast<std::size_t>(step.what)];
             action.entry = step.entry;
             action.path = step.path;
             action.to_path = step.to_path;
             if (local) action.expected = *local;
+            else if (record.type == folder::entry_type::file)
+                action.original = folder::original_name(committed, step.entry);
             action.record = record;
             action.sync_content = unconfirmed.contains(step.entry);
             actions.push_back(std::move(action));

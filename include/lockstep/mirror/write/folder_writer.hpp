@@ -78,7 +78,8 @@ public:
         const folder::command& edit = proposal.command;
         if (edit.what != folder::operation::write || !proposal.staged.empty()) return;
         const folder::entry* const now = committed_.find(edit.entry);
-        if (now && now->content_version == edit.content_base && now->where == edit.where && now->mode == edit.mode)
+        if (now && now->content_version == edit.content_base && now->where == edit.where && now->mode == edit.mode &&
+            now->metadata == edit.metadata)
             backlog_.reached(edit.entry, context_.committed_index);
     }
     /// All files below a delayed move are deferred. If they are many, only the timer retries them: planning them again
@@ -278,10 +279,11 @@ private:
             todo.erase(id);
         }
         auto actions =
-            disk_steps(plan.actions, tracker_, context_.unconfirmed, [this](const sync::local_record& record) {
-                tracker_.adopted(record);  // only versions changed; confirm() gets them into the journal
-                confirm(record.id, context_.committed_index);
-            });
+            disk_steps(plan.actions, tracker_, context_.unconfirmed, committed_, context_.rights.metadata,
+                       [this](const sync::local_record& record) {
+                           tracker_.adopted(record);  // only versions changed; confirm() gets them into the journal
+                           confirm(record.id, context_.committed_index);
+                       });
         for (const auto& action : actions) {
             todo.erase(action.entry);
             plan_again(action.entry);  // the entry may need further steps after this one
@@ -313,7 +315,7 @@ private:
                 return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted) ||
                        syncs_.holds_back(id, wanted);
             },
-            folder::plan_limits{steps_max, options_.batch_bytes_max});
+            folder::plan_limits{steps_max, options_.batch_bytes_max}, context_.rights.metadata);
     }
 
     /// Call when planning has corrected the local tree. That proposes nothing, but may need scans and writes.
@@ -465,6 +467,7 @@ private:
                 (action.what == sync::disk_action::kind::write || action.what == sync::disk_action::kind::remove_file))
                 action.parent_modes = tracker_.modes_above(action.expected->where.parent, action.path);
         sync::disk_request request{context_.root, std::move(actions), nonce_++, volume_};
+        request.scope = context_.rights.metadata;
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
         if (const auto top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
         request.leaves_removed = backlog_.size() > options_.batch_actions_max && sweeper_.has_room(volume_);
@@ -515,7 +518,7 @@ private:
             else if (outcome.what == status::retry && confirm) wait_for_event(actions[i]);
             else if (outcome.what == status::retry) scan_and_retry(actions[i], outcome.lost);
             else if (outcome.error != errc::name_taken || !rename_for_now(actions[i], outcome))
-                trouble(actions[i], outcome.error);
+                trouble(actions[i], outcome.error, outcome.account);
         }
         if (auto over = unwritable_.batch_ended()) context_.node.observe(std::move(*over));
         forget_lost();
@@ -589,12 +592,12 @@ private:
         defer(action);
     }
 
-    void trouble(const sync::disk_action& action, error_code why) {
+    void trouble(const sync::disk_action& action, error_code why, const std::string& account = {}) {
         if (why == errc::halted) return;
         context_.unconfirmed.add_again(action);
         if (why == errc::cross_device) scans_.scan({});  // look for a newly mounted volume
         if (why == errc::cross_device && volumes_.learn_immovable(action)) return defer(action);
-        cannot_write(action.entry, action.to_path.empty() ? action.path : action.to_path, why);
+        cannot_write(action.entry, action.to_path.empty() ? action.path : action.to_path, why, account);
     }
 
     /// Gives the entry a temporary name, because this file system equates its name with another file's (`A` and `a`).
@@ -618,8 +621,8 @@ private:
         return true;
     }
 
-    void cannot_write(entry_id entry, const std::string& path, error_code why) {
-        if (auto said = unwritable_.add(entry, path, why, sync::volume_of(tracker_.local(), path).empty()))
+    void cannot_write(entry_id entry, const std::string& path, error_code why, const std::string& account = {}) {
+        if (auto said = unwritable_.add(entry, path, why, sync::volume_of(tracker_.local(), path).empty(), account))
             context_.node.observe(std::move(*said));
         if (why == errc::no_space) displaced_.aside().refused(entry);
         backlog_.suspend(entry);

@@ -28,6 +28,13 @@ public:
         }
     }
 
+    /// Unlike compact_if_due(), this holds up the batches.
+    void compact_now() {
+        offload(
+            context_.rt, lane::files, [journal = context_.journal] { return journal->compact_now(); },
+            alive_.guard([this](const result<>& done) { (void)context_.reports.journal_goes_on(done); }));
+    }
+
 private:
     template <class Shortening>
     void prepare(Shortening begun) {

@@ -164,7 +164,8 @@ private:
         const disk_action& action = step.action;
         if (!changes_nothing(action)) step.staged.name = staged_names() + std::to_string(number);
         if (action.built.starts_with(draft_prefix)) step.staged.name += "-" + action.built;  // see discard_built()
-        if (builds(action)) build_in_staging(batch_, step);
+        if (builds(action) || action.what == kind::set_attributes) detail::find_wanted_metadata(batch_, step);
+        if (builds(action) && step.is_done()) build_in_staging(batch_, step);
     }
 
     /// On a full disk, the records of removals draw on the node's reserve, since removals free space. So do records
@@ -189,6 +190,7 @@ private:
             intent.in_place = !builds(step.action) && step.action.what != kind::remove_file;
             intent.built = step.staged.disk;
             intent.record = step.action.record;
+            intent.record.seen = detail::announced_metadata(step);
             intent.expected = step.action.expected;
             intent.parent_modes = step.action.parent_modes;
             records.push_back(encode_record(intent));
@@ -228,14 +230,18 @@ private:
         } else if (step.is_done()) {
             // If an earlier step of this batch changed the same file, expect the file status that resulted.
             const auto at = latest_.find(step.action.entry);
-            if (at != latest_.end() && step.action.expected) step.action.expected->disk = at->second;
+            if (at != latest_.end() && step.action.expected) {
+                step.action.expected->disk = *at->second->placed;
+                step.action.expected->seen = at->second->outcome.record.seen;
+                if (!builds(step.action)) step.action.record.seen = step.action.expected->seen;
+            }
             if (step.action.moves_by_copy) batch_.carried.save(*batch_.root, step.action);
             if (step.action.what != kind::write) batch_.plain_parent.reset();
             perform(step);
             if (step.is_done() && builds(step.action)) batch_.carried.arrived(step.action.entry);
             if (step.is_done() && (step.action.sync_content || step.action.what == kind::confirm))
                 sync_users_edit(step.action);
-            if (step.placed) latest_[step.action.entry] = *step.placed;
+            if (step.placed) latest_[step.action.entry] = &step;
         }
         if (!step.is_done()) failed_.add(step.action);
     }
@@ -321,7 +327,7 @@ private:
     disk_batch<FileSystem, Journal> batch_;
     std::vector<disk_step> steps_;
     failed_paths failed_;
-    std::map<entry_id, file_status> latest_;  ///< the file status of each entry after earlier steps of this batch
+    std::map<entry_id, const disk_step*> latest_;  ///< the last step of this batch that has placed each entry
 };
 
 template <file_system FileSystem, class Journal>

@@ -69,7 +69,9 @@ private:
         if (!here || here->type != folder::entry_type::file || here->size == 0) return {};
         const folder::entry* const e = wanted.find(id);
         const bool keeps_content = e && e->hash == here->hash;
-        const bool gets_attributes = keeps_content && (e->mode != here->mode || e->mtime_ns != here->mtime_ns);
+        const bool gets_attributes =
+            keeps_content && (e->mode != here->mode || e->mtime_ns != here->mtime_ns ||
+                              context_.rights.metadata.outdated(here->metadata, e->metadata) != 0);
         const bool leaves_path = !keeps_content || e->where != here->where;
         std::vector<sync::local_record> files;
         if (gets_attributes) files.push_back(*here);

@@ -300,6 +300,7 @@ private:
         e.id = here.id;
         e.type = here.type;
         e.mode = here.mode;
+        e.metadata = here.metadata;
         e.mtime_ns = here.mtime_ns;
         e.content_version = here.content_version;
         return as_it_is(std::move(e), here);
@@ -311,6 +312,7 @@ private:
         if (e.type == folder::entry_type::directory) return e;
         e.hash = here.hash;
         e.size = here.size;
+        if (e.type == folder::entry_type::symlink) e.metadata = here.metadata;
         e.content_version = here.content_version;
         return e;
     }

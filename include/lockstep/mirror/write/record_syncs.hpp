@@ -48,6 +48,8 @@ public:
         compactor_.compact_if_due();
     }
 
+    journal_compactor<Context>& compactor() noexcept { return compactor_; }
+
 private:
     static constexpr log_index none{~std::uint64_t{0}};
 

@@ -26,7 +26,10 @@ public:
     struct item {
         std::string path;
         error_code why;
-        bool by_disk = false;  ///< the error affects the root's whole file system, not only this path
+        bool by_disk = false;   ///< the error affects the root's whole file system, not only this path
+        std::string account{};  ///< the user or group that the error is about, if any
+
+        std::string reason() const { return why.message() + (account.empty() ? "" : " (" + account + ")"); }
     };
     /// While more paths than this are unwritable, further ones get no error message.
     static constexpr std::size_t named_max = 100;
@@ -35,10 +38,11 @@ public:
 
     /// Call when an entry could not be written. Returns a message for the operator if the problem is new. `on_own_disk`
     /// is false on a file system that is mounted below the root; there, even a full disk is reported for each path.
-    std::optional<report> add(entry_id entry, const std::string& path, error_code why, bool on_own_disk = true) {
+    std::optional<report> add(entry_id entry, const std::string& path, error_code why, bool on_own_disk = true,
+                              const std::string& account = {}) {
         const bool fresh = items_.find(entry) == items_.end();
         const bool by_disk = on_own_disk && is_disk_trouble(why);
-        items_[entry] = {path, why, by_disk};
+        items_[entry] = {path, why, by_disk, account};
         if (by_disk) {
             if (disk_ == why) return std::nullopt;
             disk_ = why;
@@ -46,7 +50,7 @@ public:
                                                     path + "): this node keeps retrying"};
         }
         if (!fresh || items_.size() > named_max) return std::nullopt;
-        return report{report::level::error, path + ": cannot be written: " + why.message()};
+        return report{report::level::error, path + ": cannot be written: " + items_[entry].reason()};
     }
     /// Call when an entry was written or is no longer wanted. Returns whether it was listed.
     bool erase(entry_id entry) { return items_.erase(entry) != 0; }

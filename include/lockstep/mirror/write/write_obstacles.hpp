@@ -94,6 +94,7 @@ public:
             aside.where = {record.where.parent, sync::left_over_name(name, record.id)};
             aside.type = record.type;
             aside.mode = record.mode;
+            aside.metadata = record.metadata;
             aside.content_version = record.content_version;
             aside.placement_version = record.placement_version;
             // Another node may have given its own left-over directory to the cluster, under the same name.
@@ -260,7 +261,7 @@ private:
         const auto held = tracker_.held().find(id);
         const bool is_unmounted = held != tracker_.held().end() && held->second.why == sync::hold::disk_absent;
         if (trouble.why != errc::mounted || !is_unmounted || !committed_.find(id))
-            return {trouble.path, trouble.why.message()};
+            return {trouble.path, trouble.reason()};
         return {committed_path(id),
                 "the disk of " + held->second.path + " was renamed on another node: mount it at its new path"};
     }

@@ -77,6 +77,7 @@ inline mirror_options mirror_options_of(const node_options& o) {
     m.batch_actions_max = o.batch_actions_max;
     m.batch_bytes_max = o.batch_bytes_max;
     m.retry_after = o.retry_after;
+    if (o.owners == owner_matching::off) m.owners_name = o.names.owners;
     return m;
 }
 

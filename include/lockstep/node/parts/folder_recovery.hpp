@@ -57,8 +57,9 @@ public:
 
     /// Starts recovery, and calls `recovered` once it has succeeded. After an error, is_due() returns true when it is
     /// time to call this again.
-    void begin(const folder::tree& committed, const sync::root_location& root) {
+    void begin(const folder::tree& committed, const sync::root_location& root, folder::metadata_scope scope) {
         LOCKSTEP_ASSERT(state_ && !is_done_);
+        changes_.scope = scope;
         auto job = [&fs = fs_, state = state_, root, disk = recorded_, changes = changes_, tree = committed,
                     older = records_are_older_, seen = seen_, state_path = member_.options().directory,
                     is_reader = member_.kind() == member_kind::reader]() mutable {

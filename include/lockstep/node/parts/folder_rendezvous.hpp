@@ -10,6 +10,7 @@
 #include <lockstep/cluster/state/enrolment_files.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/node/parts/rendezvous_options.hpp>
+#include <lockstep/node/parts/server_options.hpp>
 #include <lockstep/node/state/state_locks.hpp>
 #include <lockstep/node/status.hpp>
 #include <lockstep/rendezvous/address_finder.hpp>
@@ -45,10 +46,10 @@ public:
                 if (!outcome.code) serve();
             tell(std::move(outcome));
         });
-        if (auto wrong = check_rendezvous_options(options_, &member<P>::is_address); !wrong.empty())
-            return rt_.post(alive_.guard([this, wrong] {
-                member_.life().refuse_start({errc::invalid_argument, wrong});
-            }));
+        const std::string wrong = check_rendezvous_options(options_, &member<P>::is_address);
+        const start_result refusal =
+            wrong.empty() ? detail::check_server_options(fs_, options_) : start_result{errc::invalid_argument, wrong};
+        if (refusal.code) return rt_.post(alive_.guard([this, refusal] { member_.life().refuse_start(refusal); }));
         if constexpr (member<P>::can_have_keys)
             if (!own_.names.empty() && options_.found_anew.empty()) return examine(std::move(enrol));
         enrol();

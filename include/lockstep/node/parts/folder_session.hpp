@@ -38,6 +38,8 @@ struct folder_session_options {
     duration resend_lost_after{};  ///< replaces resend_after once a command is known to be lost
     std::uint8_t log_format = 0;   ///< the newest log format that this node writes
     bool stamps = false;           ///< whether commands get the time
+    bool hides_conflicts = false;
+    bool prefers_newest = false;  ///< a single node writes `log_format`, although no older program can join it then
 };
 
 /// `Member` is a lockstep::member. Runs on the event loop.
@@ -57,6 +59,16 @@ public:
     /// Whether this node is a reader or a witness, and has caught up. Its number is only its own: it proposes nothing.
     bool is_ready_without_session() const { return id_.number != 0 && member_.kind() != member_kind::data; }
     const duration_histogram& commit_durations() const noexcept { return timer_.durations(); }
+
+    /// Format 6 needs no raised configuration. Each member must read what the log already has, even one that is away.
+    std::uint8_t usable_format() const {
+        const std::uint8_t agreed = std::max(format_in_log_, member_.members().log_format(options_.log_format));
+        if (agreed >= revival_log_format || options_.log_format < revival_log_format) return agreed;
+        const bool is_free = options_.prefers_newest && member_.members().peers().empty();
+        const bool is_read =
+            committed_.has_extended_entries() || member_.members().all_read_revivals(options_.log_format);
+        return is_free || is_read ? revival_log_format : agreed;
+    }
 
     /// Takes a command of the log at the start. Without a leader, none of them is applied.
     void see_logged(const shared_bytes& bytes) {
@@ -142,6 +154,9 @@ public:
 private:
     void send(folder::command command) {
         last_sent_ = command.sequence;
+        command.hides_conflicts = options_.hides_conflicts && folder::detail::has_place(command.what);
+        // An older format would give the file other rights than it has here.
+        if (folder::detail::is_extended(command)) format_in_log_ = revival_log_format;
         if (options_.stamps) command.stamp_ms = fs_.clock_ns() / 1'000'000;
         if (!folder::is_about_lock(command.what)) timer_.proposed(command.sequence, rt_.now());
         if (!outbox_.add(command.sequence, encode_command(command), rt_.now())) return;
@@ -178,13 +193,8 @@ private:
     /// Counts only the fields whose loss would give a file or a directory a wrong mode.
     static std::uint8_t format_shown_by(const folder::command& command) {
         constexpr std::uint8_t separate_attributes_format = 3;
-        if (folder::detail::keeps_directory_modes(command)) return revival_log_format;
+        if (folder::detail::uses_format_6(command)) return revival_log_format;
         return command.sets_mode && command.sets_mtime ? first_log_format : separate_attributes_format;
-    }
-    /// Revivals need no raised configuration. Each member must read what the log already has, even one that is away.
-    std::uint8_t usable_format() const {
-        if (member_.members().all_read_revivals(options_.log_format)) return revival_log_format;
-        return std::max(format_in_log_, member_.members().log_format(options_.log_format));
     }
 
     /// Proposes commands, re-encoding any that are too new for some member to read. The format is checked on each send,

@@ -26,6 +26,7 @@
 namespace lockstep::os::detail {
 
 inline constexpr const char* access_acl = "system.posix_acl_access";
+inline constexpr const char* default_acl = "system.posix_acl_default";
 
 /// Calls `read(size)`, which reads an extended attribute or a list of them. Tries a small size first, because the
 /// kernel zeroes a buffer of the full requested size.
@@ -48,10 +49,10 @@ public:
         });
         return list;
     }
-    static access_list of(const attribute_access& file) noexcept {
+    static access_list of(const attribute_access& file, const char* which = access_acl) noexcept {
         access_list list;
         list.size_ = read_attribute(list.bytes_.size(),
-                                    [&](std::size_t size) { return file.get(access_acl, list.bytes_.data(), size); });
+                                    [&](std::size_t size) { return file.get(which, list.bytes_.data(), size); });
         return list;
     }
 
@@ -119,14 +120,23 @@ inline std::uint32_t mask_of_new_file(std::uint32_t mode, std::uint32_t inherite
     return (mode & 0111) != 0 ? inherited : inherited & 6;
 }
 
-/// Sets the permissions of owner, group and others, and leaves those of listed users and groups as they are. The mask
-/// grows only if the owning group needs it.
-inline result<> set_permissions(const attribute_access& file, std::uint32_t mode, bool is_new = false) {
+/// The mask that the open directory hands on to new files. 0 if there is none, or if `directory` is negative.
+inline std::uint32_t default_mask(int directory) noexcept {
+    if (directory < 0) return 0;
+    const access_list list = access_list::of(attribute_access(directory), default_acl);
+    return list.has_mask() ? list.mask() : 0;
+}
+
+/// Sets the permissions of owner, group and others, and leaves the entries of listed users and groups as they are.
+/// If the group's permissions change, the mask becomes that of a new file in the open directory `parent`.
+inline result<> set_permissions(const attribute_access& file, std::uint32_t mode, int parent = -1,
+                                bool is_new = false) {
     access_list list = access_list::of(file);
     mode &= 07777;
     if (list.has_mask()) {
         const std::uint32_t group = mode >> 3 & 7;
-        const std::uint32_t mask = (is_new ? mask_of_new_file(mode, list.mask()) : list.mask()) | group;
+        const bool keeps_mask = !is_new && (list.group() & list.mask()) == group;
+        const std::uint32_t mask = keeps_mask ? list.mask() : mask_of_new_file(mode, default_mask(parent)) | group;
         if ((list.group() & mask) != group) {
             list.set_group(group);
             if (file.set(access_acl, list.data(), list.size()) != 0) return file_error(errno);

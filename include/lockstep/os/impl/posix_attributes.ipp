@@ -16,7 +16,6 @@ namespace lockstep::os {
 
 namespace detail {
 
-inline constexpr const char* default_acl = "system.posix_acl_default";
 inline constexpr std::string_view capabilities = "security.capability";
 
 /// Returns the sorted names of all extended attributes. Empty if the file system does not support them.
@@ -118,12 +117,21 @@ inline result<bool> restore_far_time(const owned_thing& from, const owned_thing&
 }
 
 /// Restores the permissions, which setting an ACL changes.
-inline result<> restore_mode(const owned_thing& of, std::uint32_t more_bits = 0, bool is_new = false) {
+inline result<> restore_mode(const owned_thing& of, int parent, std::uint32_t more_bits = 0, bool is_new = false) {
     if (S_ISLNK(of.status.st_mode)) return {};
-    return set_permissions(of.attributes, of.mode | more_bits, is_new);
+    return set_permissions(of.attributes, of.mode | more_bits, parent, is_new);
 }
 
 }  // namespace detail
+
+LOCKSTEP_DECL result<> posix_file_system::set_mode_in(const directory& parent, file& f, std::uint32_t mode) {
+    return detail::set_permissions(detail::attribute_access(f.native_handle()), mode, parent.native_handle());
+}
+
+LOCKSTEP_DECL result<> posix_file_system::set_mode_in(const directory& parent, const directory& dir,
+                                                      std::uint32_t mode) {
+    return detail::set_permissions(detail::attribute_access(dir.native_handle()), mode, parent.native_handle());
+}
 
 LOCKSTEP_DECL result<attributes_given> posix_file_system::copy_attributes(const directory& from, std::string_view name,
                                                                           const directory& to,
@@ -147,7 +155,7 @@ LOCKSTEP_DECL result<attributes_given> posix_file_system::copy_attributes(const 
     // Setting a user attribute needs write permission, even for the owner. Copying the ACL removes that permission
     // again, so the ACL is copied last.
     if (!names.empty() && (fresh->mode & S_IWUSR) == 0) {
-        LOCKSTEP_TRY(detail::restore_mode(*fresh, S_IWUSR));
+        LOCKSTEP_TRY(detail::restore_mode(*fresh, from.native_handle(), S_IWUSR));
         given.changed = true;
     }
     std::partition(names.begin(), names.end(), [](const std::string& each) { return each != detail::access_acl; });
@@ -157,7 +165,7 @@ LOCKSTEP_DECL result<attributes_given> posix_file_system::copy_attributes(const 
         if (!copied && detail::is_required(each)) return copied.error();
         given.changed = given.changed || (copied && *copied);
     }
-    if (given.changed) LOCKSTEP_TRY(detail::restore_mode(*fresh));
+    if (given.changed) LOCKSTEP_TRY(detail::restore_mode(*fresh, from.native_handle()));
     const auto timed = detail::restore_far_time(*old, *fresh);
     if (!timed) return timed.error();
     given.changed = given.changed || *timed;
@@ -190,7 +198,8 @@ posix_file_system::inherit_attributes(const directory& parent, const directory& 
 
     const bool hands_on_group = (above->status.st_mode & S_ISGID) != 0;
     const bool gets_bit = hands_on_group && is_directory;
-    if (given.changed || gets_bit) LOCKSTEP_TRY(detail::restore_mode(*fresh, gets_bit ? S_ISGID : 0, /*is_new=*/true));
+    if (given.changed || gets_bit)
+        LOCKSTEP_TRY(detail::restore_mode(*fresh, parent.native_handle(), gets_bit ? S_ISGID : 0, /*is_new=*/true));
     given.changed = given.changed || gets_bit;
     if (!hands_on_group || detail::has_owner(*fresh, fresh->status.st_uid, above->status.st_gid)) return given;
     // If this node is not a member of the group, the file keeps the node's own group.

@@ -81,6 +81,7 @@ inline result<file_status> status_of(int dir, const char* name, const file_statu
     status.device = makedev(found.stx_dev_major, found.stx_dev_minor);
     status.inode = found.stx_ino;
     status.links = found.stx_nlink;
+    status.user = found.stx_uid;
     status.mtime_ns = nanoseconds(found.stx_mtime);
     status.ctime_ns = nanoseconds(found.stx_ctime);
     if ((found.stx_mask & STATX_BTIME) != 0) status.birth_ns = nanoseconds(found.stx_btime);

@@ -3,6 +3,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/mirror/edits/metadata_edits.hpp>
 
 #include <algorithm>
 
@@ -203,7 +204,7 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
     folder::command command = describe(found, operation::create);
     command.entry = next_id();
     command.where = *where;
-    if (found.disk.type == file_type::directory) command.mode = opened_.take_mode(found.disk);
+    if (found.disk.type == file_type::directory) command.mode = opened_.take_mode(found.disk, found.mode());
     if (arrived) {
         // A user renamed a new directory into place, so it should appear complete on other nodes too. Create it under a
         // temporary name, and rename it once its files are proposed.
@@ -229,6 +230,8 @@ LOCKSTEP_DECL bool edit_tracker::recognise(const finding& found, std::uint64_t g
     sometimes(probe::unrecorded_file_recognised);
     record.content_version = entry.content_version;
     record.placement_version = entry.placement_version;
+    // The next scan compares the metadata with the cluster's, as for a node that has just got its option.
+    if (std::exchange(record.seen, {})) scan_again({.path = found.path}, {}, generation);
     put(record);
     unconfirmed_.insert(entry.id);
     scan_once_trusted(found, generation);
@@ -276,6 +279,8 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     record.doubted = record.suspect = false;
     record.mode = command.mode;
     record.mtime_ns = command.mtime_ns;
+    detail::add_metadata(command, record, old, found.metadata,
+                         was_moved_over ? local_.find_inode(found.disk, old.where.parent) : std::nullopt);
     if (found.content_changed) {
         record.hash = found.hash;
         record.size = found.size;
@@ -355,6 +360,7 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         there.by_other_name = true;
         scan_when_decided(old.id, std::move(there), generation);
     }
+    if (is_directory && found.metadata.is_unread) scan_when_decided(old.id, found.path, generation);
     if (is_directory && old.disk.mode != found.disk.mode) {
         record.disk.mode = old.disk.mode;  // keep the old mode, so that the next scan reports the chmod
         closed_modes_[old.id] = record_of(found, old.id, *where).mode;
@@ -377,6 +383,8 @@ LOCKSTEP_DECL void edit_tracker::scan_other_names(const local_record& old, std::
 
 LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t generation) {
     local_record record = *local_.find(found.entry);
+    if (!detail::changes_since(record, found.metadata).empty()) return find_changed(found, generation);
+    if (detail::take_as_seen(record, found.metadata)) unconfirmed_.insert(record.id);
     const bool was_trusted = record.stamps_trusted;
     const bool same = same_state(record.disk, found.disk);
     // A new inode, as after `rmdir a; mkdir a`, must be fsynced with its parent directory. Otherwise a power failure
@@ -415,6 +423,7 @@ LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, find
     command.placement_base = item.expected.placement_version;
     set_what_changed(command, item.expected);
     local_record read = record_of(found, command.entry, command.where);
+    if (command.type == item.expected.type) command.metadata = read.metadata = item.expected.metadata;
     read.stamps_trusted = false;
     notes_.emplace_back(proposed_edit{session_, next_sequence_, command.what, command.entry, command.content_base,
                                       command.placement_base, std::move(read), item.staged});
@@ -508,13 +517,14 @@ LOCKSTEP_DECL folder::command edit_tracker::describe(const finding& found, opera
     command.path = found.path;
     command.type = entry_type_of(found.disk.type);
     const bool link = command.type == folder::entry_type::symlink;
-    command.mode = link ? 0 : found.disk.mode & 0777;
+    command.mode = link ? 0 : found.mode();
     command.mtime_ns = command.type == folder::entry_type::file ? found.disk.mtime_ns : 0;
     if (what != operation::set_attributes) {
         command.hash = found.hash;
         command.size = found.size;
         command.chunked = found.chunked;
         command.content = found.content;
+        command.metadata = found.metadata.named;
     }
     return command;
 }
@@ -541,13 +551,15 @@ LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_i
     record.where = where;
     record.type = entry_type_of(found.disk.type);
     const bool link = record.type == folder::entry_type::symlink;
-    record.mode = link ? 0 : found.disk.mode & 0777;
+    record.mode = link ? 0 : found.mode();
     record.mtime_ns = record.type == folder::entry_type::file ? found.disk.mtime_ns : 0;
     record.hash = found.hash;
     record.size = found.size;
     record.disk = found.disk;
     record.stamps_trusted = found.stamps_trusted;
     record.maybe_open = found.maybe_open;
+    record.metadata = found.metadata.named;
+    record.seen = found.metadata.seen;
     return record;
 }
 

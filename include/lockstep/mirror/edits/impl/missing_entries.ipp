@@ -209,6 +209,7 @@ LOCKSTEP_DECL void edit_tracker::propose_again(entry_id directory, std::uint64_t
     command.where = old.where;
     command.type = old.type;
     command.mode = old.mode;
+    command.metadata = old.metadata;
     propose(std::move(command), generation);
 }
 

@@ -28,6 +28,7 @@ enum class tag : std::uint8_t {
 
 /// The lowest format version that can hold the record.
 inline std::uint8_t version_of(const local_record& r) noexcept {
+    if (r.metadata || r.seen) return 5;
     if (r.volume != 0) return is_subvolume(r) ? 4 : 3;
     const bool plain = r.disk.mount == mount_point::unknown && r.held == hold::none && r.listed_ns == 0;
     return plain ? 1 : 2;
@@ -87,14 +88,18 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     append_le(to, r.size);
     append_le(to, r.content_version.value);
     append_le(to, r.placement_version.value);
-    append_le(to, static_cast<std::uint8_t>((r.parked ? 1 : 0) | (r.stamps_trusted ? 2 : 0) | (r.doubted ? 4 : 0) |
-                                            (version >= 4 && is_subvolume(r) ? 8 : 0)));
+    append_le(to,
+              static_cast<std::uint8_t>((r.parked ? 1 : 0) | (r.stamps_trusted ? 2 : 0) | (r.doubted ? 4 : 0) |
+                                        (version >= 4 && is_subvolume(r) ? 8 : 0) | (r.metadata || r.seen ? 16 : 0)));
     write(to, r.disk);
     if (version < 2) return;
     append_le(to, static_cast<std::uint8_t>(r.disk.mount));
     append_le(to, static_cast<std::uint8_t>(r.held));
     append_le(to, static_cast<std::uint64_t>(r.listed_ns));
     if (version >= 3) append_le(to, r.volume);
+    if (!r.metadata && !r.seen) return;
+    folder::append_metadata(to, *r.metadata);
+    folder::append_metadata(to, *r.seen);
 }
 inline local_record read_record(byte_reader& from, std::uint8_t version) {
     local_record r;
@@ -111,7 +116,7 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     r.content_version = log_index(from.number<std::uint64_t>());
     r.placement_version = log_index(from.number<std::uint64_t>());
     const auto flags = from.number<std::uint8_t>();
-    if (flags > (version >= 4 ? 15 : 7)) from.fail();
+    if (flags > (version >= 5 ? 31 : version == 4 ? 15 : 7)) from.fail();
     r.parked = (flags & 1) != 0;
     r.stamps_trusted = (flags & 2) != 0;
     r.doubted = (flags & 4) != 0;
@@ -124,6 +129,9 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     r.held = static_cast<hold>(held);
     r.listed_ns = from.signed_number();
     if (version >= 3) r.volume = from.number<std::uint64_t>();
+    if ((flags & 16) == 0) return r;
+    r.metadata = folder::read_metadata(from);
+    r.seen = folder::read_metadata(from);
     return r;
 }
 
@@ -140,7 +148,10 @@ inline void write(byte_buffer& to, const intent_record& i, std::uint8_t version)
     if (i.expected) write(to, *i.expected, version);
     if (version < 5) return;
     append_le(to, static_cast<std::uint8_t>(i.parent_modes.size()));
-    for (const std::uint16_t mode : i.parent_modes) append_le(to, mode);
+    for (const auto& parent : i.parent_modes) {
+        append_le(to, parent.mode);
+        folder::append_metadata(to, *parent.metadata);
+    }
 }
 inline intent_record read_intent(byte_reader& from, std::uint8_t version) {
     intent_record i;
@@ -154,7 +165,10 @@ inline intent_record read_intent(byte_reader& from, std::uint8_t version) {
     i.record = read_record(from, version);
     if ((flags & 2) != 0) i.expected = read_record(from, version);
     if (version >= 5) i.parent_modes.resize(from.number<std::uint8_t>());
-    for (std::uint16_t& mode : i.parent_modes) mode = from.number<std::uint16_t>();
+    for (auto& parent : i.parent_modes) {
+        parent.mode = from.number<std::uint16_t>();
+        parent.metadata = folder::read_metadata(from);
+    }
     return i;
 }
 

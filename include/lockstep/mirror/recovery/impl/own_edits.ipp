@@ -107,7 +107,9 @@ private:
             case operation::move:
                 return now->placement_version > edit.placement_base && now->where == edit.record->where;
             case operation::set_attributes:
-                return now->mode == edit.record->mode && now->mtime_ns == edit.record->mtime_ns;
+                return now->mode == edit.record->mode && now->mtime_ns == edit.record->mtime_ns &&
+                       now->metadata->only(edit.record->seen->known()) ==
+                           edit.record->metadata->only(edit.record->seen->known());
             default: return false;  // the constructor has already checked commands that create an entry
         }
     }

@@ -1,8 +1,9 @@
-// Sets the permissions and modification time of an existing file or directory.
+// Sets the permissions, metadata and modification time of an existing file or directory.
 #pragma once
 
 #include <lockstep/mirror/local/local_attributes.hpp>
 #include <lockstep/mirror/write/steps/batch.hpp>
+#include <lockstep/mirror/write/steps/metadata.hpp>
 
 namespace lockstep::sync {
 
@@ -20,11 +21,17 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     auto before = fs.status(*file);
     if (!before) return step.fail(before.error());
     if (!action.expected || !same_state(*before, action.expected->disk)) return step.retry();
-    const std::uint32_t mode = file_mode(action.record.mode, before->mode);
-    if (auto set = fs.set_mode(*file, mode); !set) return step.fail(set.error());
+    const auto next_mode = change_metadata(batch, step, *file, *before, file_mode(action.record.mode, before->mode));
+    if (!next_mode) return;
+    const std::uint32_t mode = *next_mode;
+    if (auto set = set_mode_in(fs, **parent, *file, mode); !set) {
+        undo_metadata(batch, step, *file);
+        return step.fail(set.error());
+    }
     // A scan would take half a step for a user's edit.
     const auto undo = [&](error_code why) {
-        (void)fs.set_mode(*file, before->mode);
+        if (!batch.request.scope.has_owners()) (void)set_mode_in(fs, **parent, *file, before->mode);
+        undo_metadata(batch, step, *file);
         if (auto synced = fs.sync_file(*file); !synced) batch.stop(synced.error(), action.path);
         step.fail(why);
     };
@@ -65,13 +72,20 @@ void set_directory_mode(disk_batch<FileSystem, Journal>& batch, disk_step& step)
     if (!action.expected || !same_inode(*now, action.expected->disk)) return step.retry();
     // Do not overwrite a user's chmod that no scan has found yet.
     if (batch.rights.mode_of(action.path, *now) != action.expected->disk.mode) return step.retry();
+    const auto next_mode =
+        change_metadata(batch, step, **opened, *now, directory_mode(action.record.mode, *action.expected));
+    if (!next_mode) return;
     // Later steps and fsyncs may need to open the directory. So a mode that denies its owner access is set at the end
     // of the batch.
-    const std::uint32_t mode = with_special_bits(action.record.mode, now->mode);
+    const std::uint32_t mode = *next_mode;
     if ((mode & 0700) == 0700) {
         const bool opens = (now->mode & 0700) != 0700;
         if (opens && !batch.rights.journal_old_mode(action.path, *now)) return step.fail(batch.rights.unrecorded());
-        if (auto set = batch.fs.set_mode(**opened, mode); !set) return step.fail(set.error());
+        // A directory has inherited the default ACL of its parent.
+        if (auto set = set_mode_in(batch.fs, **opened, **opened, mode); !set) {
+            undo_metadata(batch, step, **opened);
+            return step.fail(set.error());
+        }
         batch.rights.forget(action.path);
         batch.touched.insert(action.path);
     } else {

@@ -7,6 +7,7 @@
 #include <lockstep/mirror/local/staging.hpp>
 #include <lockstep/mirror/local/thin_files.hpp>
 #include <lockstep/mirror/write/carried_attributes.hpp>
+#include <lockstep/mirror/write/metadata_writer.hpp>
 #include <lockstep/mirror/write/temporary_permissions.hpp>
 
 #include <memory>
@@ -31,6 +32,7 @@ struct disk_step {
     disk_outcome& outcome;
     staged_thing staged{};
     std::optional<file_status> placed{};  ///< after success: the file status for the new local record
+    file_metadata wanted{};               ///< the metadata that the step sets, in this machine's numbers
 
     bool is_done() const noexcept { return outcome.what == disk_outcome::status::done; }
 
@@ -72,6 +74,7 @@ struct disk_batch {
     disk_result& out;
     temporary_permissions<FileSystem, Journal> rights;
     carried_attributes<FileSystem> carried{fs};
+    detail::metadata_writer<FileSystem> metadata{fs, request.scope};
     std::shared_ptr<directory> root{};
     std::shared_ptr<directory> staging{};
     std::set<std::string> touched{};  ///< directories to fsync before local records go to the journal

@@ -5,6 +5,7 @@
 #include <lockstep/mirror/local/local_attributes.hpp>
 #include <lockstep/mirror/local/sparse.hpp>
 #include <lockstep/mirror/write/steps/batch.hpp>
+#include <lockstep/mirror/write/steps/metadata.hpp>
 
 #include <string>
 
@@ -29,7 +30,7 @@ result<file_status> build_link(disk_batch<FileSystem, Journal>& batch, const dis
 /// Writes a small file from `action.content`. A large file is already in staging as `action.built`, and only gets its
 /// name, mode and mtime here.
 template <file_system FileSystem, class Journal>
-result<file_status> build_file(disk_batch<FileSystem, Journal>& batch, const disk_step& step) {
+result<file_status> build_file(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     FileSystem& fs = batch.fs;
     const disk_action& action = step.action;
     const std::string& name = step.staged.name;
@@ -42,6 +43,7 @@ result<file_status> build_file(disk_batch<FileSystem, Journal>& batch, const dis
     if (!data) return data.error();
     if (*data < action.content.size()) LOCKSTEP_TRY(fs.resize(*file, action.content.size()));
     LOCKSTEP_TRY(fs.set_mode(*file, action.record.mode));
+    LOCKSTEP_TRY(give_metadata(batch, step, *file));
     LOCKSTEP_TRY(fs.set_mtime(*file, action.record.mtime_ns));
     if (batch.synced_device) return fs.status(*file);
     if (auto synced = fs.sync_file(*file); !synced) {
@@ -76,6 +78,22 @@ result<> sync_staged(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     return {};
 }
 
+/// Gives a new directory or link its replicated metadata. On an error, fails the step.
+template <file_system FileSystem, class Journal>
+void finish_unopened(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
+    const auto given = give_metadata(batch, step);
+    if (!given) return batch.drop_and_fail(step, given.error());
+    if (!given->changed || batch.synced_device) return;
+    if (auto synced = sync_staged(batch, step); !synced) batch.drop_and_fail(step, synced.error());
+}
+
+/// Local attributes may have replaced the replicated ones.
+template <file_system FileSystem, class Journal>
+result<> finish_changed(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
+    LOCKSTEP_TRY(give_metadata(batch, step));
+    return sync_staged(batch, step);
+}
+
 }  // namespace detail
 
 /// Builds the file or directory of a `make_directory` or `write` step, as `step.staged.name`.
@@ -86,7 +104,7 @@ void build_in_staging(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
         auto made = detail::build_directory(batch, step);
         if (!made) return step.fail(made.error());
         step.staged.disk = *made;
-        return;
+        return detail::finish_unopened(batch, step);
     }
     auto built = action.record.type == folder::entry_type::symlink ? detail::build_link(batch, step)
                                                                    : detail::build_file(batch, step);
@@ -98,6 +116,7 @@ void build_in_staging(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     step.staged.disk = *built;
     if (action.built.empty() && sha256(action.content.view()) != action.record.hash)
         batch.drop_and_fail(step, make_error_code(errc::corrupt));
+    else if (built->type == file_type::symlink) detail::finish_unopened(batch, step);
 }
 
 /// Gives the new file the attributes of the file that it replaces, or those that it inherits from its directory. On an
@@ -107,16 +126,20 @@ template <file_system FileSystem, class Journal>
 bool give_attributes_to_staged(disk_batch<FileSystem, Journal>& batch, disk_step& step,
                                typename FileSystem::directory& parent, const std::string& name) {
     const bool was_carried =
-        !step.action.expected && batch.carried.give(*batch.root, step.action.record, *batch.staging, step.staged.name);
+        !step.action.expected &&
+        (batch.carried.give(*batch.root, step.action.record, *batch.staging, step.staged.name) ||
+         give_attributes_of_original(batch.fs, parent, step.action.original, *batch.staging, step.staged.name));
+    if (!was_carried && !step.action.expected && step.wanted.owner && step.wanted.acls)
+        return true;  // it inherits nothing
     // New small files begin with equal attributes, so the first one in a directory answers for the others.
-    const bool is_plain = !was_carried && !step.action.expected && step.action.built.empty() &&
-                          step.staged.disk.type == file_type::regular;
+    const bool is_plain = !was_carried && !step.action.expected && step.action.built.empty() && !step.wanted.owner &&
+                          !step.wanted.acls && step.staged.disk.type == file_type::regular;
     const split_path at(step.action.path);
     if (is_plain && batch.plain_parent == at.parent) return true;
     const auto given =
         was_carried ? attributes_given{.changed = true}
                     : give_attributes(batch.fs, parent, name, step.action.expected, *batch.staging, step.staged.name);
-    const auto synced = given && given->changed ? detail::sync_staged(batch, step) : result<>();
+    const auto synced = given && given->changed ? detail::finish_changed(batch, step) : result<>();
     if (!given || !synced) {
         batch.drop_and_fail(step, given ? synced.error() : given.error());
         return false;
