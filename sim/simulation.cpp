@@ -331,6 +331,9 @@ private:
             applied(id, e, tree.digest());
             if (!has_files(id)) return;
             folders_.applied(id, e, tree);
+            if (!history_.allows_sticky_bits(id) &&
+                program_of(id)->core()->committed_configuration().value.log_format >= revival_log_format)
+                history_.allow_sticky_bits(id);
             if (what_.tuned.node.history.enabled) {
                 past_.applied(id, e.index, tree);
                 past_.saved(id, program_of(id)->core()->base().index);

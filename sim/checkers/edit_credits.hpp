@@ -171,7 +171,7 @@ private:
         // A node cannot tell a user who touches a torn file from one who has written it.
         if (how == inode_change::content || a.is_torn) add(inode, aspect::content, edit_history::key(inode.content));
         a.is_torn = false;
-        if (how == inode_change::mode) add(inode, aspect::mode, inode.mode & 0777);
+        if (how == inode_change::mode) add(inode, aspect::mode, inode.mode & 01777);
         else add(inode, aspect::mtime, static_cast<std::uint64_t>(inode.mtime_ns));
     }
 
@@ -200,7 +200,7 @@ private:
         const known_paths::place at = paths_.add(directory, name, inode);
         note_mode(inode);
         add(inode, aspect::arrival, static_cast<std::uint64_t>(inode.type), at);
-        add(inode, aspect::mode, inode.mode & 0777, at);
+        add(inode, aspect::mode, inode.mode & 01777, at);
         for (const auto& [inner, below] : inode.entries) arrived(inode, inner, *below);
         if (inode.is_directory()) return;
         if (inode.links > 1) accounts_[inode.serial].is_linked = true;
@@ -219,7 +219,7 @@ private:
         paths_.add_directory(inode);
         account& a = accounts_[inode.serial];
         if (a.mode) a.modes_until[*a.mode] = calls_;
-        a.mode = inode.mode & 0777;
+        a.mode = inode.mode & 01777;
     }
 
     void add(const disk_inode& inode, aspect what, std::uint64_t value, known_paths::place at = {}) {

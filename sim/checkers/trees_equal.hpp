@@ -30,7 +30,7 @@ inline std::map<std::string, std::string> tree_of(const sim_disk& disk, const st
             if (name == ".lockstep") continue;  // the node's own directory, in the root and on each mounted disk
             const std::string at = path + "/" + name;
             std::string line = std::to_string(static_cast<int>(inode->type));
-            if (inode->type != file_type::symlink) line += " mode " + std::to_string(inode->mode & 0777);
+            if (inode->type != file_type::symlink) line += " mode " + std::to_string(inode->mode & 01777);
             if (!inode->is_directory())
                 line += " size " + std::to_string(inode->content.size()) + " hash " +
                         std::to_string(checksum(inode->content));

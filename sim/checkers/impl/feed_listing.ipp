@@ -52,7 +52,7 @@ LOCKSTEP_DECL void feed_listing::list(const disk_inode& directory, const std::st
     for (const auto& [name, inode] : directory.entries) {
         if (name == folder::reserved_name) continue;
         const std::string at = folder::join(path, name);
-        const std::uint32_t mode = inode->mode & 0777;
+        const std::uint32_t mode = inode->mode & 01777;
         if (inode->is_directory()) into[at] = {folder::entry_type::directory, 0, {}, mode};
         else if (inode->type == file_type::symlink)
             into[at] = {folder::entry_type::symlink, inode->content.size(), sha256(inode->content), 0};
