@@ -61,6 +61,23 @@ TEST_CASE("only the first offer of an unknown part counts") {
     CHECK(*h.at("plain").metadata == file_metadata{ben});
 }
 
+TEST_CASE("a user does not get another's directory by making one of the same name") {
+    two_authors h;
+    const auto make = [&](const file_owner& owner, std::uint32_t mode) {
+        command c = h.one.create(h.committed, "d", entry_type::directory);
+        c.mode = mode;
+        c.metadata = file_metadata{owner};
+        return h.add(c).kind;
+    };
+    make(ann, 0755);
+    CHECK(make(ben, 0777) == outcome_kind::merged);
+    CHECK((h.at("d").metadata->owner == ann && h.at("d").mode == 0755));
+    CHECK(make(ben, 0700) == outcome_kind::conflict_copy);
+    CHECK(make(ann, 0770) == outcome_kind::merged);
+    CHECK(make(ben, 0777) == outcome_kind::conflict_copy);
+    CHECK(make({ben.user, ann.group}, 0770) == outcome_kind::merged);
+}
+
 TEST_CASE("a chmod without ACLs sets the mask only if the group's bits change") {
     two_authors h;
     for (const auto& [mode, mask] : {std::pair(0640u, 6), {0600u, 0}, {0650u, 5}}) {

@@ -388,8 +388,18 @@ private:
 
     // ---- merging and conflicts
 
-    static bool same_content(const entry& a, const entry& b) noexcept {
-        return a.type == b.type && a.hash == b.hash && a.size == b.size;
+    static bool have_two_users(const entry& a, const entry& b) noexcept {
+        if (!a.metadata->owner || !b.metadata->owner) return false;
+        const system_account &one = a.metadata->owner->user, &other = b.metadata->owner->user;
+        return one.name.empty() || other.name.empty() ? one.number != other.number : one.name != other.name;
+    }
+
+    /// A merge must not hand one user's private file or directory to another, who has made one of the same name.
+    static bool may_merge(const entry& a, const entry& b) {
+        if (a.type != b.type || a.hash != b.hash || a.size != b.size) return false;
+        if (a.type == entry_type::symlink || !have_two_users(a, b)) return true;
+        const bool has_one_group = account_text(a.metadata->owner->group) == account_text(b.metadata->owner->group);
+        return (a.mode & b.mode & (has_one_group ? 0044u : 0004u)) != 0;
     }
 
     /// Inserts a new or restored entry. If its name is taken, merges the entry or makes it a conflict copy.
@@ -401,7 +411,7 @@ private:
             return outcome_kind::applied;
         }
         entry occupant = *tree_.find(*there);
-        if (same_content(occupant, e)) {
+        if (may_merge(occupant, e)) {
             sometimes(probe::same_thing_merged);
             out_.entry = occupant.id;
             // Advance the content version, so that a node that has not seen this edit cannot remove the file. Nodes
@@ -409,8 +419,11 @@ private:
             // bytes may be inline in one command and chunked in another.
             occupant.content_version = index_;
             occupant.manifest = e.manifest;
-            occupant.metadata = occupant.metadata->with(e.metadata->known(), *e.metadata);
-            put_with_attributes(occupant);
+            if (!have_two_users(occupant, e)) {  // otherwise the first one keeps the entry as it is
+                occupant.metadata = occupant.metadata->with(e.metadata->known(), *e.metadata);
+                set_attributes_of(occupant);
+            }
+            put(occupant);
             return outcome_kind::merged;
         }
         e.where.name = free_name(e.where);
@@ -426,7 +439,7 @@ private:
             return outcome_kind::applied;
         }
         const entry occupant = *tree_.find(*there);
-        if (same_content(occupant, e)) {
+        if (may_merge(occupant, e)) {
             out_.entry = occupant.id;
             merge_into(e, occupant.id);
             return outcome_kind::merged;
@@ -451,7 +464,7 @@ private:
             const placement target{into, e.where.name};
             const auto there = tree_.child(target.parent, target.name);
             if (!there) reposition(e, target);
-            else if (same_content(*tree_.find(*there), e)) merge_into(e, *there);
+            else if (may_merge(*tree_.find(*there), e)) merge_into(e, *there);
             else {
                 sometimes(probe::directories_merged_name_taken);
                 reposition(e, {into, free_name(target)});
