@@ -11,7 +11,9 @@
 #include <tests/os/temporary_directory.hpp>
 #include <tests/skip.hpp>
 
+#include <fcntl.h>
 #include <sys/fsuid.h>
+#include <unistd.h>
 
 #include <bitset>
 #include <fstream>

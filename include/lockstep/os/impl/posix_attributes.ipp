@@ -75,12 +75,14 @@ inline result<owned_thing> find_thing(int dir, const char* name) {
 }
 
 /// Removes user attributes and ACLs that are not in `wanted`. The new file may have inherited an ACL from the
-/// staging directory.
+/// staging directory. After a change, the caller must restore the mode.
 inline result<bool> remove_other_attributes(const owned_thing& of, const std::vector<std::string>& wanted) {
     bool changed = false;
     for (const std::string& name : attribute_names(of.attributes)) {
         if (!is_required(name) && name != default_acl) continue;
         if (std::binary_search(wanted.begin(), wanted.end(), name)) continue;
+        if (name.starts_with("user.") && (of.mode & S_IWUSR) == 0)
+            (void)set_permissions(of.attributes, of.mode | S_IWUSR);
         if (of.attributes.remove(name.c_str()) != 0 && errno != ENODATA)
             return {boost::system::in_place_error, file_error(errno)};
         changed = true;
