@@ -99,7 +99,7 @@ class Owners(Host):
 
     def test_an_unknown_group_or_a_refusing_disk_is_named(self) -> None:
         ann.is_refused("lockstep run anns --owners names", "CAP_CHOWN", status=3)
-        root.does("mkdir b; echo 1 >f; chgrp team f; cp /etc/group groups")
+        root.does("mkdir b; head -c 2M /dev/urandom >f; chgrp team f; cp /etc/group groups")
         self.mount("mount -t ramfs -o mode=755 none", "b")
         self.mount("mount --bind groups", "/etc/group")
         self.serve("a")
@@ -112,7 +112,20 @@ class Owners(Host):
         root.does("lockstep barrier a; echo 2 >>b/f; lockstep barrier b")
         self.assertEqual(os.getxattr("a/f", "user.note"), b"1")
         self.assertIn("refused some of its extended attributes", root.tries("lockstep status b").stdout)
-        self.assertIn("refuses its owner or its ACL", root.tries("setfacl -m u:9:- a/f; lockstep barrier a").stderr)
+        root.does("mkdir a/d; lockstep barrier a; setfacl -m u:9:- a/d; echo 1 >a/d/secret")
+        self.assertIn("d: this disk refuses its owner or its ACL", root.tries("lockstep barrier a").stderr)
+        self.assertEqual(os.listdir("b/d"), [])
+
+    def test_an_unprivileged_node_sets_attributes_of_read_only_files(self) -> None:
+        root.does(f"install -d -o {ann.id} -g {ann.id} a a/d b")
+        ann.does("echo 1 >a/d/f; chmod -R a-w a/d")
+        for name in "ab":
+            os.setxattr("a/d/f", f"user.{name}", b"1")
+            self.serve(name, "--xattrs", ann)
+        self.spreads("a")
+        os.removexattr("b/d/f", "user.a")
+        os.setxattr("b/d", "user.a", b"1")
+        self.spreads("b")
 
     def test_a_conflict_copy_keeps_the_local_owner(self) -> None:
         for name in "ab":

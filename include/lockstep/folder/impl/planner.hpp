@@ -146,7 +146,7 @@ private:
         grant_access(wanted.where.parent, /*write=*/true);
         const std::string path = *disk_.path_of(wanted.where);
         if (wanted.type == entry_type::directory) {
-            result.mode |= 0300u;  // u+wx, to create the children; set_final_modes() sets the final mode
+            if (!scope_.has_owners()) result.mode |= 0300u;  // u+wx, to create the children; see set_final_modes()
             if (result.mode != wanted.mode) opened_.insert(wanted.id);
             emit(kind::make_directory, path, {}, result);
         } else {
@@ -170,12 +170,22 @@ private:
         } else if (same_attributes) {
             emit(kind::adopt, *disk_.path_of(wanted.id), {}, result);
         } else if (directory) {
+            if (scope_.has_owners()) restrict_directory(there, wanted);
             opened_.insert(wanted.id);
         } else {
             grant_access(wanted.where.parent, /*write=*/false);
             emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
         }
         return verdict::done;
+    }
+
+    /// Sets a directory's new owner and ACLs, and takes permissions away, before the steps below it. If that fails, no
+    /// new file arrives under the old rights. set_final_modes() adds the new permissions.
+    void restrict_directory(const local_entry& there, const entry& wanted) {
+        local_entry result = there;
+        result.mode = wanted.mode ^ (wider_bits(wanted.mode, there.mode) & ~0700u);
+        result.metadata = edited(wanted.metadata, result.mode);
+        if (!has_rights_of(there, result)) emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
     }
 
     bool has_rights_of(const local_entry& there, const local_entry& wanted) const {
@@ -335,6 +345,7 @@ private:
     /// Adds chmod steps where the owner lacks search permission on `directory` or an ancestor. With `write`, also makes
     /// `directory` writable. set_final_modes() sets the final modes.
     void grant_access(entry_id directory, bool write) {
+        if (scope_.has_owners()) return;  // such a node may write everywhere
         std::vector<entry_id> above;
         for (entry_id id = directory; id != root_entry;) {
             const local_entry* there = disk_.find(id);

@@ -39,6 +39,7 @@ struct disk_action {
     bool moves_by_copy = false;  ///< for removals: the entry will be written again at another place
     folder::detail::parent_modes parent_modes{};  ///< above `path`, if the step may displace a file
     std::string original{};  ///< for a new conflict copy: the name of the file beside it that has won
+    bool is_trial = false;   ///< a write without content, which only finds out whether its accounts exist by now
 };
 
 /// An old file or directory that this node moved to staging in order to replace or remove it. A user may have edited it

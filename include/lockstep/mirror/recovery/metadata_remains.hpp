@@ -52,9 +52,11 @@ void take_half_change(recovering_disk<FileSystem>& disk, const std::string& path
                       const local_record& wanted, local_record& record) {
     if (!wanted.seen) return;
     const disk_rights from{record.disk.mode, *record.seen}, to{wanted.mode, *folder::edited(wanted.seen, wanted.mode)};
-    file_metadata masked = from.metadata;
-    if (from.has_acl()) masked.acls->access.back().rights = 0;
-    forget_remains(disk, path, record, {from.metadata, masked, to.metadata});
+    const auto masked = [](disk_rights rights) {
+        if (rights.has_acl()) rights.metadata.acls->access.back().rights = 0;
+        return rights.metadata;
+    };
+    forget_remains(disk, path, record, {from.metadata, masked(from), masked(to), to.metadata});
 
     // The ACLs of a file that was never compared are unknown.
     const std::uint32_t between = mode_between(from, to) & 0777, permissions = now.mode & 0777;

@@ -408,7 +408,10 @@ private:
                 drop_step(at);
                 continue;
             }
-            if (step.what == sync::disk_action::kind::write) {
+            // A large file is not built again for each look at its missing owner.
+            const bool writes = step.what == sync::disk_action::kind::write;
+            step.is_trial = writes && e && !e->manifest.empty() && unwritable_.waits_for_account(e->id);
+            if (writes && !step.is_trial) {
                 if (!e || e->manifest.empty()) return read_content(at, done);
                 auto name =
                     builder_.take({e->id, e->content_version, e->manifest, e->hash, e->size, step.path, volume_});

@@ -52,6 +52,8 @@ public:
         if (!fresh || items_.size() > named_max) return std::nullopt;
         return report{report::level::error, path + ": cannot be written: " + items_[entry].reason()};
     }
+    bool waits_for_account(entry_id entry) const { return items_.contains(entry) && !items_.at(entry).account.empty(); }
+
     /// Call when an entry was written or is no longer wanted. Returns whether it was listed.
     bool erase(entry_id entry) { return items_.erase(entry) != 0; }
 

@@ -14,10 +14,11 @@ namespace lockstep::sync {
 namespace detail {
 
 /// Gives the owner full access, so that the directory can be filled. temporary_permissions sets its final mode at the
-/// end of the batch.
+/// end of the batch. A node that sets owners needs no such access.
 template <file_system FileSystem, class Journal>
 result<file_status> build_directory(disk_batch<FileSystem, Journal>& batch, const disk_step& step) {
-    LOCKSTEP_TRY(batch.fs.make_directory(*batch.staging, step.staged.name, step.action.record.mode | 0700));
+    const std::uint32_t access = batch.request.scope.has_owners() ? 0 : loosened_bits;
+    LOCKSTEP_TRY(batch.fs.make_directory(*batch.staging, step.staged.name, step.action.record.mode | access));
     return batch.fs.status_at(*batch.staging, step.staged.name);
 }
 

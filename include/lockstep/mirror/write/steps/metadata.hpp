@@ -13,7 +13,8 @@ void find_wanted_metadata(disk_batch<FileSystem, Journal>& batch, disk_step& ste
     if constexpr (stores_metadata<FileSystem>) {
         if (batch.request.scope.empty()) return;
         auto wanted = batch.metadata.wanted_by(step.action, step.outcome);
-        if (wanted) step.wanted = std::move(*wanted);
+        if (wanted && step.action.is_trial) step.retry();
+        else if (wanted) step.wanted = std::move(*wanted);
         else step.fail(wanted.error());
         if (!wanted && !step.action.built.empty()) discard_built(batch.fs, *batch.staging, step.action.built);
     }
