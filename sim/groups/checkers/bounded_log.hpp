@@ -26,7 +26,7 @@ public:
         group_records& records = groups_[group];
         if (batch.records.empty()) return;
         std::uint64_t& bytes = records.bytes[batch.records.back().index];
-        bytes += storage::detail::group_record_header_bytes;
+        bytes += storage::detail::group_record_header_bytes + summary_bytes;
         for (const log_record& r : batch.records) bytes += storage::detail::group_entry_header_bytes + r.data.size();
         peak_bytes_ = std::max(peak_bytes_, needed_bytes());
     }
@@ -40,6 +40,8 @@ public:
     void check_at_rest(std::uint64_t file_bytes) { compare(file_bytes, 2 * needed_bytes()); }
 
 private:
+    /// A record that is alone in its batch has a summary to itself.
+    static constexpr std::uint64_t summary_bytes = 34;
     /// The inner log adds headers to its records, batches and segments.
     static constexpr std::uint64_t file_bytes_per_byte = 2;
     /// The oldest and the newest are partly used, one is prepared, and one is kept for reuse. The reserve
