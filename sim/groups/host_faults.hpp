@@ -49,6 +49,7 @@ private:
         bool is_only_log = false;
         copied_thing files{};
         saved_members members{};
+        std::uint64_t replacements = 0;  ///< of the log, before this backup
     };
 
     static std::string path_of(bool is_only_log) {
@@ -100,7 +101,7 @@ private:
             host, [this, &host] { return planner_.is_sound(host.id()); },
             [=, this, &host] {
                 const backup made{is_only_log, copy_of(*host.box().disk().find(path_of(is_only_log))),
-                                  planner_.members_on(host.id())};
+                                  planner_.members_on(host.id()), host.replacements()};
                 later(age, [this, &host, made] { restore(fault_kind::restore_host, host, made); });
             });
     }
@@ -109,8 +110,10 @@ private:
         while_down(host, is_due, [=, this, &host] {
             count(kind);
             replace_files(host.box(), path_of(from.is_only_log), from.files);
+            // The directories of the groups do not descend from a log that was saved before another restore.
+            const bool fits = !from.is_only_log || from.replacements == host.replacements();
             host.log_replaced();
-            planner_.restored(host.id(), from.members, from.is_only_log);
+            planner_.restored(host.id(), fits ? from.members : saved_members{}, from.is_only_log);
         });
     }
     void copy(host_watch& host) {

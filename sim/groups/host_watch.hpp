@@ -45,11 +45,13 @@ public:
     }
     void log_replaced() {
         has_started_ = false;
+        ++replacements_;
         for (auto& [group, checkers] : groups_) {
             checkers.bytes.replaced();
             checkers.erasure.replaced();
         }
     }
+    std::uint64_t replacements() const noexcept { return replacements_; }
     /// Whether a start has succeeded with the present log.
     bool has_started() const noexcept { return has_started_; }
 
@@ -96,6 +98,7 @@ private:
     bounded_log space_;
     full_hosts room_;
     bool has_started_ = false;
+    std::uint64_t replacements_ = 0;
     std::map<group_id, group_checkers> groups_;
 };
 

@@ -49,7 +49,8 @@ inline void add_records(std::vector<stored_record>& records, const kept_place& s
             const auto inner = format::read_record(bytes.subspan(static_cast<std::size_t>(at)), at, seed);
             if (!inner) return;
             const std::uint64_t size = format::record_size(inner->data.size());
-            const log_record stored{inner->index, inner->term, static_cast<std::uint8_t>(inner->kind), shared_bytes::copy_of(inner->data)};
+            const log_record stored{inner->index, inner->term, static_cast<std::uint8_t>(inner->kind),
+                                    shared_bytes::copy_of(inner->data)};
             const auto r = storage::detail::decode_group_record(stored);
             if (inner->kind != 0 || !r) records.push_back({segment.file, at, size});
             else records.push_back({segment.file, at, size, r->group, r->serial, r->head, r->count != 0, true});
@@ -66,7 +67,8 @@ inline std::vector<stored_record> stored_records(const sim_disk& disk) {
     for (const kept_place& place : kept_places(disk, lockstep::detail::host_log_path(host_path)))
         if (place.kind == kept_kind::log) detail::add_records(records, place);
     for (stored_record& old : records)
-        old.is_needed = old.is_needed && std::ranges::none_of(records, [&](const stored_record& r) { return r.outdates(old); });
+        old.is_needed =
+            old.is_needed && std::ranges::none_of(records, [&](const stored_record& r) { return r.outdates(old); });
     return records;
 }
 
