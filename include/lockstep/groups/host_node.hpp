@@ -148,7 +148,8 @@ private:
         if (e.code == errc::no_space)
             text += started_ ? ". Make room" : ". Make room, or start the host again and erase groups";
         if (e.code == errc::corrupt && started_)
-            text += ". Move that directory away: the members then catch up from their peers, without their votes";
+            text += ". If the next start fails too, move that directory away: "
+                    "the members then catch up from their peers, without their votes";
         fail({e.code, std::move(text)});
     }
 
