@@ -39,6 +39,7 @@ private:
     std::shared_ptr<host_program> make_program(machine& m, node_system& s) override {
         auto program = std::make_shared<host_program>(what_, s, watches_.at(m.id()));
         host_program& p = *program;
+        p.watch.process_begins();
         p.observer.tell = [this, &p](const report& r) { hear(p, r); };
         p.host.start([this, &p](const start_result& r) {
             p.watch.room().start_ended(r.code);
@@ -55,6 +56,11 @@ private:
         p.is_ending = r.severity == report::level::fatal;
         if (p.is_ending) p.watch.room().stopped(p.host.failure());
         reported(at(p.id()), p.system.who, r);
+    }
+    bool is_meant_to_stop(machine& m, const std::string& why) override {
+        if (!watches_.at(m.id()).explains_stop(why)) return false;
+        begin_anew(m);
+        return true;
     }
     void hear_member(group_place place, report r) {
         if (r.severity == report::level::fatal) r.severity = report::level::error;

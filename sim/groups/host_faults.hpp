@@ -140,6 +140,7 @@ private:
         const std::uint64_t offset = hit.offset + random.below(hit.bytes);
         hit.file->altered[offset] = std::byte{1} << random.below(8);
         count(fault_kind::damage_host);
+        host.log_damaged();
         if (!hits_needed) return;
         host.of(hit.group).bytes.damaged();
         planner_.damaged({host.id(), hit.group});

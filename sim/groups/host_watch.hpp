@@ -28,7 +28,7 @@ public:
     };
 
     host_watch(world& w, machine& m, const tunables& t, const fault_log& faults)
-        : world_(w), machine_(m), space_(w, m.id(), t.hosts.log, t.policies.log.segment_size),
+        : world_(w), machine_(m), faults_(faults), space_(w, m.id(), t.hosts.log, t.policies.log.segment_size),
           room_(w, m.id(), faults) {}
 
     node_id id() const noexcept { return machine_.id(); }
@@ -40,9 +40,12 @@ public:
     full_hosts& room() noexcept { return room_; }
 
     void give_room() {
+        if (room_.is(full_hosts::phase::roomy)) return;
+        filled_until_ = world_.now();
         machine_.disk().set_capacity(machine_.options().disk.capacity_bytes);
         room_.enter(full_hosts::phase::roomy);
     }
+    void log_damaged() noexcept { damaged_at_ = world_.now(); }
     void log_replaced() {
         has_started_ = false;
         ++replacements_;
@@ -54,6 +57,18 @@ public:
     std::uint64_t replacements() const noexcept { return replacements_; }
     /// Whether a start has succeeded with the present log.
     bool has_started() const noexcept { return has_started_; }
+
+    void process_begins() noexcept { process_began_at_ = world_.now(); }
+    /// The stops that the attendant cannot explain. A log that sees too little free space tries no write. A start may
+    /// fail if a bit flips while it reads the log.
+    bool explains_stop(const std::string& why) const {
+        const auto says = [&](const std::string& words) { return why.find(words) != std::string::npos; };
+        if (says("cannot be opened") && says(error_code(errc::corrupt).message()))
+            return damaged_at_ > process_began_at_;
+        const bool was_full = !room_.is(full_hosts::phase::roomy) || filled_until_ > process_began_at_ ||
+                              faults_.troubles(id(), process_began_at_, {fault_kind::full});
+        return was_full && says("cannot free enough room");
+    }
 
     disk_refusals refusals() const { return {machine_.disk().refused_for_room(), machine_.counts().failed_calls}; }
     /// Without the damaged segments, which are kept for the operator.
@@ -95,8 +110,12 @@ private:
 
     world& world_;
     machine& machine_;
+    const fault_log& faults_;
     bounded_log space_;
     full_hosts room_;
+    time_point process_began_at_{};
+    time_point filled_until_{};
+    time_point damaged_at_{};
     bool has_started_ = false;
     std::uint64_t replacements_ = 0;
     std::map<group_id, group_checkers> groups_;
