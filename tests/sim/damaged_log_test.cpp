@@ -64,15 +64,6 @@ private:
             case harm::removed: remove(segments_path, name); break;
         }
     }
-    void cut(const std::string& name, std::uint64_t size) {
-        sim_disk& disk = box.disk();
-        const auto dir = disk.open_directory(sim_disk::user, segments_path).value();
-        const auto file = disk.open_file(sim_disk::user, dir, name, open_mode::read_write, 0).value();
-        disk.resize(file, size).value();
-        disk.sync(file, true).value();
-        disk.close(file);
-        disk.close(dir);
-    }
 
     void damage_between_runs() {
         const bool stops = random.one_in(2);

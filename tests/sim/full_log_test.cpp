@@ -69,10 +69,12 @@ TEST_CASE("a log that has run full without a reserve cleans within less than a s
     full_log log(1);
     log.fill(0);
     log.crash();
-    for (const auto& [name, file] : std::map(log.box.disk().find(full_log::segments_path)->entries))
-        if (storage::detail::wal_data_end(file->content, 0) <= storage::wal_format::header_size)
-            log.remove(full_log::segments_path, name);
-    log.box.disk().set_capacity(log.box.disk().used_bytes() + full_log::segment_bytes / 2);
+    for (const auto& [name, file] : std::map(log.box.disk().find(full_log::segments_path)->entries)) {
+        const std::uint64_t end = storage::detail::wal_data_end(file->content, 0);
+        if (end <= storage::wal_format::header_size) log.remove(full_log::segments_path, name);
+        else log.cut(name, end + 2 * storage::wal_format::base_batch_size);
+    }
+    log.box.disk().set_capacity(log.box.disk().used_bytes() + 3 * full_log::segment_bytes / 4);
     log.restart();
     log.erase_most();
     for (int i = 0; i < 100; ++i) REQUIRE(log.write(0));

@@ -133,6 +133,15 @@ public:
         });
     }
 
+    void cut(const std::string& name, std::uint64_t size) {
+        sim::sim_disk& disk = box.disk();
+        const auto dir = disk.open_directory(sim::sim_disk::user, segments_path).value();
+        const auto file = disk.open_file(sim::sim_disk::user, dir, name, open_mode::read_write, 0).value();
+        disk.resize(file, size).value();
+        disk.sync(file, true).value();
+        disk.close(file);
+        disk.close(dir);
+    }
     void remove(const std::string& parent, std::string_view name) {
         const auto dir = box.disk().open_directory(sim::sim_disk::user, parent);
         if (!dir) return;
