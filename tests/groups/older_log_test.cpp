@@ -68,6 +68,27 @@ TEST_CASE("one group's proof of an older log takes the votes of all groups, once
     CHECK(!net.starts_with_vote(1));
 }
 
+TEST_CASE("a later start with state_moved does not return the vote of an older log", "[groups]") {
+    restored_hosts net(3, 1);
+    add_line(net.start(1, 1), "saved");
+    get(net.at(1, 1).async_snapshot(use_future));
+    net.destroy_host(1);
+    fs::remove_all(net.home / "other");
+    fs::copy(net.home / "log", net.home / "other", fs::copy_options::recursive);
+    net.start_host(1);
+    add_line(net.start(1, 1), "later");
+    for (const std::uint64_t on : {1U, 2U, 3U}) net.destroy_host(on);
+
+    const bool only_summaries_tell = GENERATE(false, true);
+    if (only_summaries_tell) fs::remove(net.home / "groups/1/applied");
+    net.exchange_logs(only_summaries_tell);
+    REQUIRE(!net.starts_with_vote(1));
+    net.restart();
+    cluster_options moved = net.options(1);
+    moved.state_moved = true;
+    CHECK(!get(net.start(1, 1, moved).async_status(use_future)).members.at(0).votes);
+}
+
 TEST_CASE("a sole member does not start on an older log, and both of its remedies work", "[groups]") {
     restored_hosts net(1, 1);
     for (const std::uint64_t id : {1U, 2U}) {
@@ -98,6 +119,7 @@ TEST_CASE("the remedy for a damaged file of a host keeps the commands", "[groups
     add_line(net.start(1, 1), "kept");
     net.destroy_host(1);
     SECTION("stamp") { net.damage("groups/1/stamp"); }
+    SECTION("machine") { REQUIRE(fs::remove(net.home / "groups/1/machine")); }
     SECTION("members") {
         net.damage("groups/1/members");
         net.start_host(1);

@@ -73,6 +73,7 @@ public:
     void open(std::shared_ptr<member_state<FileSystem>> state, log_position noted) {
         state_ = std::move(state);
         at_start_ = noted;
+        if (const auto& founding = state_->identity().founding) cluster_ = founding->cluster;
     }
     /// Reads may begin before the consensus core does. A machine on disk may then be ahead of the notes already, and
     /// may yet lose its files.
@@ -85,11 +86,12 @@ public:
     /// Call once the consensus core runs, with the last entry that it knows as committed. `is_logged` is false
     /// if only the snapshot has that entry.
     [[nodiscard]] shown_function begin(const cluster_id& cluster, log_position committed, bool is_logged) {
+        if (cluster == cluster_) lowest_ = at_start_.index;
         cluster_ = cluster;
         if (committed.index < at_start_.index) at_start_ = committed;  // the log lacks the noted entry
         shown_function note = shown_in(cluster);
         at_start_ = committed;
-        if (is_logged) applied_ = committed;
+        if (is_logged && committed.index >= lowest_) applied_ = committed;
         return note;
     }
     /// An earlier run may have shown the state up to this index.
@@ -97,7 +99,7 @@ public:
 
     /// Precondition: the entry has come from the log.
     void advance(log_position applied) {
-        if (applied.index <= applied_.index) return;
+        if (applied.index <= applied_.index || applied.index < lowest_) return;
         applied_ = applied;
         if (!is_write_due_) write_soon();
     }
@@ -130,6 +132,7 @@ private:
     cluster_id cluster_;
     log_position at_start_;
     log_position applied_;  ///< a replay does not lower it
+    log_index lowest_;      ///< a lower note would erase the proof that the log has lost entries
     bool is_write_due_ = false;
     lifetime alive_;
 };

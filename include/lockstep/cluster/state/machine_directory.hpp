@@ -36,6 +36,7 @@ machine_directory<FileSystem> open_machine_directory(FileSystem& fs, const clust
         // machine_opening decides whether this is the backup of a machine on disk.
         if (!stored.founding && !options.found_anew.empty() && has(store_directory_name)) return {};
         if (!stored.founding || has(machine_file_name)) return check(stored);
+        if (has(applied_file_name)) return check(stored);  // only a machine has notes, so the file was lost
         if (has(chunks_directory_name)) return {errc::wrong_cluster, path + " holds the state of a shared folder"};
         if (takes_bytes) return check(stored);
         return {errc::unsupported, path + " was written by `replicated`: the machine's command must be shared_bytes"};

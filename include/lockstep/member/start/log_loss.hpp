@@ -19,13 +19,20 @@ inline std::string log_loss_text(const std::string& directory, const member_star
     return with.is_log_doubted ? name + " may have lost entries or votes" : std::string();
 }
 
+/// Whether `state_moved` must never return the vote, since later starts do not know of the doubt. A log that is missing
+/// altogether may still be put back. Until then, the member's own files prove the loss.
+inline bool needs_promotion(const member_start& with, const recovered_log& log) {
+    return with.is_log_doubted && !(is_blank(log) && with.evidence.proves_loss_in(log));
+}
+
 /// Whether `found_anew` can go on with what is left. A folder cannot: it would remove the files of the lost entries.
 inline bool can_outlive_loss(const member_start& with, const recovered_log& log) {
     return !with.has_files && (!is_blank(log) || with.snapshot.index != log_index{});
 }
 
 inline start_result sole_loss_failure(const std::string& loss, const member_start& with, const recovered_log& log) {
-    const std::string why = loss + ", and there is no other member. If a newer log exists, put it back first";
+    std::string why = loss + ", and there is no other member. If a newer log exists, put it back first";
+    if (with.is_log_doubted) why += ": `found_anew` is then still needed, and keeps all commands of that log";
     if (!can_outlive_loss(with, log)) return needs_new_state(errc::corrupt, why);
     return {errc::corrupt, why + ". To go on with the log as it is, start with a new name in `found_anew`"};
 }

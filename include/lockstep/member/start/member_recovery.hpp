@@ -105,6 +105,10 @@ public:
 private:
     const node_identity& identity() const noexcept { return records_.identity(); }
     bool is_leaving_cluster() const { return founds_anew(identity(), options_.found_anew); }
+    /// A copy does not vote, but `state_moved` would let it.
+    bool has_vote_to_lose() const {
+        return may_have_vote(identity()) || (with_.is_log_doubted && !identity().copied_from.empty());
+    }
     template <class Id>
     Id random_id() {
         const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
@@ -123,7 +127,7 @@ private:
 
     void check_loss() {
         const std::string loss = detail::log_loss_text(options_.directory, with_, recovered_);
-        if (loss.empty() || is_leaving_cluster() || !may_have_vote(identity())) return scan_log();
+        if (loss.empty() || is_leaving_cluster() || !has_vote_to_lose()) return scan_log();
         if (!lists_only_itself(identity(), with_.files)) return give_up_vote(loss);
         member_.life().refuse_start(detail::sole_loss_failure(loss, with_, recovered_));
     }
@@ -160,6 +164,8 @@ private:
         const auto& members = with_.files.members;
         if (changed.copied_from.empty() || !members || !members->value.is_voter(changed.node, changed.copied_from))
             changed.copied_from = retired;
+        // `state_moved` returns to the disk in `copied_from`.
+        if (detail::needs_promotion(with_, recovered_)) changed.copied_from = changed.disk;
         records_.write(std::move(changed), [this, loss] {
             with_.copy_reported = true;
             const report told = outdated_state_report(
