@@ -35,6 +35,8 @@ start_result read_member_files(FileSystem& fs, typename FileSystem::directory& s
         const std::string what = path + "/" + std::string(name) + ": " + why.message();
         if (!detail::is_damage(why)) return start_result{why, what};
         if (name == key_file_name) return detail::lost_key_failure(why, what);
+        if (files.purpose == key_purpose::securing)
+            return detail::unreadable_state(why, what + ". Keep that file, or the node would accept open links again");
         return start_result{why, what + ". Remove that file, and start the node with its founders or peers, if it had "
                                         "any. It then takes the members from its log, and keeps its vote"};
     };
