@@ -79,16 +79,20 @@ TEST_CASE("founder and newcomer go on without their damaged lists of members") {
     CHECK(text_of(one.dir / "file") == "x");
 }
 
-TEST_CASE("a node that was once open is not told to remove its list of keys") {
+TEST_CASE("a node that was once open does not start without its list of keys") {
     scratch s;
     open_machine one(s, 1), two(s, 2);
     one.start_with({&two});
     two.start_with({&one});
     one.barrier();
     one.ask({"secure"});
+    one.barrier();
     one.stop();
     damage_file(one.dir / ".lockstep/members");
-    check_refused(one.command({"run", one.dir, "--listen", one.listen}), {"members", "Keep that file", "backup"});
+    check_refused(one.command({"run", one.dir, "--listen", one.listen}), {"members", "backup"});
+    std::filesystem::remove(one.dir / ".lockstep/members");
+    check_refused(one.command({"run", one.dir, "--id", "1", "--listen", one.listen, "--peer", two.as_peer()}),
+                  {"members is missing", "backup"});
 }
 
 TEST_CASE("a founder that has not met its peers does not start without them") {

@@ -281,14 +281,17 @@ private:
 
     start_result open_members() {
         const member_files& files = recovery_.state().files;
+        if (files.purpose == key_purpose::secured && !files.members)
+            return detail::unreadable_state(errc::corrupt, options_.directory + "/members is missing");
         if (!listens()) options_.listen = stored_address(options_.id, files);
         const member_means means{listens(), files.key.has_value(), can_have_keys, can_change_members};
         if (auto why = open_membership(membership_, options_, records_.identity(), recovery_, means); why.code)
             return why;
         const roster& known = membership_.known();
         if (records_.is_configured() || known.has_founders()) links_.follow(known);
-        // After a crash, the snapshot may be ahead of the file.
+        // After a crash, the snapshot may be ahead of the file, or the file ahead of the key's purpose.
         if (known.is_keyed() && !files.is_keyed()) records_.write(known.committed());
+        else if (files.is_keyed() && files.purpose == key_purpose::securing) records_.write(*files.members);
         else if (known.has_changed() && !files.members) records_.write(known.committed_to_store());
         return {};
     }

@@ -31,6 +31,7 @@ enum class key_purpose : std::uint8_t {
     founding = 0,
     joining = 1,   ///< such a key never founds a cluster
     securing = 2,  ///< the node is a member of an open cluster, until a committed configuration lists the keys
+    secured = 3,   ///< such a configuration is stored
 };
 
 /// What a state directory says about the members, if its identity is `configured`.

@@ -62,7 +62,11 @@ public:
     result<> write(const node_identity& identity) const {
         return drawing([&] { return write_identity(fs_, home(), identity); });
     }
-    result<> write(const raft::configuration_at& members) const { return write_members(fs_, home(), members); }
+    result<> write(const raft::configuration_at& members) const {
+        LOCKSTEP_TRY(write_members(fs_, home(), members));
+        const bool was_open = !files_.key || files_.purpose == key_purpose::securing;
+        return was_open && members.value.keyed ? detail::mark_key_as_secured(fs_, home()) : result<>();
+    }
     result<> write(const private_key& key) const { return write_key(fs_, home(), key, key_purpose::securing); }
     result<> write(const std::optional<digest_report>& verdict) const {
         return drawing([&] { return write_verdict(fs_, home(), verdict); });

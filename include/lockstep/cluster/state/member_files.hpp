@@ -35,6 +35,7 @@ start_result read_member_files(FileSystem& fs, typename FileSystem::directory& s
         const std::string what = path + "/" + std::string(name) + ": " + why.message();
         if (!detail::is_damage(why)) return start_result{why, what};
         if (name == key_file_name) return detail::lost_key_failure(why, what);
+        if (files.purpose == key_purpose::secured) return detail::unreadable_state(why, what);
         if (files.purpose == key_purpose::securing)
             return detail::unreadable_state(why, what + ". Keep that file, or the node would accept open links again");
         return start_result{why, what + ". Remove that file, and start the node with its founders or peers, if it had "
@@ -44,7 +45,7 @@ start_result read_member_files(FileSystem& fs, typename FileSystem::directory& s
     if (const auto key = storage::read_file(fs, state, key_file_name)) {
         auto& bytes = files.key.emplace().bytes;
         if (key->size() == bytes.size() + 1) files.purpose = static_cast<key_purpose>(key->back());
-        const bool has_purpose = files.purpose == key_purpose::joining || files.purpose == key_purpose::securing;
+        const bool has_purpose = files.purpose >= key_purpose::joining && files.purpose <= key_purpose::secured;
         if (key->size() != bytes.size() && !has_purpose) return failed(key_file_name, errc::corrupt);
         std::memcpy(bytes.data(), key->data(), bytes.size());
     } else if (key.error() != errc::not_found) {
@@ -71,5 +72,18 @@ result<> write_key(FileSystem& fs, typename FileSystem::directory& state, const 
     if (purpose != key_purpose::founding) bytes.push_back(static_cast<std::byte>(purpose));
     return storage::replace_file_durably(fs, state, key_file_name, byte_view(bytes));
 }
+
+namespace detail {
+
+/// Call once `members` has the keyed flag. Without this second record, the loss of that file would open the links again.
+template <file_system FileSystem>
+result<> mark_key_as_secured(FileSystem& fs, typename FileSystem::directory& state) {
+    member_files files;
+    if (const start_result why = read_member_files(fs, state, {}, files); why.code) return why.code;
+    if (!files.key || files.purpose != key_purpose::securing) return {};
+    return write_key(fs, state, *files.key, key_purpose::secured);
+}
+
+}  // namespace detail
 
 }  // namespace lockstep
