@@ -328,9 +328,8 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
     r.invoked = name;
     for (int i = 1; i < argc; ++i) r.invoked += " " + shell_word(argv[i]);
     app.add_option("seed", r.seed_text,
-                   r.draws_all()
-                       ? "run this seed (default: " + std::string(all_seeds) + "; with --time-limit, all from 0 on)"
-                       : "run this seed (default: 0)");
+                   "run this seed (default: " + std::string(r.draws_all() ? all_seeds : "0") +
+                       "; with --time-limit, all from 0 on)");
     app.add_option("--seeds", r.range, "run the seeds A..B, both included");
     app.add_option("--scenarios", r.more_files, "after the seeds, run these scenario files");
     app.add_option("--scenario,--replay", r.scenario_file,

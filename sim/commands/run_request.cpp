@@ -25,7 +25,8 @@ std::string read_scenario(const std::string& path, scenario& what, std::string& 
 
 std::string complete_request(run_request& r) {
     if (!r.seed_text.empty() && !r.range.empty()) return "give a seed or --seeds, not both";
-    if (r.draws_all() && r.seed_text.empty() && r.range.empty() && r.scenario_file.empty())
+    const bool is_campaign = !r.time_text.empty() && r.more_files.empty() && r.swarm_range.empty();
+    if ((r.draws_all() || is_campaign) && r.seed_text.empty() && r.range.empty() && r.scenario_file.empty())
         r.range = r.time_text.empty() ? all_seeds : "0.." + std::to_string(number_max - 1);
     if (!r.seed_text.empty() && !parse_number(r.seed_text, r.from))
         return "seed " + r.seed_text + ": want a number of at most 64 bits";

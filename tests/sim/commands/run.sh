@@ -166,6 +166,8 @@ says "no seed reaches the scenario's case"
 sed 's/^seeds .*/seeds 0..99999/' range.scenario >long.scenario
 exits 0 --scenarios long.scenario --every-seed --time-limit 1s
 says "stopped by the time limit"
+exits 0 groups --time-limit 1s
+says "stopped by the time limit"
 
 # The demo tells a run in 20 lines, finds the planted bug, and writes its page. Another seed gives another run.
 exits 0 demo
