@@ -102,7 +102,7 @@ public:
     /// Whether a user has renamed or removed a directory that was at this path, or above it.
     bool was_replaced(std::string_view path) const {
         return std::ranges::any_of(paths_.inodes_at(path),
-                                   [this](std::uint64_t inode) { return account_of(inode).has_departed; });
+                                   [this](std::uint64_t inode) { return account_of(inode).departed_at.has_value(); });
     }
 
     void stopped_cleanly() noexcept { has_stopped_ = true; }
@@ -131,7 +131,7 @@ private:
         std::set<std::uint64_t> closed;  ///< the contents with which users have closed the file, or a node placed it
         bool may_tear = false;           ///< a node must sync its own files before users see them
         bool is_torn = false;
-        bool has_departed = false;
+        std::optional<time_point> departed_at;
         bool is_linked = false;  ///< a user has given it a second name
         std::optional<std::uint32_t> mode;
         std::map<std::uint32_t, std::uint64_t> modes_until;  ///< for each former mode, the call that ended it
@@ -165,7 +165,10 @@ private:
         if (how == inode_change::torn) return tore(inode);
         // The attributes that a node gives to one of a user's hard links are a change of the others.
         const bool is_shared = how != inode_change::content && inode.links > 1 && account_of(inode.serial).is_linked;
-        if (disk_.actor() != sim_disk::user && !is_shared) return;
+        // They also follow a file that a user renames while the node has it open.
+        const bool follows = how != inode_change::content && !inode.is_directory() &&
+                             account_of(inode.serial).departed_at == world_.now();
+        if (disk_.actor() != sim_disk::user && !is_shared && !follows) return;
         account& a = accounts_[inode.serial];
         if (how == inode_change::content) a.may_tear = true;
         // A node cannot tell a user who touches a torn file from one who has written it.
@@ -209,7 +212,7 @@ private:
     }
     void departed(const disk_inode& directory, const std::string& name, const disk_inode& inode) {
         if (inode.is_directory()) directory_left_at_ = world_.now();
-        accounts_[inode.serial].has_departed = true;
+        accounts_[inode.serial].departed_at = world_.now();
         add(inode, aspect::departure, static_cast<std::uint64_t>(inode.type), paths_.add(directory, name, inode));
         for (const auto& [inner, below] : inode.entries) departed(inode, inner, *below);
     }
