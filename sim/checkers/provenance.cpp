@@ -176,6 +176,15 @@ void provenance::applied(log_index index, const folder::command& command, const 
                     kind);
     };
     if (!credits_.contains(id)) return fail("an edit", command.path);
+    if (command.what == folder::operation::move) {
+        const folder::entry* const old = before.find(command.entry);
+        // Two nodes may end the same temporary name. The second command changes nothing.
+        const auto ended = temporary_names_.find(command.entry);
+        if (ended != temporary_names_.end() && lasting_name(ended->second) == command.where.name &&
+            before.entries_digest() == after.entries_digest())
+            return;
+        if (old && lasting_name(old->where.name) != old->where.name) temporary_names_[old->id] = old->where.name;
+    }
     audit books(*credits_.at(id), command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) return fail(change, command.path);
     if (const std::string path = books.directory_with_other_mode(directories_); !has_old_formats_ && !path.empty())

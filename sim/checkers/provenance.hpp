@@ -49,8 +49,9 @@ private:
     bool has_old_formats_ = false;
     std::map<node_id, std::unique_ptr<edit_credits>> credits_;
     log_index judged_;
-    folder::tree tree_;                              ///< at `judged_`
-    std::map<entry_id, folder::entry> directories_;  ///< the last state of each, also after its removal
+    folder::tree tree_;                                ///< at `judged_`
+    std::map<entry_id, folder::entry> directories_;    ///< the last state of each, also after its removal
+    std::map<entry_id, std::string> temporary_names_;  ///< the last one of each entry that was moved from one
 };
 
 }  // namespace lockstep::sim
