@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 namespace lockstep::sim {
@@ -59,12 +60,21 @@ inline void add_records(std::vector<stored_record>& records, const kept_place& s
     }
 }
 
+inline bool has_unsynced_segment(const disk_inode& wal) {
+    return std::ranges::any_of(wal.entries, [](const auto& entry) {
+        return storage::wal_format::sequence_of(entry.first) &&
+               (!entry.second->unsynced.empty() || entry.second->durable);
+    });
+}
+
 }  // namespace detail
 
-/// Leaves out the last writes, where damage looks like a crash.
+/// Leaves out the last write, where damage looks like a crash. Empty while a power failure could make another the last.
 inline std::vector<stored_record> stored_records(const sim_disk& disk) {
+    const std::string log = lockstep::detail::host_log_path(host_path);
+    if (const inode_ptr wal = disk.find(log + "/wal"); !wal || detail::has_unsynced_segment(*wal)) return {};
     std::vector<stored_record> records;
-    for (const kept_place& place : kept_places(disk, lockstep::detail::host_log_path(host_path)))
+    for (const kept_place& place : kept_places(disk, log))
         if (place.kind == kept_kind::log) detail::add_records(records, place);
     for (stored_record& old : records)
         old.is_needed =
