@@ -53,8 +53,10 @@ inline void add_records(std::vector<stored_record>& records, const kept_place& s
             const log_record stored{inner->index, inner->term, static_cast<std::uint8_t>(inner->kind),
                                     shared_bytes::copy_of(inner->data)};
             const auto r = storage::detail::decode_group_record(stored);
-            if (inner->kind != 0 || !r) records.push_back({segment.file, at, size});
-            else records.push_back({segment.file, at, size, r->group, r->serial, r->head, r->count != 0, true});
+            if (inner->kind == 0 && r)
+                records.push_back({segment.file, at, size, r->group, r->serial, r->head, r->count != 0, true});
+            else if (!format::read_base(*inner))  // without its base, the removed segments count as lost
+                records.push_back({segment.file, at, size});
             at += size;
         }
     }
