@@ -17,6 +17,7 @@ namespace lockstep::sim {
 /// One founding of a group.
 struct planned_group : group_plan {
     group_watch* watch = nullptr;
+    std::size_t founding = 0;  ///< counts the foundings of all groups
 
     bool lacks_vote(node_id host) const { return !is_leaving(host) && watch->votes().lacks_vote(member_on(host)); }
     bool has_all_votes() const {
@@ -32,7 +33,7 @@ struct planned_group : group_plan {
 };
 
 /// The members whose state a backup of their host holds, by the founding of their group.
-using saved_members = std::map<const group_watch*, node_id>;
+using saved_members = std::map<std::size_t, node_id>;
 
 /// Lifetime: outlives the events of the world.
 class group_planner {
@@ -98,7 +99,7 @@ public:
         saved_members saved;
         for (const auto& [group, plan] : groups_)
             if (plan.is_founded() && !plan.is_arriving(host) && !plan.to_erase.contains(host))
-                saved[plan.watch] = plan.member_on(host);
+                saved[plan.founding] = plan.member_on(host);
         return saved;
     }
 
@@ -113,7 +114,7 @@ public:
                 continue;
             }
             const node_id member = plan.member_on(host);
-            const bool is_saved = saved.contains(plan.watch) && saved.at(plan.watch) == member;
+            const bool is_saved = saved.contains(plan.founding) && saved.at(plan.founding) == member;
             plan.watch->lost_writes(member);
             plan.seats.at(host) = {.member = member, .may_found = !is_saved, .has_older_log = is_only_log};
             if (is_saved) continue;
@@ -142,7 +143,8 @@ private:
             consensus_.emplace_back(world_, founders, o.raft, std::vector<node_id>{}, o.formation_interval));
     }
     void add(group_id group, const group_plan& plan, consensus_checkers& consensus) {
-        groups_.insert_or_assign(group, planned_group{plan, &watches_.emplace_back(world_, group, consensus)});
+        group_watch& watch = watches_.emplace_back(world_, group, consensus);
+        groups_.insert_or_assign(group, planned_group{plan, &watch, watches_.size()});
     }
 
     bool has_recovered() const {
