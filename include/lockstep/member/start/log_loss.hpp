@@ -25,7 +25,7 @@ inline bool needs_promotion(const member_start& with, const recovered_log& log) 
     return with.is_log_doubted && !(is_blank(log) && with.evidence.proves_loss_in(log));
 }
 
-/// Whether `found_anew` can go on with what is left. A folder cannot: it would remove the files of the lost entries.
+/// Whether `found_anew` can use the remaining log. A folder cannot: it would remove the files of the lost entries.
 inline bool can_outlive_loss(const member_start& with, const recovered_log& log) {
     return !with.has_files && (!is_blank(log) || with.snapshot.index != log_index{});
 }

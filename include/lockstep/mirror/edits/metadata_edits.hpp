@@ -1,5 +1,5 @@
 // Decides which metadata an edit sends. Only a difference from what this disk had before is a change, so a node never
-// strips what it cannot store or does not read. Does no I/O.
+// strips an owner or attribute that it cannot store or does not read. Does no I/O.
 #pragma once
 
 #include <lockstep/folder/command.hpp>
