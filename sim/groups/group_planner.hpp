@@ -48,7 +48,7 @@ public:
     std::map<group_id, planned_group>& all() noexcept { return groups_; }
     planned_group& of(group_id group) { return groups_.at(group); }
 
-    /// Plans what has waited for the end of an earlier step.
+    /// Plans the next founding or move of the group, once its previous step has ended.
     void advance(group_id group) {
         planned_group& plan = of(group);
         if (plan.seats.empty() && plan.to_erase.empty() && world_.now() >= plan.next_step_at) return found(group);
