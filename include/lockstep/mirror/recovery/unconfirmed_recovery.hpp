@@ -45,12 +45,16 @@ private:
     }
     bool is_free(const folder::placement& where) const { return !records_.child(where.parent, where.name); }
 
-    /// Stores a record, unless the cluster confirms that its name belongs to another one.
-    void claim(const local_record& record) {
+    /// Whether the record's name belongs to another record. The disk decides that, and the cluster breaks a tie.
+    bool has_lost_name(const local_record& record) {
         const auto other = records_.child(record.where.parent, record.where.name);
-        const bool is_taken = other && other == committed_.child(record.where.parent, record.where.name) &&
-                              (finder_.in_place(*records_.find(*other)) || !finder_.in_place(record));
-        if (record.parked || !is_taken) disk_.put(record);
+        if (!other || record.parked) return false;
+        const bool is_other_there = finder_.in_place(*records_.find(*other)).has_value();
+        if (is_other_there != finder_.in_place(record).has_value()) return is_other_there;
+        return other == committed_.child(record.where.parent, record.where.name);
+    }
+    void claim(const local_record& record) {
+        if (!has_lost_name(record)) disk_.put(record);
     }
 
     void request_syncs(const entry_states& states) {
