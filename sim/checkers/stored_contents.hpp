@@ -102,7 +102,7 @@ public:
     }
     void purged(node_id id, const content_hash& hash, bool warned) {
         if (warned && faults_.troubles(id, world_.now(), {fault_kind::root_gone, fault_kind::cover})) return;
-        if (disk_chunks* const disk = sound_member(id)) check_purged(world_, id, *disk, contents_, hash);
+        if (disk_chunks* const disk = sound_member(id)) check_purged(world_, id, *disk, contents_, hash, warned);
     }
 
     void after_event(world& w) override {
