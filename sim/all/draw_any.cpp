@@ -2,6 +2,7 @@
 
 #include <sim/all/everyday_edits.hpp>
 #include <sim/all/fault_mix.hpp>
+#include <sim/all/offline_work.hpp>
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/slow_links.hpp>
 #include <sim/turns/draw_story.hpp>
@@ -77,6 +78,7 @@ public:
     }
 
     void story() { s_ = turns::draw_story(world_.seed()); }
+    void offline_work() { s_ = draw_offline_work(world_.seed()); }
     void edits_at_rest() { s_ = draw_edits_at_rest(world_.seed()); }
     void edits_beside_burst() { s_ = draw_edits_beside_burst(world_.seed()); }
 
@@ -362,6 +364,7 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 60 == 29) return &themed_run::mapped_files;
     if (seed % 60 == 17) return &themed_run::edits_at_rest;
     if (seed % 60 == 41) return &themed_run::edits_beside_burst;
+    if (seed % 20 == 5) return &themed_run::offline_work;
     if (seed % 4 == 3) return &themed_run::story;
     std::uint64_t ticket =
         world(seed).fork("theme").below(ranges::accumulate(themes, std::uint64_t{0}, {}, &theme::weight));

@@ -350,7 +350,10 @@ private:
         if (std::string wrong = story_edit(step.edit); !wrong.empty()) return wrong;
         if (next() != "|" || !story_node(step.rival) || step.rival == step.node)
             return "race: want |, another node and its edit";
-        return story_edit(step.rival_edit);
+        if (std::string wrong = story_edit(step.rival_edit); !wrong.empty()) return wrong;
+        step.restarts = peek() == "restarting";
+        if (step.restarts) next();
+        return {};
     }
 
     std::string operation(duration when, operation_kind kind) {

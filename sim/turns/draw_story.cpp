@@ -175,10 +175,11 @@ private:
         const bool is_cut_off = random_.one_in(2);
         const std::string file = one_of(random_, std::array{"v", "d/v", "e/v"});
         if (is_cut_off) out_.add(story_verb::cut, node);
-        edit(node, {.verb = edit_verb::write, .path = file, .to = {}, .number = some_size(), .synced = true});
+        const std::uint64_t size = is_cut_off && random_.one_in(2) ? 2 * story_writer::log_bytes : some_size();
+        edit(node, {.verb = edit_verb::write, .path = file, .to = {}, .number = size, .synced = true});
         if (is_cut_off) out_.wait(200ms);
         edit(node, {edit_verb::remove, file, {}});
-        if (is_cut_off) out_.wait(100ms);
+        if (is_cut_off) out_.wait(300ms);
         out_.add(story_verb::mend, node);
         out_.barrier(node);
         out_.crash(node, any_outage());
@@ -273,8 +274,14 @@ private:
     }
 
     void race(node_id node) {
-        const edit_order first = possible_edit(), second = possible_edit();
+        edit_order first = possible_edit(), second = possible_edit();
+        if (random_.one_in(3)) {
+            lay_out(node);
+            first = {edit_verb::chmod, "x", {}, 0600};
+            second = {edit_verb::append, "x", {}, 40};
+        }
         out_.race(node, first, other_than(node), second);
+        out_.what.story.back().restarts = random_.one_in(2);
         likely_ = *guess(first);
         likely_ = guess(second).value_or(likely_);
     }

@@ -53,6 +53,7 @@ struct story_step {
     outage how = outage::process;
     std::uint64_t call = 0;  ///< unless it is 0, the crash waits for this call of the node, and the story goes on
     bool at_sync = false;    ///< `call` counts only syncs
+    bool restarts = false;   ///< the rival restarts before its edit is committed, while a third node is down
     friend bool operator==(const story_step&, const story_step&) = default;
 };
 

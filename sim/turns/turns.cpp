@@ -126,10 +126,19 @@ private:
         disk(step.rival).carry_out(step.rival_edit, *second);
         played_.edits += 2;
         pass_barrier(step.node);
+        if (step.restarts) restart_rival(step);
         cut_off(step.rival, false);
         pass_barrier(step.rival);
         model_.replace(*merged(base, *first, *second, copy_mark_in(disk(step.rival).tree(), base, step.rival)));
         gather();
+    }
+
+    void restart_rival(const story_step& step) {
+        node_id third(1);
+        while (third == step.node || third == step.rival) ++third.value;
+        crash(third, outage::process);
+        crash(step.rival, outage::process);
+        start(step.rival);
     }
 
     /// Returns the disks that the barrier has reached: none if the node crashes, or lacks a majority.

@@ -1,0 +1,97 @@
+#include <sim/all/offline_work.hpp>
+
+#include <sim/all/fault_mix.hpp>
+
+#include <array>
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Each round has a new project of a few names, so the edits of its two users meet.
+class offline_run {
+public:
+    explicit offline_run(std::uint64_t seed) : random_(world(seed).fork("offline work")) {
+        s_.seed = seed;
+        s_.faulty = rounds * round_time + 2s;
+        make_quiet(s_.tuned);
+        if (random_.one_in(2)) s_.tuned.node.settle = 5ms;
+    }
+
+    scenario take() && {
+        for (int round = 0; round < rounds; ++round) {
+            project_ = "project" + std::to_string(round);
+            add_round(2s + round * round_time);
+        }
+        return std::move(s_);
+    }
+
+private:
+    using job = std::vector<edit_order>;
+
+    static constexpr int rounds = 4;
+    static constexpr duration round_time = 8s;
+
+    static job layout() {
+        using enum edit_verb;
+        return {{mkdir, "docs", {}},   {mkdir, "docs/notes", {}}, {write, "docs/notes/diary", {}, 120},
+                {write, "a", {}, 120}, {mkdir, "b", {}},          {mkdir, "c", {}}};
+    }
+    job offline_job() {
+        using enum edit_verb;
+        return one_of(
+            random_,
+            std::array{job{{move, "a", "b/e"}, {move, "c", "a"}},
+                       job{{move, "docs", "home"}, {chmod, "home", {}, 0700}, {append, "home/notes/diary", {}, 30}},
+                       job{{chmod, "docs/notes", {}, 0700}, {save, "docs/notes/diary", {}, 60}},
+                       job{{move, "docs/notes", "b/notes"}, {move, "a", "docs/notes"}}});
+    }
+    job job_of_cluster() {
+        using enum edit_verb;
+        return one_of(random_, std::array{job{{remove_tree, "docs/notes", {}}},
+                                          job{{remove, "docs/notes/diary", {}}, {append, "a", {}, 30}},
+                                          job{{move, "docs/notes", "c/notes"}}});
+    }
+
+    void add(duration at, node_id node, edit_order what) {
+        s_.edits.push_back({at, node, s_.edits.size() + 1, 0, std::move(what)});
+    }
+    void add_job(duration at, node_id node, job edits) {
+        for (edit_order& what : edits) {
+            what.path = project_ + "/" + what.path;
+            if (!what.to.empty()) what.to = project_ + "/" + what.to;
+            add(at, node, std::move(what));
+        }
+    }
+
+    void add_round(duration at) {
+        const node_id away(random_.between(1, s_.nodes));
+        const node_id other(away.value % s_.nodes + 1);
+        add(at, other, {edit_verb::mkdir, project_, {}});
+        add_job(at, other, layout());
+        add_fault(s_, at + 1s, fault_kind::crash, away, 3s);
+        add_job(at + 2s, other, job_of_cluster());
+        if (random_.one_in(4)) {
+            const auto which = static_cast<std::int64_t>(random_.below(1000));
+            add_fault(s_, at + 3s, fault_kind::cover, away, 3s).by = which;
+        } else {
+            add_job(at + 3s, away, offline_job());
+        }
+        add(at + 7s, other, {edit_verb::remove_tree, project_, {}});
+    }
+
+    random_generator random_;
+    scenario s_;
+    std::string project_;
+};
+
+}  // namespace
+
+scenario draw_offline_work(std::uint64_t seed) { return offline_run(seed).take(); }
+
+}  // namespace lockstep::sim
