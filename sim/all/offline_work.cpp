@@ -20,6 +20,8 @@ public:
         s_.seed = seed;
         s_.faulty = rounds * round_time + 2s;
         make_quiet(s_.tuned);
+        s_.tuned.runtime.call_time = 200us;
+        s_.tuned.node.inline_max = 4096;
         if (random_.one_in(2)) s_.tuned.node.settle = 5ms;
     }
 
@@ -74,15 +76,31 @@ private:
         const node_id other(away.value % s_.nodes + 1);
         add(at, other, {edit_verb::mkdir, project_, {}});
         add_job(at, other, layout());
-        add_fault(s_, at + 1s, fault_kind::crash, away, 3s);
-        add_job(at + 2s, other, job_of_cluster());
-        if (random_.one_in(4)) {
-            const auto which = static_cast<std::int64_t>(random_.below(1000));
-            add_fault(s_, at + 3s, fault_kind::cover, away, 3s).by = which;
-        } else {
-            add_job(at + 3s, away, offline_job());
-        }
+        if (random_.one_in(4)) add_kill_at_return(at + 1s, away, other);
+        else add_downtime(at + 1s, away, other);
         add(at + 7s, other, {edit_verb::remove_tree, project_, {}});
+    }
+
+    void add_downtime(duration at, node_id away, node_id other) {
+        add_fault(s_, at, fault_kind::crash, away, 3s);
+        add_job(at + 1s, other, job_of_cluster());
+        if (!random_.one_in(3)) return add_job(at + 2s, away, offline_job());
+        const auto which = static_cast<std::int64_t>(random_.below(1000));
+        add_fault(s_, at + 2s, fault_kind::cover, away, 3s).by = which;
+    }
+
+    /// A node that was cut off is killed while it proposes its own work, and writes that of the others.
+    void add_kill_at_return(duration at, node_id away, node_id other) {
+        using enum edit_verb;
+        add_fault(s_, at, fault_kind::cut, away, 3s);
+        add_job(at + 100ms, other, {{mkdir, "x", {}}, {write, "x/k", {}, 20}});
+        add_job(at + 1s, away, {{write, "x", {}, 2 * s_.tuned.node.inline_max}});
+        add_job(at + 2s, away, {{move, "x", "y"}});
+        fault& kill = add_fault(s_, at + 3s, fault_kind::crash, away, 2s);
+        kill.when = cue_named(cue_verb::sends, "forwarded_proposal");
+        kill.at_sync = true;
+        kill.call = random_.between(1, 8);
+        add_job(at + 4s, other, {{remove_tree, "x", {}}});
     }
 
     random_generator random_;

@@ -1,4 +1,4 @@
-// Draws runs in which a user works on a node that is down, while the cluster changes the same files.
+// Draws runs in which a user works on a node that is down or cut off, while the cluster changes the same files.
 #pragma once
 
 #include <sim/scenario.hpp>
