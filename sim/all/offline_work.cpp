@@ -55,8 +55,8 @@ private:
     }
     job job_of_cluster() {
         using enum edit_verb;
-        return one_of(random_, std::array{job{{remove_tree, "docs/notes", {}}},
-                                          job{{remove, "docs/notes/diary", {}}, {append, "a", {}, 30}},
+        if (random_.one_in(2)) return {{remove_tree, "docs/notes", {}}};
+        return one_of(random_, std::array{job{{remove, "docs/notes/diary", {}}, {append, "a", {}, 30}},
                                           job{{move, "docs/notes", "c/notes"}}});
     }
 
