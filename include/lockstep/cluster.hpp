@@ -28,6 +28,9 @@ namespace lockstep {
 
 template <class Policies>
 class group_host;
+namespace detail {
+struct feed_wait;
+}
 
 /// One node. It owns its `Machine`, which must be `replicable`, and has threads of its own. The base class has the calls that start and stop the
 /// node and change the members, and the rules for threads and handlers.
@@ -173,6 +176,8 @@ public:
     }
 
 private:
+    friend detail::feed_wait;
+
     static constexpr within no_limit{duration::max()};
     static constexpr std::size_t usual_command_bytes = 512;
 

@@ -157,6 +157,7 @@ wing wing_of(std::string_view path) {
                                   "cluster/",
                                   "embed/",
                                   "cluster.hpp",
+                                  "feed.hpp",
                                   "gatherer.hpp",
                                   "standard_policies.hpp",
                                   "tls_policies.hpp",

@@ -111,7 +111,8 @@ TEST_CASE("each declaration in the reference is in its header") {
 TEST_CASE("the reference declares each asynchronous call of the nodes") {
     const auto blocks = declarations_by_header();
     const std::string start = condensed("auto async_");
-    for (const std::string name : {"cluster.hpp", "gatherer.hpp", "shared_folder.hpp", "embed/node_handle.hpp"}) {
+    for (const std::string name :
+         {"cluster.hpp", "feed.hpp", "gatherer.hpp", "shared_folder.hpp", "embed/node_handle.hpp"}) {
         const std::string header = "include/lockstep/" + name;
         const std::string source = condensed(program_test::text_of(LOCKSTEP_SOURCE_DIR "/" + header));
         const std::string shown = condensed(blocks.at(header));

@@ -1,0 +1,82 @@
+// The latest events of a state machine, as a part of its state. Programs include <lockstep/feed.hpp>.
+#pragma once
+
+#include <cereal/types/deque.hpp>
+#include <cereal/types/optional.hpp>
+
+#include <algorithm>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+template <class Event>
+struct feed_page {
+    /// Commands wait while a page is copied.
+    static constexpr std::ptrdiff_t events_max = 256;
+
+    std::vector<Event> events{};  ///< oldest first
+    std::uint64_t cursor = 0;     ///< pass it to the next call
+    bool missed = false;          ///< the feed has dropped the next event, so `events` is empty. Read the state again
+};
+
+/// A field of a state machine, which its serialize() must name. So all nodes have the same events under the same
+/// cursors, also after a snapshot. `Event` is copyable, default-constructible and serializable.
+template <class Event>
+class feed {
+public:
+    using value_type = Event;
+
+    /// Ignores push() until keep() is called. An upgrade needs that, since old commands must not change a new field.
+    feed() = default;
+    explicit feed(std::uint64_t count) : events_max_(count) {}
+
+    /// Keeps the last `count` events from now on. With 0, events are still counted, and followers miss them.
+    void keep(std::uint64_t count) {
+        events_max_ = count;
+        drop_oldest();
+    }
+    void push(Event event) {
+        if (!is_on()) return;
+        events_.push_back(std::move(event));
+        ++cursor_;
+        drop_oldest();
+    }
+
+    bool is_on() const noexcept { return events_max_.has_value(); }
+    /// The number of events that were pushed since the feed is on.
+    std::uint64_t cursor() const noexcept { return cursor_; }
+    /// The next events of a follower at the cursor `seen`. There are none if another node has taken it further.
+    feed_page<Event> after(std::uint64_t seen) const {
+        if (seen >= cursor_) return {.cursor = seen};
+        if (cursor_ - seen > events_.size()) return {.cursor = cursor_, .missed = true};
+        const auto unseen = static_cast<std::ptrdiff_t>(cursor_ - seen);
+        const auto count = std::min(unseen, feed_page<Event>::events_max);
+        const auto first = events_.end() - unseen;
+        return {.events = std::vector<Event>(first, first + count), .cursor = seen + static_cast<std::uint64_t>(count)};
+    }
+
+    template <class Archive>
+    void serialize(Archive& ar) {
+        ar(events_max_, cursor_, events_);
+    }
+    bool operator==(const feed& other) const requires std::equality_comparable<Event> {
+        return events_max_ == other.events_max_ && cursor_ == other.cursor_ && events_ == other.events_;
+    }
+
+private:
+    void drop_oldest() {
+        while (events_.size() > *events_max_) events_.pop_front();
+    }
+
+    std::optional<std::uint64_t> events_max_;
+    std::uint64_t cursor_ = 0;
+    std::deque<Event> events_;
+};
+
+}  // namespace lockstep
