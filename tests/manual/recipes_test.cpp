@@ -1,5 +1,6 @@
 // Runs the recipes of the manual and the samples of the README, and checks what their text promises.
 #include <manual/batches.hpp>
+#include <manual/following.hpp>
 #include <manual/leading.hpp>
 #include <manual/readme.hpp>
 #include <manual/recipes.hpp>
@@ -105,6 +106,23 @@ TEST_CASE("the recipes for sessions and reads see one payment on every node") {
     for (const auto& node : nodes) CHECK(s.run(current_balance(*node, "alice")) == 10);
 }
 
+TEST_CASE("the recipe for feeds keeps a copy equal through changing nodes, and after it has missed payments") {
+    site s;
+    const auto start = [&](std::uint64_t id) { return s.start<watched_bank>(s.options_of(id)); };
+    const std::array nodes{start(1), start(2), start(3)};
+    balances_copy copy;
+    std::size_t turn = 0;
+    for (const int payments : {1, 3, 101, 2}) {
+        auto& node = *nodes[turn++ % 3];
+        CHECK(!node.async_apply({"alice", -9999}, use_future).get().accepted);
+        for (int i = 1; i < payments; ++i) node.async_apply(deposit, asio::detached);
+        const std::int64_t balance = node.async_apply(deposit, use_future).get().balance;
+        s.run(update(node, copy));
+        CHECK(copy.balances.at("alice") == balance);
+    }
+    CHECK(copy.cursor == 107);
+}
+
 TEST_CASE("the recipe for batches gives a hundred clients their own receipts from one log entry") {
     site s{1};
     asio::io_context io;
@@ -177,6 +195,44 @@ TEST_CASE("the recipe for backups founds a cluster that takes commands and membe
     const auto newcomer = s.start(s.options_of(4));
     alone->async_add_member({node_id(4), s.addresses[3]}, use_future).get();
     CHECK(s.run(current_balance(*newcomer, "alice")) == 20);
+}
+
+TEST_CASE("the recipe for a running service backs up each answered command, and stops no voter") {
+    site s{2};  // the third member would get a vote
+    std::array voters{s.start(s.options_of(1)), s.start(s.options_of(2))};
+    const lockstep::request_id request{voters[0]->async_open_session(use_future).get(), 1};
+    voters[0]->async_apply_once(request, deposit, use_future).get();
+    auto learner = s.run(add_learner(*voters[0], s.options_of(3)));
+
+    std::atomic<std::int64_t> answered = 0;
+    std::atomic<bool> goes_on = true;
+    const auto pay = [&]() -> asio::awaitable<void> {
+        while (goes_on) {
+            const bank::answer a = co_await voters[1]->async_apply(deposit, use_awaitable);
+            answered = a.balance;
+        }
+    };
+    asio::thread_pool client(1);
+    auto payments = asio::co_spawn(client, pay, use_future);
+    std::map<std::string, std::int64_t> answered_before;
+    for (const char* day : {"monday", "tuesday"}) {
+        const std::string backup = (s.files.path / day).string();
+        CHECK(program_test::within(60s, [&, earlier = answered.load()] { return answered > earlier; }));
+        answered_before[backup] = answered;
+        s.run(back_up_learner(learner, s.options_of(3), backup));
+    }
+    goes_on = false;
+    payments.get();
+    CHECK(s.run(current_balance(*learner, "alice")) == answered);
+    CHECK(!learner->async_status(use_future).get().members.at(2).votes);
+
+    learner.reset();
+    voters = {};
+    for (const auto& [backup, balance] : answered_before) {
+        const auto alone = s.start(restored(s.options_of(3), backup));
+        CHECK(alone->async_apply_once(request, deposit, use_future).get().balance == 10);
+        CHECK(alone->async_apply(deposit, use_future).get().balance > balance);
+    }
 }
 
 TEST_CASE("the recipe for leaders drops the payment of a deposed leader, and goes on in its next term") {
