@@ -1,25 +1,18 @@
 // One node of a replicated key-value store, served over HTTP. README.md shows how to use it with curl.
+#include "http_server.hpp"
 #include "store.hpp"
 
 #include <lockstep/cluster.hpp>
-
-#include <boost/asio.hpp>
-#include <boost/beast/core.hpp>
-#include <boost/beast/http.hpp>
 
 #include <charconv>
 #include <iostream>
 #include <sstream>
 
-namespace asio = boost::asio;
-namespace http = boost::beast::http;
-using asio::use_awaitable, boost::beast::tcp_stream, lockstep::errc, std::to_string;
+using namespace http_server;
+using asio::use_awaitable, lockstep::errc, std::to_string;
 using node_type = lockstep::cluster<kv::store>;
-using request = http::request<http::string_body>;
-using response = http::response<http::string_body>;
 
-constexpr std::size_t value_bytes_max = 1 << 20;
-constexpr std::chrono::seconds idle_max{30};
+constexpr lockstep::within watch_max{std::chrono::seconds(10)};
 
 template <class Number = std::uint64_t>
 Number number(const std::string& name, std::string_view text) {
@@ -29,8 +22,8 @@ Number number(const std::string& name, std::string_view text) {
     return n;
 }
 
-response reply(unsigned status, std::string body = {}, std::uint64_t revision = 0) {
-    response r(http::int_to_status(status), 11, std::move(body));
+response reply(unsigned status, std::string body, std::uint64_t revision) {
+    response r = reply(status, std::move(body));
     if (revision != 0) r.set(http::field::etag, '"' + to_string(revision) + '"');
     return r;
 }
@@ -57,6 +50,29 @@ asio::awaitable<response> change(node_type& node, const request& r, kv::store::c
     co_return reply(a.refused ? 412 : a.before != 0 ? 204 : a.after != 0 ? 201 : 404, {}, a.after);
 }
 
+asio::awaitable<response> begin_watch(node_type& node) {
+    const kv::store::command start{.key = {}, .starts_feed = true};
+    co_await node.async_apply(start, use_awaitable);
+    const auto list = [](const kv::store& s) {
+        std::string lines = to_string(s.changes.cursor()) + '\n';
+        for (const auto& [key, entry] : s.entries) lines += to_string(entry.revision) + ' ' + key + '\n';
+        return reply(200, std::move(lines));
+    };
+    co_return co_await node.async_read(list, use_awaitable);
+}
+
+asio::awaitable<response> watch(node_type& node, std::uint64_t cursor) {
+    const auto knows = [cursor](const kv::store& s) { return s.changes.is_on() && cursor <= s.changes.cursor(); };
+    const bool is_known = co_await node.async_read(knows, use_awaitable);  // fails on a node that is cut off
+    if (!is_known) co_return reply(410, "unknown cursor: begin with POST /watch\n");
+    const auto [error, page] = co_await async_follow(node, &kv::store::changes, cursor, watch_max, with_error);
+    if (error && error != errc::timed_out) co_return reply(error);
+    if (page.missed) co_return reply(410, "the cursor is too old: begin again with POST /watch\n");
+    std::string lines = to_string(page.cursor) + '\n';
+    for (const auto& [key, revision] : page.events) lines += to_string(revision) + ' ' + key + '\n';
+    co_return reply(200, std::move(lines));
+}
+
 asio::awaitable<response> route(node_type& node, const request& r) try {
     if (r.target() == "/sessions" && r.method() == http::verb::post) {
         const lockstep::client_id session = co_await node.async_open_session(use_awaitable);
@@ -73,6 +89,9 @@ asio::awaitable<response> route(node_type& node, const request& r) try {
         text.set(http::field::content_type, "text/plain; version=0.0.4");
         co_return text;
     }
+    if (r.target() == "/watch" && r.method() == http::verb::post) co_return co_await begin_watch(node);
+    if (r.target().starts_with("/watch/") && r.method() == http::verb::get)
+        co_return co_await watch(node, number("cursor", r.target().substr(7)));
     if (!r.target().starts_with("/keys/")) co_return reply(404);
     const kv::store::command c{std::string(r.target().substr(6))};
     if (r.method() == http::verb::put || r.method() == http::verb::delete_) co_return co_await change(node, r, c);
@@ -84,33 +103,6 @@ asio::awaitable<response> route(node_type& node, const request& r) try {
     co_return reply(failed.code());
 } catch (const std::invalid_argument& bad) {
     co_return reply(400, bad.what() + std::string("\n"));
-}
-
-asio::awaitable<void> serve(node_type& node, tcp_stream stream) {
-    boost::beast::flat_buffer buffer;
-    for (bool goes_on = true; goes_on;) {
-        http::request_parser<http::string_body> parser;
-        parser.body_limit(value_bytes_max);
-        stream.expires_after(idle_max);
-        const auto [error, bytes] = co_await http::async_read(stream, buffer, parser, asio::as_tuple(use_awaitable));
-        if (error == http::error::end_of_stream) break;
-        response r = reply(error == http::error::body_limit ? 413 : 400);
-        if (!error) r = co_await route(node, parser.get());
-        goes_on = !error && parser.keep_alive();
-        r.keep_alive(goes_on);
-        r.prepare_payload();
-        stream.expires_after(idle_max);
-        co_await http::async_write(stream, r, use_awaitable);
-    }
-}
-
-asio::awaitable<void> accept(node_type& node, asio::ip::tcp::acceptor& listener) {
-    for (asio::steady_timer pause(listener.get_executor());;) {
-        auto [error, socket] = co_await listener.async_accept(asio::as_tuple(use_awaitable));
-        pause.expires_after(std::chrono::milliseconds(100));
-        if (error) co_await pause.async_wait(use_awaitable);  // out of descriptors, for example
-        else asio::co_spawn(listener.get_executor(), serve(node, tcp_stream(std::move(socket))), asio::detached);
-    }
 }
 
 asio::ip::tcp::acceptor listen_on(asio::io_context& io, const std::string& host, const std::string& port) try {
@@ -142,7 +134,7 @@ int main(int argc, char** argv) try {
     signals.async_wait([&](lockstep::error_code, int) { node.async_stop(asio::detached); });  // hands leadership over
     node.async_start(asio::detached);
     node.async_stopped([&](lockstep::error_code) { io.stop(); });  // also after a failed start
-    asio::co_spawn(io, accept(node, listener), asio::detached);
+    asio::co_spawn(io, serve(listener, [&](const request& r) { return route(node, r); }), asio::detached);
     io.run();
     if (!node.failure().empty()) throw std::runtime_error(node.failure());
 } catch (const std::exception& e) {

@@ -1,5 +1,5 @@
 // One of four hosts of a sharded key-value store, served over HTTP. README.md shows how to use it with curl.
-#include "http_server.hpp"
+#include "../kv/http_server.hpp"
 #include "shards.hpp"
 
 #include <algorithm>
@@ -7,6 +7,7 @@
 #include <iostream>
 #include <limits>
 
+using namespace http_server;
 using namespace sharded_kv;
 using std::to_string;
 

@@ -58,6 +58,32 @@ TEST_CASE("the key-value server lets keys expire, also after the loss of its lea
     CHECK(ask(survivor, "GET /metrics").body.find("\nlockstep_commands_total 4\n") != std::string::npos);
 }
 
+TEST_CASE("the key-value server reports each change once to a watch that changes nodes") {
+    kv_cluster c;
+    const auto& [one, two, three] = c.http;
+    const auto put = [](const std::string& node, const std::string& key, const std::string& headers = {}) {
+        std::string revision = ask(node, "PUT /keys/" + key, headers).etag;
+        std::erase(revision, '"');
+        return revision + ' ' + key + '\n';
+    };
+    const std::string a = put(one, "a");
+    CHECK(ask(one, "GET /watch/0").status == 410);
+    CHECK(ask(one, "POST /watch").body == "0\n" + a);
+    const std::string b = put(two, "b");
+    CHECK(ask(two, "PUT /keys/b", "If-None-Match: *\r\n").status == 412);
+    CHECK(ask(two, "DELETE /keys/missing").status == 404);
+    CHECK(ask(two, "DELETE /keys/a").status == 204);
+    CHECK(ask(one, "GET /watch/0").body == "2\n" + b + "0 a\n");
+    CHECK(ask(three, "POST /watch").body == "2\n" + b);
+
+    const std::string brief = put(one, "brief", "TTL: 1\r\n");
+    c.nodes[0].reset();
+    CHECK(within(seconds(60), [&] { return ask(c.http[1], "GET /watch/3").body == "4\n0 brief\n"; }));
+    CHECK(ask(three, "GET /watch/2").body == "4\n" + brief + "0 brief\n");
+    CHECK(ask(three, "GET /watch/5").status == 410);
+    CHECK(ask(three, "GET /watch/x").status == 400);
+}
+
 TEST_CASE("the key-value server hands over on SIGTERM, and tells an unknown outcome from a failure") {
     kv_cluster c;
     const std::size_t old = c.leader(), survivor = (old + 1) % 3, victim = (old + 2) % 3;
@@ -101,7 +127,7 @@ TEST_CASE("the key-value server refuses bad arguments in one line, and creates n
     }
 }
 
-TEST_CASE("the key-value server has under 250 lines") {
+TEST_CASE("the key-value server has under 250 lines besides its generic HTTP server") {
     const std::filesystem::path kv = LOCKSTEP_SOURCE_DIR "/examples/kv";
     const auto lines = std::ranges::count(text_of(kv / "main.cpp") + text_of(kv / "store.hpp"), '\n');
     CHECK(lines > 100);

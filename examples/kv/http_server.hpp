@@ -9,7 +9,7 @@
 #include <functional>
 #include <string>
 
-namespace sharded_kv {
+namespace http_server {
 
 namespace asio = boost::asio;
 namespace http = boost::beast::http;
@@ -54,4 +54,4 @@ inline asio::awaitable<void> serve(asio::ip::tcp::acceptor& listener, request_ha
     }
 }
 
-}  // namespace sharded_kv
+}  // namespace http_server
