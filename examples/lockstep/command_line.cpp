@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
+#include <iostream>
 #include <iterator>
 #include <utility>
 
@@ -318,6 +319,27 @@ void add_member_commands(CLI::App& app, command_line& line) {
     recovering.footer("Committed edits that had not reached this node are missing afterwards.");
 }
 
+/// Sorts the commands under the headings of --help. help.awk knows a heading by its last word.
+void group_commands(CLI::App& app) {
+    const auto group = [&](const std::string& topic, std::initializer_list<const char*> names) {
+        for (const char* name : names) app.get_subcommand(name)->group(topic + " commands");
+    };
+    group("Everyday", {"run", "status", "page", "why", "invite"});
+    group("Scripting", {"barrier", "watch", "lock", "unlock"});
+    group("Repair", {"accept-removals", "restore-removals", "conflicts", "resolve", "verify"});
+    group("History", {"log", "show", "cat", "restore", "history"});
+    group("Cluster", {"members", "member", "secure", "transfer", "leave", "recover"});
+}
+
+constexpr const char* help_examples = R"(Examples:
+  lockstep run ~/shared --listen 10.0.0.1:8001  start the first node
+  lockstep invite ~/shared                      let another machine join
+  lockstep status ~/shared                      see whether all is in sync
+  lockstep restore ~/shared/notes.txt           bring a removed file back
+  lockstep help run                             describe a command
+
+)";
+
 /// The command line, divided before CLI11 sees it. CLI11 gives a meaning to words that can be file names, such as
 /// "barrier" and "++". A PATH that it took for one of those would be missing, and no PATH means all paths.
 struct divided {
@@ -385,8 +407,11 @@ std::optional<int> parse(CLI::App& app, const std::vector<std::string>& words) {
     try {
         std::vector<std::string> reversed(words.rbegin(), words.rend());  // as CLI11 wants them
         app.parse(reversed);
-    } catch (const CLI::Success& help_or_version) {
-        return app.exit(help_or_version);
+    } catch (const CLI::CallForHelp& help) {
+        if (app.get_subcommands().empty()) std::cout << help_examples;
+        return app.exit(help);
+    } catch (const CLI::Success& version) {
+        return app.exit(version);
     } catch (const CLI::ParseError& error) {
         std::string text = error.what();
         std::ranges::replace(text, '\n', ' ');
@@ -424,6 +449,7 @@ std::variant<command_line, int> read_command_line(std::vector<std::string> argum
     add_watch(app, line);
     add_lock(app, line);
     add_member_commands(app, line);
+    group_commands(app);
 
     if (!arguments.empty() && arguments.front() == "help") {  // "help barrier" means "barrier --help"
         arguments.erase(arguments.begin());

@@ -34,7 +34,7 @@ check_command() {
     name=${name// /-}
     help=$("${programs[$1]}" "${@:2}" --help)
     text=$(page "$name")
-    diff <(sed -E '/^Examples:$/,/^$/d; s/^Usage: //; /^[A-Za-z]+:$/d' <<<"$help" | words) \
+    diff <(sed -E '/^Examples:$/,/^$/d; s/^Usage: //; /^[A-Za-z]+( commands)?:$/d' <<<"$help" | words) \
         <(sed "/^\.nf/,/^\.fi/d; /^\.[A-Za-z]/d; s/^$name - //" <<<"$text" | words) || fail "$name differs from --help"
     diff <(grep -oE '^ {2,12}(-[A-Za-z-]+(, *)?)+' <<<"$help" | words | sort) <(completed "$@" - | words | sort) ||
         fail "$name completes other options than --help has"
@@ -58,7 +58,9 @@ for program in "${!programs[@]}"; do
 done
 
 has lockstep '.TH LOCKSTEP 1 "" "Lockstep 1.2.3" "User Commands"'
-has lockstep ".SH COMMANDS" .TP run "run a node until Ctrl-C or SIGTERM"
+has lockstep ".SH COMMANDS" ".SS Everyday" .TP run "run a node until Ctrl-C or SIGTERM"
+has lockstep ".SH EXAMPLES" .nf "lockstep run * start the first node"
+if "$1" --help | grep -i '^subcommands:'; then fail "a command of lockstep is in no group"; fi
 has lockstep-member-remove ".SH OPERANDS" .TP ID "the member's id, as ?lockstep members? shows it" ".SH OPTIONS"
 has lockstep-run .TP "--listen TEXT" "HOST:PORT on which to listen for the other nodes; without it, the node runs alone"
 has lockstep-run .TP "--election-timeout TEXT" "how long a leader may be silent *"

@@ -54,6 +54,7 @@ function print_page(    i) {
     print ".SH SYNOPSIS\n" roff(usage)
     for (i = 1; i <= items; i++) {
         if (sections[i] != sections[i - 1]) print ".SH " sections[i]
+        if (i in headings) print ".SS " headings[i]
         print ".TP\n\\fB" roff(terms[i]) "\\fR\n" roff(texts[i])
     }
     for (i = 1; i <= paragraphs; i++) print (i == 1 ? ".SH NOTES" : ".PP") "\n" roff(notes[i])
@@ -76,6 +77,7 @@ usage == "" { summary = joined(summary, $0); next }
 /^(Positionals|POSITIONALS):$/ { section = "OPERANDS"; next }
 /^(Options|OPTIONS):$/ { section = "OPTIONS"; next }
 /^(Subcommands|SUBCOMMANDS):$/ { section = "COMMANDS"; next }
+/^[A-Z][a-z]+ commands:$/ { section = "COMMANDS"; headings[items + 1] = $1; next }
 /^$/ { section = ""; next }
 
 /^[^ ]/ {
