@@ -384,8 +384,11 @@ private:
         std::vector<node_id> ids;
         for (const auto& m : machines_) ids.push_back(m->id());
         hooks_.trace->attach(w_);
-        states_ = std::make_unique<state_trace>(*hooks_.trace, std::move(ids),
-                                                [this](node_id id) { return standing_of(id); });
+        states_ = std::make_unique<state_trace>(*hooks_.trace, std::move(ids), [this](node_id id) {
+            standing now = standing_of(id);
+            now.clock = &machines_[id.value - 1]->clock();
+            return now;
+        });
         w_.add_checker(*states_);
     }
 

@@ -65,7 +65,7 @@ private:
         w_.add_checker(states_.emplace(recorder, std::move(ids), [this](node_id id) {
             const raft::core* const core = core_at(id);
             if (core) states_->applied(id, core->applied_index());  // or each entry would be traced as a snapshot
-            return standing{core};
+            return standing{.core = core, .clock = &fleet_.at(id).clock()};
         }));
     }
 

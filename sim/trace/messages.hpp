@@ -24,7 +24,7 @@ struct message_words {
 LOCKSTEP_DECL message_words words_of(const raft::message& m);
 /// Describes a frame between nodes. A frame that cannot be decoded gets the type "unreadable".
 LOCKSTEP_DECL message_words words_of(const shared_bytes& frame);
-/// Describes the effect of an entry in a folder's log.
+/// Describes the effect of a log entry.
 LOCKSTEP_DECL std::string words_of(const raft::entry& e);
 
 /// Records a send. Returns the event id to pass to trace_received() or trace_lost().

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <sim/checker.hpp>
+#include <sim/node_clock.hpp>
 #include <sim/trace/recorder.hpp>
 
 #include <lockstep/raft/core.hpp>
@@ -10,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -23,6 +25,7 @@ struct standing {
     const raft::core* core = nullptr;  ///< null if the node is down or still starting
     std::uint64_t synced = 0;
     std::uint64_t conflicts = 0;
+    const node_clock* clock = nullptr;  ///< without it, the election timer is not traced
 };
 
 inline std::string_view to_string(raft::role r) {
@@ -66,12 +69,17 @@ public:
     void applied(node_id node, log_index index) { known_[node].applied = index.value; }
 
 private:
-    struct known {
+    struct known_role {
         raft::role role = raft::role::follower;
         std::uint64_t term = 0, vote = 0, leader = 0;
+    };
+    struct known : known_role {
         std::uint64_t last = 0, durable = 0, commit = 0, applied = 0, synced = 0, conflicts = 0;
         log_index log_base;
         log_position log_end;
+        bool votes = false;
+        std::set<node_id> voters;
+        time_point times_out{};
     };
 
     void changes_of(node_id node) {
@@ -87,6 +95,8 @@ private:
         if (!s.core) return void(known_.erase(node));
         known& k = known_[node];
         role(node, k, *s.core);
+        if (recorder_.wants(traced::voters)) voters(node, k, *s.core);
+        if (recorder_.wants(traced::timer) && s.clock) timer(node, k, *s.core, *s.clock);
         if (recorder_.wants(traced::log)) entries(node, k, *s.core);
         const std::uint64_t durable = s.core->durable_index().value, last = s.core->last_index().value;
         if (std::pair(durable, last) != std::pair(k.durable, k.last)) {
@@ -103,8 +113,8 @@ private:
         number(node, k.conflicts, s.conflicts, traced::conflict, "conflicts");
     }
 
-    void role(node_id node, known& k, const raft::core& core) {
-        known now = k;
+    void role(node_id node, known_role& k, const raft::core& core) {
+        known_role now;
         now.role = core.state_role();
         now.term = core.current_term().value;
         now.vote = core.voted_for().value;
@@ -126,6 +136,26 @@ private:
                  .add("term", k.term)
                  .add("vote", k.vote)
                  .add("leader", k.leader));
+    }
+
+    /// A node that has lost its disk is listed among the voters, but does not vote.
+    void voters(node_id node, known& k, const raft::core& core) {
+        if (k.votes == core.is_voter() && k.voters == core.voters()) return;
+        k.votes = core.is_voter();
+        k.voters = core.voters();
+        std::string ids;
+        for (const node_id id : k.voters) ids += (ids.empty() ? "" : " ") + std::to_string(id.value);
+        tell(node, traced::voters, "voters " + ids + (k.votes ? "" : "; it does not vote"),
+             trace_values().add("voters", ids).add("votes", std::uint64_t{k.votes}));
+    }
+
+    void timer(node_id node, known& k, const raft::core& core, const node_clock& clock) {
+        if (k.role == raft::role::leader || !core.is_voter() || core.deadline() <= clock.now()) return;
+        const time_point end = clock.when(core.deadline());
+        if (end == k.times_out) return;
+        k.times_out = end;
+        tell(node, traced::timer, "sets its election timer",
+             trace_values().add("times_out", static_cast<std::uint64_t>(end.time_since_epoch().count())));
     }
 
     /// Two logs that end at the same index and term have the same entries.

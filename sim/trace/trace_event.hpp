@@ -56,10 +56,12 @@ enum class traced : std::uint8_t {
     violation,  ///< the run failed (world lane)
     log,        ///< the entries in a node's log changed
     files,      ///< the files in a node's directory changed
+    voters,     ///< a node learned who votes
+    timer,      ///< a node's election timer was set
 };
-inline constexpr std::array<std::string_view, 21> traced_names = {
-    "start",    "crash",  "role",  "send", "receive", "lost",  "durable", "commit",    "apply", "install", "sync",
-    "conflict", "report", "probe", "call", "done",    "fault", "mend",    "violation", "log",   "files"};
+inline constexpr std::array<std::string_view, 23> traced_names = {
+    "start",  "crash", "role", "send", "receive", "lost", "durable",   "commit", "apply", "install", "sync", "conflict",
+    "report", "probe", "call", "done", "fault",   "mend", "violation", "log",    "files", "voters",  "timer"};
 inline std::string_view to_string(traced t) { return traced_names[static_cast<std::size_t>(t)]; }
 
 /// A set of kinds.
@@ -79,6 +81,8 @@ public:
         k.set(traced::probe, false);
         k.set(traced::log, false);
         k.set(traced::files, false);
+        k.set(traced::voters, false);
+        k.set(traced::timer, false);
         return k;
     }
     friend constexpr bool operator==(traced_kinds, traced_kinds) = default;

@@ -18,6 +18,7 @@ const GLYPHS = {
   commit: {rank: 2, shape: 'dot', color: 'text', size: 2.2}, sync: {rank: 2, shape: 'dot', color: 'proposal', size: 2.2},
   durable: {rank: 1, shape: 'dot', color: 'content', size: 1.8}, probe: {rank: 1, shape: 'dot', color: 'read', size: 1.8},
   log: {rank: 1, shape: 'dot', color: 'append', size: 1.8}, files: {rank: 1, shape: 'dot', color: 'edit', size: 1.8},
+  voters: {rank: 1, shape: 'dot', color: 'vote', size: 1.8}, timer: {rank: 0, shape: 'dot', color: 'quiet', size: 1.5},
   send: {rank: 0, shape: 'dot', color: 'quiet', size: 1.5}, receive: {rank: 0, shape: 'dot', color: 'quiet', size: 1.5},
   call: {rank: 0, shape: 'dot', color: 'edit', size: 1.5}, done: {rank: 0, shape: 'dot', color: 'edit', size: 1.5},
   fault: {rank: 8, shape: 'none', color: 'bad', size: 4}, mend: {rank: 0, shape: 'none', color: 'bad', size: 4},

@@ -105,7 +105,7 @@ class Details {
                    ...this.list('Direct effects', children)];
     if (past) {
       const clock = [...past.count].filter(([name]) => name !== 'world').sort(([a], [b]) => a.localeCompare(b)).map(([name, n]) => `${name} ${n}`).join(', ');
-      const story = all.slice(1).filter((p) => !['durable', 'sync', 'commit', 'log', 'files'].includes(KINDS[trace.kind[p]])).slice(0, 12);
+      const story = all.slice(1).filter((p) => !['durable', 'sync', 'commit', 'log', 'files', 'voters', 'timer'].includes(KINDS[trace.kind[p]])).slice(0, 12);
       parts.push(...this.list('Causal history, latest first', story), element('h3', {}, 'Events in its causal past, by lane'), element('p', {className: 'mono'}, clock));
     }
     this.into.replaceChildren(...parts);

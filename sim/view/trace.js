@@ -2,7 +2,7 @@
 
 const NONE = -1;
 const KINDS = ['start', 'crash', 'role', 'send', 'receive', 'lost', 'durable', 'commit', 'apply', 'install', 'sync',
-               'conflict', 'report', 'probe', 'call', 'done', 'fault', 'mend', 'violation', 'log', 'files'];
+               'conflict', 'report', 'probe', 'call', 'done', 'fault', 'mend', 'violation', 'log', 'files', 'voters', 'timer'];
 const MESSAGE_TYPES = ['append', 'vote', 'heartbeat', 'proposal', 'read', 'snapshot', 'content', 'other'];
 const STATE_FIELDS = ['role', 'term', 'vote', 'leader', 'last', 'durable', 'commit', 'applied', 'synced', 'conflicts'];
 

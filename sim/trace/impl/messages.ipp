@@ -4,6 +4,8 @@
 
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/folder_codec/command.hpp>
+#include <lockstep/machine/command_format.hpp>
+#include <lockstep/member/commands/session_table.hpp>
 
 #include <type_traits>
 #include <variant>
@@ -14,6 +16,14 @@ namespace detail {
 inline std::string text_of(log_index i) { return std::to_string(i.value); }
 inline std::string text_of(lockstep::term t) { return std::to_string(t.value); }
 inline std::string position(log_index i, lockstep::term t) { return text_of(i) + " of term " + text_of(t); }
+
+/// Describes an entry of a replicated state machine.
+inline std::string words_of_numbered(const shared_bytes& data) {
+    const auto command = decode_numbered(data, machine_commands_version);
+    if (!command) return "an internal record";
+    const std::string node = "node " + std::to_string(command->origin.value);
+    return command->kind == numbered_command::what::open ? node + " opens its session" : "a command from " + node;
+}
 
 /// A visitor that returns a message's description, and collects its type and other machine-readable fields in `values`.
 struct message_speaker {
@@ -146,7 +156,7 @@ LOCKSTEP_DECL std::string words_of(const raft::entry& e) {
     if (e.kind != raft::entry_kind::command)
         return text + (e.kind == raft::entry_kind::empty ? "nothing" : "a membership");
     const auto command = decode_command(e.data);
-    if (!command) return text + std::to_string(e.data.size()) + " bytes";
+    if (!command) return text + detail::words_of_numbered(e.data);
     text += operations[static_cast<std::size_t>(command->what)];
     if (!command->path.empty()) text += " " + command->path;
     if (command->size != 0) text += ", " + std::to_string(command->size) + " bytes";
