@@ -45,7 +45,7 @@ int start(std::vector<char*> words) {
     const int count = static_cast<int>(words.size());
     for (const command& c : all)
         if (c.name == name) return c.start(count - 1, words.data() + 1);
-    if (std::isalpha(static_cast<unsigned char>(name[0])))
+    if (std::isalpha(static_cast<unsigned char>(name[0])) && !commands::names_scenario(name))
         return commands::complain("unknown command \"" + name + "\"; `lockstep-sim help` lists the commands");
     if (name == "--help" || name == "-h") std::fputs(overview, stdout);
     return commands::run(count, words.data());

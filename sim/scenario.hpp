@@ -99,7 +99,10 @@ LOCKSTEP_DECL std::string line_of(const story_step& step);
 
 struct parsed_scenario {
     scenario what;
-    std::string wrong;  ///< error message, such as "line 3: ..."; empty on success
+    std::string wrong;      ///< error message, such as "line 3: ..."; empty on success
+    std::string example{};  ///< a valid line like the refused one, if that was malformed
+
+    std::string refusal() const { return example.empty() ? wrong : wrong + ". A valid line: " + example; }
 };
 LOCKSTEP_DECL parsed_scenario parse_scenario(std::string_view text);
 

@@ -45,6 +45,8 @@ inline constexpr std::uint64_t number_max = 1'000'000'000;
 std::string parse_range(const std::string& text, std::uint64_t& from, std::uint64_t& to);
 /// Reads a file and cleans its text (clean_text.hpp). Returns an error message, or nothing.
 std::string read_file(const std::string& path, std::string& text);
+/// Whether an operand is meant as a scenario's file, and not as a seed or a command.
+bool names_scenario(const std::string& word);
 /// Tests whether a file can be written, without changing it.
 bool can_be_written(const std::string& path);
 /// Replaces a file once `write` has written all of its new content. Pipes, devices and links are written directly.

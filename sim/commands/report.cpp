@@ -207,12 +207,17 @@ std::string lines_of(std::uint64_t seed, const run_result& r) {
            (has_counts ? summary_of(r) : "");
 }
 
-std::string lines_of(const totals& all, double seconds) {
-    return text("%" PRIu64 " runs, %" PRIu64 " failed\n  %" PRIu64
-                " events in %.0f s of virtual time, %.1f s on this machine\n",
-                all.runs, all.failures(), all.sum.events, seconds_of(all.sum.virtual_time), seconds) +
+std::string verdict_of(const totals& all) {
+    return text("%" PRIu64 " runs, %" PRIu64 " failed", all.runs, all.failures());
+}
+
+std::string sums_of(const totals& all, double seconds) {
+    return text("  %" PRIu64 " events in %.0f s of virtual time, %.1f s on this machine\n", all.sum.events,
+                seconds_of(all.sum.virtual_time), seconds) +
            summary_of(all.sum);
 }
+
+std::string lines_of(const totals& all, double seconds) { return verdict_of(all) + "\n" + sums_of(all, seconds); }
 
 std::string details_of(const totals& all, double seconds) {
     const run_result& s = all.sum;

@@ -42,6 +42,9 @@ std::string summary_of(const run_result& r);
 std::string lines_of(std::uint64_t seed, const run_result& r);
 /// How many runs failed, and below that how much was simulated and the summary of all runs.
 std::string lines_of(const totals& all, double seconds);
+/// The first of those lines, without its end, and the others.
+std::string verdict_of(const totals& all);
+std::string sums_of(const totals& all, double seconds);
 /// All counts.
 std::string details_of(const totals& all, double seconds);
 /// For each checker, the number of runs in which it judged something.

@@ -293,16 +293,21 @@ int run_many(const run_request& r) {
     const totals& all = found.all;
     const double seconds = seconds_since(found.begin);
     if (r.json) tell_object(json_of(all, seconds));
-    else std::printf("%s", lines_of(all, seconds).c_str());
+    else if (!r.draws_all()) std::printf("%s", lines_of(all, seconds).c_str());
+    else std::printf("%s\nTotals:\n%s", judgements_of(all).c_str(), sums_of(all, seconds).c_str());
     const bool is_endless = r.draws_all() && r.to == number_max - 1;
     // Runs are missing after a time limit, a signal or, without --keep-going, a failure.
     if (!r.json && !is_endless && all.runs < all.wanted && (r.keep_going || !found.first))
         std::printf("stopped by %s: %" PRIu64 " of %" PRIu64 " runs\n",
                     told_to_end != 0 ? "a signal" : "the time limit", all.runs, all.wanted);
-    if (!r.json && (r.draws_all() || r.verbose)) std::printf("%s", judgements_of(all).c_str());
+    if (r.verbose && !r.draws_all()) std::printf("%s", judgements_of(all).c_str());
     if (r.verbose)
         std::printf("\n%s, built from %s\n%s", r.asked().c_str(), version().c_str(), details_of(all, seconds).c_str());
     if (r.probes) std::printf("%s", probes_of(all).c_str());
+    if (!r.json && r.draws_all()) {  // its table has pushed the failures off the screen
+        const std::string first = found.first ? "; the first: " + found.first->command : "";
+        std::printf("%s%s\n", verdict_of(all).c_str(), first.c_str());
+    }
     end_as_told();
     if (found.first) {
         if (r.shrink) shrink(r, found.first->what, found.first->result);
@@ -328,7 +333,7 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
     r.invoked = name;
     for (int i = 1; i < argc; ++i) r.invoked += " " + shell_word(argv[i]);
     app.add_option("seed", r.seed_text,
-                   "run this seed (default: " + std::string(r.draws_all() ? all_seeds : "0") +
+                   "run this seed, or this scenario file (default: " + std::string(r.draws_all() ? all_seeds : "0") +
                        "; with --time-limit, all from 0 on)");
     app.add_option("--seeds", r.range, "run the seeds A..B, both included");
     app.add_option("--scenarios", r.more_files, "after the seeds, run these scenario files");
@@ -375,7 +380,8 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
     for (const CLI::Option* option : app.get_options())
         if (option->count() != 0 && option->get_expected_max() != 0 && option->as<std::string>().empty())
             return complain(option->get_name() + ": is empty");
-    if (app.count("--scenario") != 0)
+    take_scenario_operand(r);
+    if (!r.scenario_file.empty())
         for (const char* said : {"--nodes", "--faulty", "--no-faults", "--swarm", "--members", "--budgets",
                                  "--swarm-seeds", "--shard", "--time-limit", "--keep-going", "--all-probes"})
             if (app.get_option_no_throw(said) && app.count(said) != 0)

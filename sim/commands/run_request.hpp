@@ -22,6 +22,7 @@ inline constexpr const char* all_seeds = "0..199";
 
 struct run_request {
     std::string seed_text, range, swarm_range, shard_text, time_text, scenario_file, save_file, kinds_text;
+    std::string faulty_text = "20s";
     std::vector<std::string> more_files;
     std::vector<scenario> more_scenarios;  ///< read from more_files by complete_request()
     std::string invoked;                   ///< the whole command line
@@ -100,5 +101,7 @@ void add_drawing_options(CLI::App& app, run_request& r);
 std::string complete_request(run_request& r);
 /// Reads a file into `text`, and parses it into `what`. Returns an error message, or nothing.
 std::string read_scenario(const std::string& path, scenario& what, std::string& text);
+/// Lets the name of a file in place of the seed stand for --scenario.
+void take_scenario_operand(run_request& r);
 
 }  // namespace lockstep::sim::commands

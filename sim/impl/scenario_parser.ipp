@@ -3,6 +3,7 @@
 
 #include <sim/impl/scenario.ipp>
 #include <sim/rendezvous/draw_rendezvous.hpp>
+#include <sim/scenario_examples.hpp>
 
 #include <algorithm>
 #include <charconv>
@@ -58,6 +59,7 @@ public:
             if (words_.empty()) continue;
             if (const std::string wrong = line(); !wrong.empty()) refuse(line_number_, wrong);
         }
+        if (begun_ && !out_.wrong.empty() && !out_.wrong.ends_with(" twice")) out_.example = example_like(words_);
         if (out_.wrong.empty() && !begun_) out_.wrong = "line 1: \"scenario 1\" expected";
         check();
         return std::move(out_);

@@ -2,6 +2,7 @@
 
 #include <sim/commands/run_request.hpp>
 #include <sim/commands/view_page.hpp>
+#include <sim/scenario_examples.hpp>
 #include <sim/trace/trace_file.hpp>
 
 #include <CLI/CLI.hpp>
@@ -58,10 +59,24 @@ std::string read_opening(const run_request& r, std::string& opening) {
            " MiB; --shrink makes a failing run smaller";
 }
 
+/// For each workload, an example of each event that it takes without further settings.
+std::string events_json() {
+    std::string all;
+    for (const std::string workload : {"folder", "consensus", "machine", "rendezvous", "groups"}) {
+        std::string taken;
+        for (const std::string& event : sim::detail::event_examples())
+            if (parse_scenario("scenario 1\nworkload " + workload + "\nat 1s " + event).wrong.empty())
+                taken += (taken.empty() ? "" : ",") + json_text(event);
+        all += (all.empty() ? "" : ",") + json_text(workload) + ":[" + taken + "]";
+    }
+    return "{" + all + "}";
+}
+
 std::string start_json_of(const std::string& opening, const std::string& blank) {
     std::string stories;
     for (const std::string_view one : play_stories) stories += (stories.empty() ? "" : ",") + json_text(one);
-    return "{\"opening\":" + json_text(opening) + ",\"blank\":" + json_text(blank) + ",\"stories\":[" + stories + "]}";
+    return "{\"opening\":" + json_text(opening) + ",\"blank\":" + json_text(blank) + ",\"stories\":[" + stories +
+           "],\"events\":" + events_json() + "}";
 }
 
 }  // namespace
@@ -77,12 +92,15 @@ std::optional<int> parse_play_request(int argc, char** argv, play_request& out) 
     const int skipped = argc > 1 && take_workload(argv[1], r) ? 1 : 0;
     std::string port_text = "0", memory_text = std::to_string(out.limits.memory_mib);
     r.time_text = to_text(out.limits.time);
-    app.add_option("seed", r.seed_text, "open the run of this seed (default: a quiet cluster for 60 s)");
+    app.add_option("seed", r.seed_text, "open this seed, or this scenario file (default: a quiet cluster for 60 s)");
     app.add_option("--scenario", r.scenario_file, "open this scenario file; a seed replaces its own seeds");
     app.add_option("--port", port_text, "listen on this port of 127.0.0.1 (default: a free one)");
     app.add_option("--time-limit", r.time_text, "real time that one run may take (default: " + r.time_text + ")");
     app.add_option("--memory", memory_text, "MiB that one run may take (default: " + memory_text + ")");
-    if (!r.draws_all()) add_drawing_options(app, r);
+    if (!r.draws_all()) {
+        add_drawing_options(app, r);
+        app.get_option("--faulty")->description("virtual time for edits and faults (default: 60s; with a seed, 20s)");
+    }
     try {
         app.parse(argc - skipped, argv + skipped);
     } catch (const CLI::CallForHelp& help) {
@@ -90,6 +108,7 @@ std::optional<int> parse_play_request(int argc, char** argv, play_request& out) 
     } catch (const CLI::ParseError& error) {
         return complain(error.what());
     }
+    take_scenario_operand(r);
     if (const std::string wrong = idle_argument(app, r); !wrong.empty()) return complain(wrong);
     if (const std::string wrong = complete_request(r); !wrong.empty()) return complain(wrong);
     std::uint64_t port = 0;

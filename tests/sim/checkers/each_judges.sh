@@ -6,6 +6,7 @@ set -euo pipefail
 
 "$1" all --seeds 0..999 --jobs 2 --keep-going | awk '
     { print }
+    /^$/ { in_table = 0 }
     in_table { for (i = 1; i < NF; i += 2) { ++checkers; if ($i < 20) rare = rare " " $(i + 1) } }
     /^Runs in which each checker/ { in_table = 1 }
     END { if (rare != "") print "FAIL, too seldom:" rare; exit rare != "" || checkers == 0 }'

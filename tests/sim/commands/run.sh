@@ -99,6 +99,7 @@ says "  lockstep-sim --scenario less.scenario"
 exits 0 all --seeds 0..7 --shard 1/4 --check-determinism
 says "2 runs, 0 failed"
 says "Runs in which each checker judged something:"
+[ "${said##*$'\n'}" = "2 runs, 0 failed" ] || fail "the verdict of all is not last: $said"
 exits 0 all 7 --save all.scenario
 [ "$("$sim" --scenario all.scenario)" = "$said" ] || fail "a saved run of all differs"
 exits 1 all --swarm
@@ -130,6 +131,7 @@ for word in help --help; do
 done
 exits 0 help play
 says "--port"
+says "60s;"
 refused 'unknown command "paly"; `lockstep-sim help` lists the commands' paly
 refused "--port 65536: want 0 to 65535" play --port 65536
 refused "--memory 0: want a number of MiB, at least 1" play --memory 0
@@ -137,7 +139,18 @@ refused "--swarm needs a seed" play --swarm
 refused "all needs a seed" play all
 refused "--nodes cannot be combined with --scenario, which sets all options" play --scenario small.scenario --nodes 5
 printf 'scenario 1\nnodes 10\n' >wrong.scenario
-refused "wrong.scenario: line 2: nodes 10: bad value" play --scenario wrong.scenario
+refused "wrong.scenario: line 2: nodes 10: bad value. A valid line: nodes 5" play --scenario wrong.scenario
+
+# A file may stand in place of the seed, and a time may have a unit or none.
+refused "wrong.scenario: line 2: nodes 10: bad value. A valid line: nodes 5" play wrong.scenario
+refused "missing.scenario: cannot be read" missing.scenario
+refused "--nodes cannot be combined with --scenario, which sets all options" small.scenario --nodes 5
+exits 128 seed-5.scenario
+exits 0 42 --faulty 1s
+[ "$("$sim" 42 --faulty 1)" = "$said" ] || fail "--faulty 1s differs from --faulty 1"
+refused "--faulty 1.5s: want whole seconds, such as 5s or 2m" --faulty 1.5s
+exits 0 --seeds 0..1 --time-limit 0
+says "stopped by the time limit"
 
 # A run ends with a summary of its events, and many runs end with the sums.
 printf 'scenario 1\nfaulty 6s\nquiet\nat 2s edit 1 n1 write f 10\nat 3s crash 2 process down 1s\nat 5s cut 3 | others for 100ms\n' >counted.scenario

@@ -55,7 +55,8 @@ def a_trace_has_logs_files_and_faults(server: Playground) -> None:
 
 
 def bad_input_gets_one_line(server: Playground) -> None:
-    assert server.ask("/run", SHORT + "at 1s melt 1\n") == (422, 'line 5: "melt" is not a known fault or action')
+    refusal = 'line 5: "melt" is not a known fault or action. A valid line: at 1s crash 1 process down 2s'
+    assert server.ask("/run", SHORT + "at 1s melt 1\n") == (422, refusal)
     assert server.ask("/run", SHORT.ljust(1 << 20, "#"))[0] == 200
     assert server.ask("/run", SHORT.ljust((1 << 20) + 1, "#")) == (413, "the scenario is larger than 1 MiB")
     assert (
