@@ -1,7 +1,8 @@
 // The scenarios that a person has tried. They last as long as the browser's tab.
 
 /** `reached` is the latest time that was shown. An action before that time starts a new branch.
- * @typedef {{number: number, name: string, text: string, time: number, reached: number}} Branch */
+ * `draft` is an edit of `text` that has not run yet.
+ * @typedef {{number: number, name: string, text: string, time: number, reached: number, draft?: string}} Branch */
 
 /** The oldest branch gives way. */
 const BRANCHES_MAX = 20;

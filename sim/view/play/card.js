@@ -1,12 +1,14 @@
 // The card of one node: its role, its files, and the buttons that break and mend it.
 import { fill, setText, termStyle } from "./dom.js";
-import { UNTIL_MENDED, unusedName } from "./scenario.js";
+import { NO_VOTE, standingOf } from "./obstacles.js";
+import { SECOND, UNTIL_MENDED, unusedName } from "./scenario.js";
 import { byId, element } from "./viewer.js";
 
 /** @import { Fault } from "./run.js" */
 /** @import { Session } from "./session.js" */
 /** While `faults` has any, the button reads `undo` and mends them.
- * @typedef {{label: string, help: string, line: string, undo?: string, faults?: Fault[], isIdle?: boolean}} Action */
+ * @typedef {{label: string, help: string, line: string, undo?: string, faults?: Fault[], isIdle?: boolean,
+ *   isHidden?: boolean}} Action */
 
 const SAVED_BYTES = 100;
 /** The golden angle keeps the colours of successive contents apart. */
@@ -32,6 +34,10 @@ export class Card {
   #role = element("span", { className: "node-role" });
   #term = element("span", { className: "term" });
   #troubles = element("p", { className: "troubles" });
+  #timer = element("p", {
+    className: "timer",
+    title: "When this timer ends, the node asks for votes. The leader's messages restart it.",
+  });
   #files = element("ul", { className: "files" });
 
   /** @param {Session} session @param {number} id */
@@ -44,22 +50,32 @@ export class Card {
       { id: `node${id}`, ariaLabel: `Node ${id}` },
       element("h2", {}, `Node ${id}`, this.#role, this.#term),
       this.#troubles,
+      this.#timer,
       this.#files,
-      element("div", { className: "actions" }, ...this.buttons.slice(0, 3)),
-      element("div", { className: "actions" }, ...this.buttons.slice(3)),
+      element("div", { className: "actions" }, ...this.buttons.slice(0, 4)),
+      element("div", { className: "actions" }, ...this.buttons.slice(4)),
     );
   }
 
   show() {
     const { run, time } = this.session.player;
-    const { running, role = "starting", term = 0, files = "", file_count: count = 0 } = run.stateOf(this.id, time);
+    const {
+      running,
+      votes,
+      role = votes === undefined ? "starting" : "follower",
+      term = 0,
+      files = "",
+      file_count: count = 0,
+    } = run.stateOf(this.id, time);
     const faults = this.#faults();
     const hasNoPower = faults.some((f) => f.line.includes(" power "));
     this.root.dataset.role = running ? role : "down";
     setText(this.#role, running ? role : hasNoPower ? "no power" : "down");
     setText(this.#term, term ? `term ${term}` : "");
     this.#term.style.cssText = termStyle(term);
-    setText(this.#troubles, [...new Set(faults.map((f) => TROUBLES[f.name] ?? f.name))].filter(Boolean).join(", "));
+    const troubles = new Set([standingOf(run, this.id, time), ...faults.map((f) => TROUBLES[f.name] ?? f.name)]);
+    setText(this.#troubles, [...troubles].filter(Boolean).join(", "));
+    this.#showTimer();
     fill(this.#files, [files, count, run.trace.head.hash], () => {
       const rows = files
         .split("\n")
@@ -68,15 +84,25 @@ export class Card {
       const rest = element("li", { className: "quiet" }, count ? `and ${count - rows.length} more` : "no files");
       return count > 0 && count === rows.length ? rows : [...rows, rest];
     });
-    for (const [i, { label, help, undo, faults: present, isIdle }] of this.#actions().entries()) {
+    for (const [i, { label, help, undo, faults: present, isIdle, isHidden }] of this.#actions().entries()) {
       const button = this.buttons[i];
       if (!button) continue;
       const mends = Boolean(present?.length);
       setText(button, (mends && undo) || label);
+      button.hidden = Boolean(isHidden);
       button.title = mends ? "End this fault" : help;
       button.classList.toggle("mends", mends);
       button.toggleAttribute("disabled", !this.session.canAct || (!mends && Boolean(isIdle)));
     }
+  }
+
+  #showTimer() {
+    const { run, time } = this.session.player;
+    const { role, votes, times_out: end } = run.stateOf(this.id, time);
+    const runs = end && votes && role !== "leader";
+    const left = runs ? Math.max(end - time, 0) : 0;
+    setText(this.#timer, runs ? `election timer ${(left / SECOND).toFixed(2)} s` : "");
+    this.#timer.style.cssText = `--left: ${(100 * left) / run.longestTimer}%`;
   }
 
   #faults() {
@@ -123,6 +149,12 @@ export class Card {
         isIdle: isDown,
       },
       {
+        label: "Promote",
+        help: "Ask the leader to give this node a vote",
+        line: `promote ${id}`,
+        isHidden: !run.canPromote || standingOf(run, id, time) !== NO_VOTE,
+      },
+      {
         label: "Isolate",
         help: "Cut all links of this node",
         line: `cut ${id} | others for ${UNTIL_MENDED}`,
@@ -158,18 +190,30 @@ export class Card {
   async #press(button) {
     const { session, id } = this;
     const { line = "", faults = [], isIdle } = this.#actions()[button] ?? {};
-    if (faults.length > 0) await session.mend(faults);
+    if (faults[0]?.name === "cut") await this.#rejoin();
+    else if (faults.length > 0) await session.mend(faults);
     else if (isIdle) return;
     else if (line === "edit") await this.#saveFile();
-    else if (line === "propose") await session.add(`propose ${id} ${unusedName(session.player.run.text, "o")}`);
+    else if (line === "propose") await session.add(`propose ${id} ${unusedName(session.text, "o")}`);
     else await session.add(line);
+  }
+
+  /** Nodes that were isolated by a cut of their own stay so, unless no other peer is left. */
+  #rejoin() {
+    const { run, time } = this.session.player;
+    const peers = run.ids.filter((id) => id !== this.id);
+    const isolated = run.faultsAt(time).flatMap(({ one, other }) => {
+      const [few, many] = one.length <= other.length ? [one, other] : [other, one];
+      return many.length === peers.length ? few : [];
+    });
+    const free = peers.filter((id) => !isolated.includes(id));
+    return this.session.connect(this.id, free.length > 0 ? free : peers);
   }
 
   async #saveFile() {
     const { session, id } = this;
     const name = byId("file-name").value.trim();
     if (!/^[^\s#/]+$/.test(name)) session.tell("Give the file a name without blanks, # and /.", true);
-    else
-      await session.add(`edit ${id} ${unusedName(session.player.run.text, "n")} write ${name} ${SAVED_BYTES} synced`);
+    else await session.add(`edit ${id} ${unusedName(session.text, "n")} write ${name} ${SAVED_BYTES} synced`);
   }
 }

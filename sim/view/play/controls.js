@@ -7,13 +7,18 @@ import { byId, element } from "./viewer.js";
 const SAVED_NAME = "play.scenario";
 
 /** @param {Session} session */
-function save(session) {
+async function save(session) {
+  if (session.branch.draft !== undefined) await session.runText();
+  const refusal = session.branch.draft === undefined ? "" : `${session.notice.says} `;
   const { text, trace } = session.player.run;
   const href = URL.createObjectURL(new Blob([text], { type: "application/octet-stream" }));
   element("a", { href, download: SAVED_NAME }).click();
   URL.revokeObjectURL(href);
   const hash = trace.head.hash ? `, with trace ${trace.head.hash}` : "";
-  session.tell(`Saved. This command repeats the run${hash}: lockstep-sim --scenario ${SAVED_NAME}`);
+  session.tell(
+    `${refusal}Saved. This command repeats the run${hash}: lockstep-sim --scenario ${SAVED_NAME}`,
+    Boolean(refusal),
+  );
 }
 
 /** @param {Session} session @param {KeyboardEvent} event */
@@ -21,7 +26,8 @@ function pressKey(session, event) {
   const { player } = session;
   const { target, key } = event;
   if (!(target instanceof Element) || event.ctrlKey || event.metaKey || event.altKey) return;
-  if (target.matches("input[type=text], textarea, select") || (key === " " && target.matches("button"))) return;
+  if (target.matches("input[type=text], textarea, select") || (key === " " && target.matches("button, summary")))
+    return;
   /** @param {1 | -1} direction */
   const move = (direction) => (event.shiftKey ? player.seek(player.time + direction * SECOND) : player.step(direction));
   if (key === " ") player.toggle();
@@ -56,11 +62,6 @@ export function connectControls(session, { blank, stories }) {
   byId("drop").onclick = () => session.dropFuture();
   byId("save").onclick = () => save(session);
   byId("dismiss").onclick = () => session.tell("");
-  byId("run-text").onclick = () => session.open("edited scenario", byId("text").value.replace(/\n?$/, "\n"));
-  byId("other").onsubmit = (event) => {
-    event.preventDefault();
-    session.add(byId("line").value.trim());
-  };
   document.addEventListener("keydown", (event) => pressKey(session, event));
   // After a click with the mouse, the space bar pauses, and does not repeat the click.
   document.addEventListener("click", ({ target, detail }) => {

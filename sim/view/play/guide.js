@@ -1,5 +1,6 @@
 // Shows the caption or hint above the nodes, and the list of past events.
 import { clockText, fill, setText } from "./dom.js";
+import { NO_VOTE, standingOf, whyStuck } from "./obstacles.js";
 import { byId, element, lowerBound } from "./viewer.js";
 
 /** @import { Player } from "./player.js" */
@@ -8,16 +9,19 @@ const SENTENCES_SHOWN_MAX = 30;
 
 /** @param {Player} player */
 function hintOf({ run, time, isPlaying }) {
-  const running = run.ids.map((id) => run.stateOf(id, time)).filter((state) => state.running);
   const leaders = run.ids.filter((id) => run.stateOf(id, time).role === "leader");
   const next = isPlaying ? "" : " Press Play to see what happens next.";
   if (time >= run.healing)
     return "Healing: all faults end, and the final checks run. To break more, go back or extend the run.";
-  if (running.length * 2 <= run.ids.length)
-    return `Nodes that run: ${running.length} of ${run.ids.length}. A commit needs a majority of the voters.${next}`;
-  if (leaders.length === 0) return `There is no leader. A node needs the votes of a majority to become one.${next}`;
+  const stuck = whyStuck(run, time);
+  if (stuck) return stuck + next;
+  if (leaders.length === 0)
+    return `There is no leader. A voter whose election timer ends asks the others for votes.${next}`;
   if (leaders.length > 1)
     return `Nodes ${leaders.join(" and ")} each believe that they lead. The higher term wins.${next}`;
+  const wiped = run.votersAt(time).find((id) => standingOf(run, id, time) === NO_VOTE);
+  if (wiped && run.canPromote)
+    return `Node ${leaders[0]} leads. Node ${wiped} ${NO_VOTE}, since it may have forgotten a vote. Promote returns it safely.${next}`;
   const idea =
     run.faultsAt(time).length > 0
       ? "A red button mends its fault. Drag the timeline to go back and try another."

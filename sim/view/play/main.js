@@ -3,6 +3,7 @@ import { Branches } from "./branches.js";
 import { Causes } from "./causes.js";
 import { connectControls } from "./controls.js";
 import { setText } from "./dom.js";
+import { connectEditor, showEditor } from "./editor.js";
 import { showGuide, showSentences } from "./guide.js";
 import { showLogs } from "./logs.js";
 import { Ring } from "./ring.js";
@@ -19,8 +20,9 @@ class Screen {
   /** @type {Run | undefined} */
   #loaded;
 
-  /** @param {Session} session */
-  constructor(session) {
+  /** @param {Session} session @param {Record<string, string[]>} events Examples, by workload. */
+  constructor(session, events) {
+    this.events = events;
     this.session = session;
     this.ring = new Ring(session);
     this.causes = new Causes(session.player);
@@ -37,6 +39,7 @@ class Screen {
     showTime(player.time);
     showGuide(player);
     showSentences(player);
+    showEditor(this.session, this.events[player.run.workload] ?? []);
     setText(byId("play"), player.isPlaying ? "Pause" : "Play");
     setText(
       byId("verdict"),
@@ -62,7 +65,6 @@ class Screen {
         .map(({ number, name }) => element("option", { value: number }, `${number}: ${name}`)),
     );
     byId("branch").value = String(branch.number);
-    byId("text").value = run.text;
     byId("verdict").classList.toggle("bad", run.hasFailed);
     setText(byId("hash"), `seed ${run.seed}${hash ? `, trace ${hash}` : ""}`);
     setText(
@@ -85,8 +87,9 @@ async function openPlayground() {
   const branch = stored ?? branches.make("first run", start.opening);
   const run = new Run(branch.text, await fetchTrace(branch.text));
   document.body.classList.remove("loading");
-  const session = new Session(branches, branch, run, () => screen.show());
-  const screen = new Screen(session);
+  const session = new Session(branches, branch, run, start.stories, () => screen.show());
+  const screen = new Screen(session, start.events);
+  connectEditor(session);
   connectControls(session, start);
   addEventListener("pagehide", () => branches.store());
   if (stored) session.player.seek(stored.time);

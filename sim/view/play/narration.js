@@ -16,6 +16,14 @@ function commitSentence({ lane, state }, { role, term }, entries) {
   return `Node ${numberOf(lane)} commits entry ${state?.commit}${effect ? `: ${effect}` : ""}`;
 }
 
+/** @param {TraceEvent} call */
+function callSentence({ lane, text }) {
+  const [, verb, key, number, node] = /^(get|put|add) (register \d+) ?(\d*) -> \?, of (node \d+)$/.exec(text) ?? [];
+  if (!verb) return `${lane.startsWith("user") ? "User on node" : "Client"} ${numberOf(lane)}: ${text}`;
+  const wish = { get: `read ${key}`, put: `set ${key} to ${number}`, add: `add ${number} to ${key}` }[verb];
+  return `A client asks ${node} to ${wish}`;
+}
+
 /** @param {TraceEvent} fault */
 function faultSentence({ text, values: { fault, nodes, sides, ignored } = {} }) {
   if (ignored)
@@ -29,6 +37,7 @@ function faultSentence({ text, values: { fault, nodes, sides, ignored } = {} }) 
   if (fault === "stall-disk") return `The disk of node ${nodes} stops answering`;
   if (fault === "full") return `The disk of node ${nodes} is full`;
   if (fault === "wipe") return `Node ${nodes} is wiped: it loses its log and its votes`;
+  if (fault === "promote") return `The operator asks to give node ${nodes} a vote`;
   return `Fault: ${text.replace(/^at \S+ /, "")}`;
 }
 
@@ -63,7 +72,7 @@ function sentenceOf(event, before, entries) {
     case "report":
       return text.includes(" leads the cluster ") ? "" : `Node ${number}: ${text.split(". ")[0]}`;
     case "call":
-      return `${lane.startsWith("user") ? "User on node" : "Client"} ${number}: ${text}`;
+      return callSentence(event);
     case "done":
       return lane.startsWith("user") && text !== "done" ? `The edit on node ${number} fails` : "";
     case "fault":

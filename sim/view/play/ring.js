@@ -89,7 +89,7 @@ export class Ring {
     const onclick = this.session.inTurn(() => {
       const { run, time } = this.session.player;
       const cuts = [...run.cutsOf(a, b, time), ...run.cutsOf(b, a, time)];
-      return cuts.length > 0 ? this.session.mend(cuts) : this.session.add(`cut ${a} | ${b} for ${UNTIL_MENDED}`);
+      return cuts.length > 0 ? this.session.connect(a, [b]) : this.session.add(`cut ${a} | ${b} for ${UNTIL_MENDED}`);
     });
     return {
       a,

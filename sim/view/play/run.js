@@ -1,7 +1,8 @@
 // A scenario with its trace. It answers what holds at a time.
+import { captionsOf } from "./captions.js";
 import { Flights } from "./flights.js";
 import { narrate } from "./narration.js";
-import { captionsOf, parseTime, settingOf } from "./scenario.js";
+import { parseTime, settingOf } from "./scenario.js";
 import { lowerBound } from "./viewer.js";
 
 /** @import { NodeState, Trace, TraceEvent } from "./viewer.js" */
@@ -16,7 +17,7 @@ function faultOf({ t, text, values: { fault = "", lasts = 0, nodes, sides = "", 
     other.flatMap((b) => (sides.includes(">") ? [`${a}>${b}`] : [`${a}>${b}`, `${b}>${a}`])),
   );
   const hit = idsOf(nodes).filter((id) => !idsOf(ignored).includes(id));
-  return { name: fault, line: text, begin: t, end: Math.min(t + lasts, healing), nodes: hit, ways };
+  return { name: fault, line: text, begin: t, end: Math.min(t + lasts, healing), nodes: hit, one, other, ways };
 }
 
 export class Run {
@@ -33,7 +34,18 @@ export class Run {
     this.hasFailed = trace.head.outcome !== "passed";
     this.faults = trace.events.filter((e) => e.kind === "fault").map((e) => faultOf(e, this.healing));
     this.flights = new Flights(trace);
-    this.captions = captionsOf(text);
+    const { captions, mistakes } = captionsOf(text, trace);
+    this.captions = captions;
+    this.mistakes = mistakes;
+    this.canPromote = ["folder", "machine"].includes(this.workload);
+    const hasKeys = /^keys$/m.test(scenario);
+    /** Whether the first voters are given as a list, and must all meet. */
+    this.hasFounders = !hasKeys && this.workload !== "rendezvous";
+    this.firstVoters = this.ids.slice(0, hasKeys ? 1 : Number(settingOf(scenario, "founders")) || undefined);
+    /** The events in which a node learns who votes. */
+    this.memberships = trace.events.filter((e) => e.kind === "voters");
+    this.founded = trace.head.dropped ? 0 : (this.memberships[0]?.t ?? Infinity);
+    this.longestTimer = trace.events.reduce((most, e) => Math.max(most, (e.state?.times_out ?? 0) - e.t), 1);
     /** What each applied entry does, by "index:term". */
     this.entries = new Map(
       trace.events
@@ -77,6 +89,24 @@ export class Run {
     return states[i]?.state;
   }
 
+  /** As the node with the most committed entries knows them. A rendezvous numbers its cards by machine, and not by id.
+   * @param {number} time */
+  votersAt(time) {
+    const [newest] = this.ids
+      .map((id) => this.lastStateOf(id, time))
+      .filter((state) => state?.voters)
+      .sort((a, b) => (b?.commit ?? 0) - (a?.commit ?? 0));
+    return newest && this.workload !== "rendezvous" ? idsOf(newest.voters) : this.firstVoters;
+  }
+
+  /** Whether the node has known its cluster, and was not wiped since.
+   * @param {number} id @param {number} time */
+  hasJoined(id, time) {
+    const wipes = this.faults.filter((f) => f.name === "wipe" && f.nodes.includes(id) && f.begin <= time);
+    if (wipes.length === 0 && this.trace.head.dropped) return true;
+    return this.memberships.some((e) => e.lane === `node${id}` && e.t <= time && wipes.every((f) => f.begin < e.t));
+  }
+
   /** @param {number} time */
   faultsAt(time) {
     return this.faults.filter((f) => f.begin <= time && time < f.end);
@@ -90,13 +120,14 @@ export class Run {
     return cuts.filter((f) => f.begin > opened && time < f.end);
   }
 
-  /** Whether the events up to `time` are those of `older`, apart from the durations of faults.
+  /** Whether the events up to `time` are those of `older`. The lines of faults do not count, since mending changes them.
    * @param {Run} older @param {number} time */
   hasPastOf(older, time) {
-    return older.trace.events.every((was) => {
-      if (was.t > time || was.id <= this.trace.head.dropped || was.kind === "violation") return true;
-      const is = this.trace.events[this.trace.placeOf(was.id)];
-      return is?.t === was.t && is.lane === was.lane && (is.text === was.text || is.kind === "fault");
-    });
+    const traces = [older.trace, this.trace];
+    const from = Math.max(...traces.map(({ head, begin }) => (head.dropped ? begin + 1 : 0)));
+    const [before = [], now = []] = traces.map(({ events }) =>
+      events.filter((e) => from <= e.t && e.t <= time && !["fault", "violation"].includes(e.kind)),
+    );
+    return before.every(({ t, lane, text }, i) => now[i]?.t === t && now[i].lane === lane && now[i].text === text);
   }
 }

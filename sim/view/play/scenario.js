@@ -38,19 +38,19 @@ export function withSetting(text, name, value) {
   return present.test(text) ? text.replace(present, `${name} ${value}`) : withLine(text, `${name} ${value}`);
 }
 
-/** With one seed, and without the expectations and captions that an action could make untrue.
+/** Replaces a range of seeds by one. Expectations become comments, since an action could make them untrue.
  * @param {string} text @param {string} seed */
-export function pinned(text, seed) {
-  const plain = text.replace(/^# (say|story) .*\n?/gm, "").replace(/^[ \t]*seeds\b/m, "seed");
-  return without(withSetting(plain, "seed", seed), (words) => /^(at \S+ )?(expect|require) /.test(words.join(" ")));
-}
+export const pinned = (text, seed) =>
+  text
+    .replace(/^[ \t]*seeds[ \t]+[\d.]+/m, `seed ${seed}`)
+    .replace(/^[ \t]*(at[ \t]+\S+[ \t]+)?(expect|require)[ \t]/gm, "# $&");
 
 /** @param {string} text @param {number} time */
 export const withoutLinesAfter = (text, time) => without(text, ([first, at]) => first === "at" && parseTime(at) > time);
 
-/** Changes the duration of a fault. Its line may spell times differently from `traced`, and order nodes differently.
- * @param {string} text @param {string} traced @param {string} duration */
-export function withDuration(text, traced, duration) {
+/** Changes the line of a fault. It may spell times differently from `traced`, and order nodes differently.
+ * @param {string} text @param {string} traced @param {(line: string) => string} change */
+function withChanged(text, traced, change) {
   /** @param {string} line */
   const keyOf = (line) =>
     wordsOf(line)
@@ -60,9 +60,27 @@ export function withDuration(text, traced, duration) {
   const lines = text.split("\n");
   const key = keyOf(traced);
   const found = lines.findIndex((line) => keyOf(line) === key);
-  return lines
-    .map((line, i) => (i === found ? line.replace(/\b(for|down)\s+[^\s#]+/, `$1 ${duration}`) : line))
-    .join("\n");
+  return lines.map((line, i) => (i === found ? change(line) : line)).join("\n");
+}
+
+/** @param {string} text @param {string} traced @param {string} duration */
+export const withDuration = (text, traced, duration) =>
+  withChanged(text, traced, (line) => line.replace(/\b(for|down)\s+[^\s#]+/, `$1 ${duration}`));
+
+/** Gives some links of a cut another duration. If it has other links, its line is split.
+ * @param {string} text @param {import("./run.js").Fault} cut @param {string} duration
+ * @param {(a: number, b: number) => boolean} isChosen */
+export function withLinksLasting(text, { line, one, other, begin }, duration, isChosen) {
+  if (one.every((a) => other.every((b) => isChosen(a, b)))) return withDuration(text, line, duration);
+  const sign = line.includes(">") ? ">" : "|";
+  const parts = one.flatMap((a) =>
+    [true, false].flatMap((chosen) => {
+      const peers = other.filter((b) => a !== b && isChosen(a, b) === chosen).join(" ");
+      const lasts = chosen ? duration : wordsOf(line).at(-1);
+      return peers ? [`at ${timeText(begin)} cut ${a} ${sign} ${peers} for ${lasts}`] : [];
+    }),
+  );
+  return withChanged(text, line, (typed) => parts.join("\n") + (/\s*#.*/.exec(typed)?.[0] ?? ""));
 }
 
 /** An unused name for an edit ("n7") or an operation ("o7").
@@ -71,10 +89,3 @@ export function unusedName(text, letter) {
   const used = text.matchAll(new RegExp(`(?:edit|ask|propose|read)\\s+\\d+\\s+${letter}(\\d+)`, "g"));
   return letter + ([...used].reduce((highest, found) => Math.max(highest, Number(found[1])), 0) + 1);
 }
-
-/** @param {string} text */
-export const captionsOf = (text) =>
-  [...text.matchAll(/^# say (\S+) (.*)/gm)]
-    .map(([, at, says = ""]) => ({ at: parseTime(at), says }))
-    .filter(({ at }) => at >= 0)
-    .sort((a, b) => a.at - b.at);

@@ -1,4 +1,5 @@
 // Turns a person's actions into scenarios, and has them run. A scenario that is refused changes nothing.
+import { withoutCaptions } from "./captions.js";
 import { clockText } from "./dom.js";
 import { Player } from "./player.js";
 import { Run } from "./run.js";
@@ -9,6 +10,7 @@ import {
   UNTIL_MENDED,
   withDuration,
   withLine,
+  withLinksLasting,
   withoutLinesAfter,
   withSetting,
 } from "./scenario.js";
@@ -27,8 +29,10 @@ export class Session {
    * @type {Set<() => unknown>} */
   #clicks = new Set();
 
-  /** @param {Branches} branches @param {Branch} branch @param {Run} run @param {() => void} changed */
-  constructor(branches, branch, run, changed) {
+  /** @param {Branches} branches @param {Branch} branch @param {Run} run @param {string[]} stories
+   * @param {() => void} changed */
+  constructor(branches, branch, run, stories, changed) {
+    this.stories = stories;
     this.branches = branches;
     this.branch = branch;
     this.player = new Player(run, () => {
@@ -42,6 +46,17 @@ export class Session {
   /** An action comes just after the cursor, because a tie could reorder the events that were shown. */
   get actionTime() {
     return this.player.time + 1;
+  }
+
+  /** The scenario as the person sees it. Actions build on it. */
+  get text() {
+    return this.branch.draft ?? this.player.run.text;
+  }
+
+  /** @param {string} typed */
+  setDraft(typed) {
+    this.branch.draft = typed === this.player.run.text ? undefined : typed;
+    this.player.changed();
   }
 
   get canAct() {
@@ -74,32 +89,49 @@ export class Session {
     const { run } = this.player;
     const waits = run.hasFailed || run.captions.length > 0 || matchMedia("(prefers-reduced-motion)").matches;
     this.player.seek(run.opening, !waits);
+    if (run.mistakes) this.tell(run.mistakes, true);
   }
 
   /** @param {string} name @param {string} text */
   async open(name, text) {
-    if (await this.#load(this.branches.make(name, text))) this.begin();
+    if (await this.#switchTo(this.branches.make(name, text))) this.begin();
+  }
+
+  async runText() {
+    if (await this.#loadEdited(this.branches.make("edited scenario", this.text.replace(/\n?$/, "\n")))) this.begin();
   }
 
   /** @param {Branch} branch */
   async resume(branch) {
-    if (await this.#load(branch)) this.player.seek(branch.time);
+    if (await this.#switchTo(branch)) this.player.seek(branch.time);
   }
 
-  /** @param {string} event A scenario's line without its time. */
+  /** @param {string} event A scenario's line. Without a time, it happens now. */
   add(event) {
     return this.#act(event.replace(/ (for|down) \S+$/, ""), (text) =>
-      withLine(text, `at ${timeText(this.actionTime)} ${event}`),
+      withLine(text, /^(at\s|#)/i.test(event) ? event : `at ${timeText(this.actionTime)} ${event}`),
     );
   }
 
-  /** @param {import("./run.js").Fault[]} faults */
-  mend(faults) {
+  /** @param {import("./run.js").Fault[]} faults @param {(a: number, b: number) => boolean} isMended Selects links. */
+  mend(faults, isMended = () => true) {
     return this.#act("mend", (text) => {
-      const mended = faults.reduce((all, f) => withDuration(all, f.line, timeText(this.actionTime - f.begin)), text);
-      if (mended === text) this.tell("This fault has waited for a cue. Change its line in the scenario below.", true);
+      const mended = faults.reduce(
+        (all, f) => withLinksLasting(all, f, timeText(this.actionTime - f.begin), isMended),
+        text,
+      );
+      if (mended === text)
+        this.tell("This fault has a cue, or its line was edited. Change it in the scenario below.", true);
       return mended;
     });
+  }
+
+  /** Mends the links between a node and these peers, and no others.
+   * @param {number} id @param {number[]} peers */
+  connect(id, peers) {
+    const { run, time } = this.player;
+    const cuts = new Set(peers.flatMap((peer) => [...run.cutsOf(id, peer, time), ...run.cutsOf(peer, id, time)]));
+    return this.mend([...cuts], (a, b) => (a === id && peers.includes(b)) || (b === id && peers.includes(a)));
   }
 
   /** Drops the later lines, and the later ends of the present faults. */
@@ -120,8 +152,13 @@ export class Session {
   async extend() {
     const { run, time, isWaiting } = this.player;
     if (isWaiting) return;
-    const text = withSetting(pinned(run.text, run.seed), "faulty", timeText(run.healing + EXTENSION));
-    await this.#change({ ...this.branch, text }, Math.min(time, run.healing - 1));
+    const text = withSetting(this.#pinned(), "faulty", timeText(run.healing + EXTENSION));
+    await this.#change({ ...this.branch, text, draft: undefined }, Math.min(time, run.healing - 1));
+  }
+
+  /** An action leaves a built-in story, whose captions would become untrue. A person's own captions stay. */
+  #pinned() {
+    return pinned(this.stories.includes(this.text) ? withoutCaptions(this.text) : this.text, this.player.run.seed);
   }
 
   /** @param {string} name @param {(text: string) => string} edit */
@@ -129,12 +166,12 @@ export class Session {
     const { run, time, isWaiting } = this.player;
     if (isWaiting) return;
     if (!this.canAct) return this.tell("The time for actions is over. Go back, or extend the run.", true);
-    const before = pinned(run.text, run.seed);
+    const before = this.#pinned();
     const text = edit(before);
     if (text === before) return;
     const forks = time < this.branch.reached || before !== run.text || run.hasFailed;
     await this.#change(
-      forks ? this.branches.make(`${name} at ${clockText(time)}`, text) : { ...this.branch, text },
+      forks ? this.branches.make(`${name} at ${clockText(time)}`, text) : { ...this.branch, text, draft: undefined },
       this.actionTime,
     );
   }
@@ -143,14 +180,32 @@ export class Session {
   async #change(branch, time) {
     const older = this.player.run;
     const { number } = this.branch;
-    if (!(await this.#load(branch))) return;
+    if (!(await this.#loadEdited(branch))) return;
     const { run, isPlaying } = this.player;
     this.player.seek(time, isPlaying);
     const wasSkipped = run.trace.events.some((e) => e.t === time && e.values?.ignored);
-    if (!run.hasPastOf(older, time - 1)) this.tell("This has changed the past too: the earlier events differ.", true);
+    if (run.mistakes) this.tell(run.mistakes, true);
+    else if (!run.hasPastOf(older, time - 1))
+      this.tell("This has changed the past too: the earlier events differ.", true);
     else if (wasSkipped) this.tell("Nothing happens: the simulator damages only a minority of a formed cluster.", true);
     else if (branch.number !== number)
       this.tell(`This starts branch ${branch.number}. The menu “Branch” leads back to branch ${number}.`);
+  }
+
+  /** @param {Branch} branch Its text contains the draft. */
+  async #loadEdited(branch) {
+    const edited = this.branch;
+    if (!(await this.#load(branch))) return false;
+    edited.draft = undefined;
+    return true;
+  }
+
+  /** @param {Branch} branch */
+  async #switchTo(branch) {
+    const { draft, number } = this.branch;
+    if (!(await this.#load(branch))) return false;
+    if (draft) this.notice = { says: `The text that you typed stays in branch ${number}.`, isBad: false };
+    return true;
   }
 
   /** Returns whether `branch` has become the current one.
@@ -164,7 +219,7 @@ export class Session {
     this.player.isWaiting = false;
     if (trace instanceof Error) {
       const line = branch.text.split("\n")[Number(/^line (\d+)/.exec(trace.message)?.[1]) - 1];
-      this.tell(`Not run: ${trace.message}${line ? ` (${line})` : ""}. The last good run stays.`, true);
+      this.tell(`Not run${line ? ` (${line})` : ""}: ${trace.message}. The last good run stays.`, true);
       return false;
     }
     this.player.run = new Run(branch.text, trace);

@@ -10,6 +10,9 @@ export interface NodeState {
   log?: string;
   files?: string;
   file_count?: number;
+  voters?: string;
+  votes?: number;
+  times_out?: number;
 }
 export interface TraceEvent {
   id: number;

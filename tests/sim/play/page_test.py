@@ -13,6 +13,7 @@ from playground import Playground, play_arguments, playground, simulate
 
 SHOTS = Path(sys.argv[1])
 MARKUP = "<img>ü&amp;"
+QUIET = "scenario 1\nfaulty 8s\nquiet\n"
 
 
 def shows(selector: str, text: str) -> None:
@@ -185,6 +186,107 @@ def a_mistake_keeps_the_last_run_and_that_replays() -> None:
     assert replayed in facts
 
 
+def a_node_without_a_vote_is_named_and_promoted() -> None:
+    run_text(f"{QUIET}at 2s wipe 2 for 0.5s\nat 5s crash 1 process down 1h\n")
+    seek(7.5)
+    shows("#node2", "does not vote")
+    shows("#caption", "needs 2 of the 3 voters. Node 1 is down. Node 2 does not vote. Promote")
+    assert browser.text("#ring").count("Promote") == 1
+    picture("no_vote")
+    seek(4)
+    press("#node2 button", "Promote")
+    seek(7.5)
+    assert count("[data-role=leader]") == 1 and "Promote" not in browser.text("#screen")
+
+
+def the_hint_names_what_blocks_progress() -> None:
+    for lines, card, hint in (
+        ("at 1ns crash 3 process down 1h", "waits for all founders", "not enough. Node 3 is down."),
+        ("at 0s cut 3 | others for 1h", "waits for all founders", "not enough. A link is cut."),
+        ("at 2s pause 3 for 1h\nat 2s cut 1 | 2 for 1h", "election timer", "Node 3 is paused. Cut links"),
+        ("at 2s wipe 1 for 1s\nat 2s crash 2 3 power down 1h", "waits to join", "Node 1 waits to join. Node 2 is down."),
+    ):
+        run_text(QUIET + lines)
+        seek(6)
+        shows("#node1", card)
+        shows("#caption", hint)
+
+
+def an_election_begins_when_the_first_timer_ends() -> None:
+    run_text(f"{QUIET}at 2s crash leader power down 1h")
+    seek(2.1)
+    first, _ = sorted(float(left) for left in re.findall(r"timer (\S+) s", browser.text(".timer")))
+    seek(2.09 + first)
+    before = browser.text("#sentences").count("times out")
+    assert browser.text(".node-role").count("follower") == 2
+    seek(2.11 + first)
+    assert browser.text("#sentences").count("times out") > before
+
+
+def a_node_rejoins_alone() -> None:
+    for first, second in ((5, 4), (4, 5)):
+        press("#new button", "5 nodes")
+        for time, node, button, cut in (
+            (2, 4, "Isolate", 4), (3, 5, "Isolate", 7), (4, first, "Rejoin", 4), (5, second, "Rejoin", 0)
+        ):
+            seek(time)
+            press(f"#node{node} button", button)
+            assert count(".wire.cut") == cut and browser.text("#notice") == "", scenario()
+
+
+def typed_text_is_used_kept_or_refused() -> None:
+    press("#new button", "3 nodes")
+    seek(2)
+    typed = scenario() + "# say 3s Mine.\nat 4s pause 2 for 1s\n"
+    enter("text", typed)
+    press("#node1 button", "Save file")
+    assert scenario().startswith(typed + "at 2.000000001s edit 1 ") and browser.text("#discard") == ""
+    seek(3)
+    shows("#caption", "Mine.")
+    good, number = scenario(), browser.value("document.getElementById('branch').value")
+    enter("text", good + "at 5s Pause")
+    press("#node1 button", "Crash")
+    shows("#notice", "A valid line: at 1s pause 1 for 2s")
+    press("#new button", "3 nodes")
+    shows("#notice", f"stays in branch {number}")
+    visit(browser.value("location.href"))
+    enter("branch", number)
+    assert scenario() == good + "at 5s Pause"
+    press("#discard")
+    assert scenario() == good
+
+
+def a_listed_event_can_be_added() -> None:
+    press("#events summary")
+    assert "propose" not in browser.text("#examples")
+    press("#examples button", "slow-disk")
+    press("#other button")
+    shows("#node1", "slow-disk")
+
+
+def the_page_fits_a_phone() -> None:
+    browser.look_like(width=390)
+    for nodes in (3, 5, 9):
+        run_text(f"{QUIET}nodes {nodes}\n")
+        seek(2)
+        browser.screenshot(SHOTS / f"play_phone_{nodes}.png")
+        assert browser.value("document.documentElement.scrollWidth") == 390
+        assert browser.value("document.getElementById('diagram').clientWidth") > 300
+    browser.look_like(width=1400)
+
+
+def captions_are_shown_as_typed_or_named(file: Path) -> None:
+    lines = ["#say 1s Café", "  # SAY\t2\t“Two”", "at 3s reset # say 3000 ms: Three", "# say 3s and more"]
+    file.write_bytes((QUIET + "\r\n".join([*lines, "# say soon Never", "# say 1h Late"])).encode("cp1252"))
+    with playground(str(file)) as server:
+        visit(server.address)
+    shows("#notice", "line 8 is not shown: write it like")
+    shows("#notice", "line 9 is not shown: the run ends")
+    for time, caption in enumerate(("Café", "“Two”", "Three and more"), 1):
+        seek(time)
+        assert browser.text("#caption") == caption
+
+
 def healing_takes_no_actions_until_the_run_is_extended() -> None:
     run_text("scenario 1\nnodes 1\nfaulty 3s\nquiet\n")
     seek(4)
@@ -216,6 +318,9 @@ def each_story_pauses_at_its_captions(server: Playground) -> None:
 
 def figure_8_overwrites_an_entry_of_a_majority() -> None:
     press("#stories button", "Figure 8")
+    seek(3.09)
+    shows("#sentences", "A client asks node 1 to set register")
+    shows("#sentences", "opens its session")
     for time, copies in ((3.09, 2), (4.808, 3), (6.5, 1)):
         seek(time)
         assert count("[title^='Entry 7 of term 1, durable']") == copies, time
@@ -279,11 +384,19 @@ with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
         clicks_during_a_run_wait_for_their_turn()
         acting_in_the_past_starts_a_branch()
         a_mistake_keeps_the_last_run_and_that_replays()
+        a_node_without_a_vote_is_named_and_promoted()
+        the_hint_names_what_blocks_progress()
+        an_election_begins_when_the_first_timer_ends()
+        a_node_rejoins_alone()
+        typed_text_is_used_kept_or_refused()
+        a_listed_event_can_be_added()
+        the_page_fits_a_phone()
         healing_takes_no_actions_until_the_run_is_extended()
         each_story_pauses_at_its_captions(quiet)
         figure_8_overwrites_an_entry_of_a_majority()
         an_action_leaves_the_story()
         a_missed_expectation_opens_at_its_time()
         the_causes_of_a_failure_are_shown_again_and_whole()
+        captions_are_shown_as_typed_or_named(Path(scratch) / "lesson.txt")
         a_first_run_without_a_trace_says_why()
         a_failure_opens_before_its_violation(Path(scratch) / "failing.scenario")
