@@ -204,7 +204,11 @@ def the_hint_names_what_blocks_progress() -> None:
         ("at 1ns crash 3 process down 1h", "waits for all founders", "not enough. Node 3 is down."),
         ("at 0s cut 3 | others for 1h", "waits for all founders", "not enough. A link is cut."),
         ("at 2s pause 3 for 1h\nat 2s cut 1 | 2 for 1h", "election timer", "Node 3 is paused. Cut links"),
-        ("at 2s wipe 1 for 1s\nat 2s crash 2 3 power down 1h", "waits to join", "Node 1 waits to join. Node 2 is down."),
+        (
+            "at 2s wipe 1 for 1s\nat 2s crash 2 3 power down 1h",
+            "waits to join",
+            "Node 1 waits to join. Node 2 is down.",
+        ),
     ):
         run_text(QUIET + lines)
         seek(6)
@@ -227,7 +231,10 @@ def a_node_rejoins_alone() -> None:
     for first, second in ((5, 4), (4, 5)):
         press("#new button", "5 nodes")
         for time, node, button, cut in (
-            (2, 4, "Isolate", 4), (3, 5, "Isolate", 7), (4, first, "Rejoin", 4), (5, second, "Rejoin", 0)
+            (2, 4, "Isolate", 4),
+            (3, 5, "Isolate", 7),
+            (4, first, "Rejoin", 4),
+            (5, second, "Rejoin", 0),
         ):
             seek(time)
             press(f"#node{node} button", button)
