@@ -32,6 +32,10 @@ namespace detail {
 struct feed_wait;
 }
 
+namespace embed {
+struct simulated_handle;
+}
+
 /// One node. It owns its `Machine`, which must be `replicable`, and has threads of its own. The base class has the calls that start and stop the
 /// node and change the members, and the rules for threads and handlers.
 ///
@@ -180,6 +184,10 @@ private:
 
     static constexpr within no_limit{duration::max()};
     static constexpr std::size_t usual_command_bytes = 512;
+
+    friend embed::simulated_handle;
+    cluster(std::shared_ptr<embed::node_host> host, executor_type executor, within timeout)
+        : node_handle(std::move(executor), std::move(host)), timeout_(timeout) {}
 
     static embed::node_factory factory_of(const cluster_options& options) {
         if constexpr (replicable<Machine>) {

@@ -1,8 +1,9 @@
 // Runs one node from its start to its end, and takes tasks for it from any thread. A derived class gives it an event
-// loop: threaded_host one of its own, and borrowing_host that of a host of groups.
+// loop: threaded_host one of its own, borrowing_host that of a host of groups, and the simulator a simulated one.
 #pragma once
 
 #include <lockstep/base/config.hpp>
+#include <lockstep/base/time.hpp>
 #include <lockstep/embed/call.hpp>
 #include <lockstep/embed/delivery.hpp>
 #include <lockstep/embed/hosted_node.hpp>
@@ -60,13 +61,14 @@ public:
     /// Like watch(), and also runs `look` at each event of the node. So `look` may only ask the node for its status.
     LOCKSTEP_DECL void watch_status(std::shared_ptr<call> waiting, task_type look);
 
-    virtual asio_runtime& loop() = 0;
-
 protected:
     explicit node_host(report_handler reports) : reports_(std::move(reports)) {}
 
     /// Makes the event loop call run_inbox(), and unlocks `inbox`. From then on, another thread may destroy the handle.
     virtual void wake(std::unique_lock<std::mutex>& inbox) = 0;
+    /// Both make the event loop run `work`. Only that loop calls them.
+    virtual void run_soon(task_type work) = 0;
+    virtual void run_after(duration delay, task_type work) = 0;
     virtual made_node make_node(report_handler reports) = 0;
     /// Called once, perhaps from within the node. Must lead to a later call of destroy_node(), and then of finish().
     virtual void wind_down() = 0;

@@ -25,7 +25,8 @@ public:
 
     /// Later calls do nothing.
     LOCKSTEP_DECL void close() override;
-    asio_runtime& loop() override { return *runtime_; }
+    LOCKSTEP_DECL void run_soon(task_type work) override;
+    LOCKSTEP_DECL void run_after(duration delay, task_type work) override;
     bool runs_in_this_thread() const noexcept { return thread_id_ == std::this_thread::get_id(); }
 
 private:

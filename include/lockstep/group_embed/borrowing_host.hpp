@@ -37,7 +37,6 @@ public:
         if (!lender_->runs_in_this_thread() && !lockstep::detail::worker_pool::runs_in_this_thread())
             has_finished_.wait();
     }
-    asio_runtime& loop() override { return lender_->loop(); }
 
     // --- for the lender ----------------------------------------------------------------------------------------------
 
@@ -76,6 +75,8 @@ private:
 
     std::shared_ptr<borrowing_host> self() { return std::static_pointer_cast<borrowing_host>(shared_from_this()); }
 
+    void run_soon(task_type work) override { lender_->run_soon(std::move(work)); }
+    void run_after(duration delay, task_type work) override { lender_->run_after(delay, std::move(work)); }
     void wake(std::unique_lock<std::mutex>& inbox) override {
         const auto guest = self();
         inbox.unlock();
@@ -102,7 +103,7 @@ private:
     }
 
     void wind_down() override {
-        if (!is_orphan_) loop().post([guest = self()] { guest->close_node(); });
+        if (!is_orphan_) run_soon([guest = self()] { guest->close_node(); });
     }
     void close_node() {
         is_closing_ = true;

@@ -2,8 +2,6 @@
 
 #include <lockstep/embed/node_host.hpp>
 
-#include <lockstep/os/asio_runtime.hpp>
-
 #include <boost/asio/error.hpp>
 
 #include <chrono>
@@ -47,7 +45,7 @@ LOCKSTEP_DECL void node_host::deliver(const boost::asio::any_io_executor& to, de
         alone.push_back(std::move(d));
         return deliveries_->add(to, alone);
     }
-    if (completed_.empty()) loop().post([self = shared_from_this()] { self->flush_deliveries(); });
+    if (completed_.empty()) run_soon([self = shared_from_this()] { self->flush_deliveries(); });
     completed_for_ = &to;
     completed_.push_back(std::move(d));
 }
@@ -134,8 +132,7 @@ LOCKSTEP_DECL void node_host::look_and_keep(watcher w) {
     if (w.waiting->is_done()) return;
     if (watchers_.size() >= watches_max) return w.waiting->fail(errc::would_block);
     if (w.wants_events) node_->listen_to_events([this] { look_at_event(); });
-    if (watchers_.empty())
-        loop().schedule(loop().now() + watch_interval, [self = shared_from_this()] { self->look_again(); });
+    if (watchers_.empty()) run_after(watch_interval, [self = shared_from_this()] { self->look_again(); });
     watchers_.push_back(std::move(w));
 }
 

@@ -62,6 +62,12 @@ LOCKSTEP_DECL void threaded_host::close() {
     else thread.join();
 }
 
+LOCKSTEP_DECL void threaded_host::run_soon(task_type work) { runtime_->post(std::move(work)); }
+
+LOCKSTEP_DECL void threaded_host::run_after(duration delay, task_type work) {
+    runtime_->schedule(runtime_->now() + delay, std::move(work));
+}
+
 LOCKSTEP_DECL void threaded_host::wake(std::unique_lock<std::mutex>& inbox) {
     const std::lock_guard keep_runtime(runtime_mutex_);
     inbox.unlock();
