@@ -130,6 +130,8 @@ names reachable_areas(const std::string& area) {
 
 std::string area_of(std::string_view path) {
     if (path.starts_with("sim/commands/") || path == "sim/main.cpp") return "commands";
+    if (path.starts_with("sim/service/") || path == "sim/check_service.hpp" || path == "sim/src.hpp")
+        return "sim/service";
     if (path.starts_with("sim/")) return "sim";
     constexpr std::string_view root = "include/lockstep/";
     if (!path.starts_with(root)) return {};
@@ -159,6 +161,7 @@ wing wing_of(std::string_view path) {
                                   "cluster.hpp",
                                   "feed.hpp",
                                   "gatherer.hpp",
+                                  "steady_timer.hpp",
                                   "standard_policies.hpp",
                                   "tls_policies.hpp",
                                   "groups/",
@@ -242,6 +245,8 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"http", {{"base", "concepts", "folder", "history", "member", "node", "os"}, {"boost/"}, false}},
         // These use both wings.
         {"sim", {simulated, {"boost/preprocessor", "cereal/"}}},
+        // It notices the threads of the user's code.
+        {"sim/service", {with(simulated, {"sim", "embed"}), {"boost/asio"}, false}},
         {"commands",
          {with(simulated, {"sim", "os", "http"}),
           {"CLI/", "boost/asio", "boost/beast", "boost/json", "boost/locale"},
