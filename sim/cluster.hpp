@@ -273,7 +273,8 @@ private:
         return commits * round_trips_per_commit * what_.tuned.links.round_trip;
     }
 
-    void settle(const std::string& when) {
+    /// Runs until the cluster has settled, or fails the run.
+    virtual void settle(const std::string& when) {
         const duration allowed = what_.calm + lock_queue_time();
         const time_point end = w_.now() + allowed;
         quiet_since_ = w_.now();
@@ -338,7 +339,8 @@ private:
 
     /// How often a node tells its core the state of its links.
     static duration turn_of(const scenario& s) {
-        return s.workload == workload_kind::machine ? member_options{}.turn_interval : s.tuned.node.formation_interval;
+        const bool has_machine_nodes = s.workload == workload_kind::machine || s.workload == workload_kind::service;
+        return has_machine_nodes ? member_options{}.turn_interval : s.tuned.node.formation_interval;
     }
 
     static link_options links_of(const tunables& t) {

@@ -22,6 +22,7 @@ enum class workload_kind : std::uint8_t {
     rendezvous,  ///< machines with one list of names and one secret form a cluster, and lose their volumes
     groups,      ///< each machine is a host of several groups, which share its log and its connections
     turns,       ///< users take turns in a replicated directory, which must equal a model
+    service,     ///< the user's coroutines call a `cluster` on each machine; only check_service() runs it
 };
 
 struct scenario {
@@ -84,7 +85,7 @@ inline std::vector<node_id> spares_of(const scenario& s) {
 
 inline bool can_prefer_leader(const scenario& s) {
     return s.workload != workload_kind::consensus && s.workload != workload_kind::rendezvous &&
-           s.workload != workload_kind::turns;
+           s.workload != workload_kind::turns && s.workload != workload_kind::service;
 }
 
 /// A pure function of its arguments.

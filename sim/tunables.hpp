@@ -94,6 +94,8 @@ struct tunables {
     host_tunables hosts;
     duration close_time_max{};  ///< see disk_options::close_ns_max
     duration arrive_within{};   ///< the limit of checkers/prompt_arrival.hpp; 0: none
+    /// For a service: the odds that an answer becomes outcome_unknown while the faults last; 0: never.
+    std::uint64_t lost_answers_one_in = 0;
 };
 
 inline bool lists(std::uint64_t digits, node_id machine) {
@@ -348,6 +350,7 @@ void for_each_tunable(T& t, F f) {
     time("close-time", t.close_time_max, duration::zero(), milliseconds(500));
     time("call-time", t.runtime.call_time, duration::zero(), milliseconds(10));
     time("arrive-within", t.arrive_within, duration::zero(), seconds(60));
+    number("lost-answers", t.lost_answers_one_in, 0, 1000);
 }
 
 /// Disables random faults.

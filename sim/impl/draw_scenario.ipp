@@ -107,6 +107,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "state-apart",
                                           "invitation-lifetime",
                                           "sessions-max",
+                                          "lost-answers",
                                           "on-loop",
                                           "machine-flaw",
                                           "machine-has-time",

@@ -28,8 +28,8 @@ std::string to_text(std::unsigned_integral auto v) { return std::to_string(v); }
 inline std::string to_text(bool v) { return v ? "yes" : "no"; }
 inline std::string to_text(duration v) { return sim::to_text(v); }
 
-inline constexpr std::string_view workload_names[] = {"folder",     "consensus", "machine",
-                                                      "rendezvous", "groups",    "turns"};
+inline constexpr std::string_view workload_names[] = {"folder", "consensus", "machine", "rendezvous",
+                                                      "groups", "turns",     "service"};
 inline constexpr std::string_view operation_names[] = {"ask", "propose", "read"};
 
 inline std::string_view name_of(workload_kind kind) { return workload_names[static_cast<std::size_t>(kind)]; }

@@ -106,6 +106,7 @@ private:
             s.workload = static_cast<workload_kind>(kind.value_or(0));
             check_later([this] { return is_rendezvous() || has_groups() ? beyond_workload() : ""; });
             check_later([this] { return has_turns() ? beyond_turns() : ""; });
+            check_later([this] { return has_service() ? beyond_service() : ""; });
         } else if (what == "seed") {
             ok = parse_whole(next(), s.seed);
         } else if (what == "seeds") {
@@ -492,7 +493,7 @@ private:
             if (is_rendezvous() && !is_of_rendezvous(f.kind)) return unavailable("this fault is");
             if (has_groups() ? !is_of_hosts(f.kind) : is_of_groups(f.kind)) return unavailable("this fault is");
             if (is_rendezvous() || has_groups()) return f.at < out_.what.faulty ? "" : after_the_end;
-            if (is_consensus() ? is_of_folders(f.kind) : has_clients() && !is_of_machines(f.kind))
+            if (is_consensus() || has_service() ? is_of_folders(f.kind) : has_clients() && !is_of_machines(f.kind))
                 return unavailable("this fault is");
             if ((f.kind == fault_kind::readdress || f.kind == fault_kind::lose_store) && !has_clients())
                 return unavailable("this fault is");
@@ -519,6 +520,12 @@ private:
     bool is_rendezvous() const { return out_.what.workload == workload_kind::rendezvous; }
     bool has_groups() const { return out_.what.workload == workload_kind::groups; }
     bool has_turns() const { return out_.what.workload == workload_kind::turns; }
+    bool has_service() const { return out_.what.workload == workload_kind::service; }
+    std::string beyond_service() const {
+        for (const char* word : {"founders", "without", "idle"})
+            if (said_.contains(word)) return unavailable(word + std::string(":"));
+        return out_.what.operations.empty() ? "" : unavailable("operations are");
+    }
     std::string beyond_turns() const {
         for (const char* word : {"founders", "without", "idle", "set state-apart", "set mounts", "set coarse-disks"})
             if (said_.contains(word)) return unavailable(word + std::string(":"));

@@ -48,6 +48,7 @@ struct node_system {
         : who(me), runtime(w, clock, me, options.runtime, &jobs), file_system(w, disk, me, hook, &damage),
           kernel_events(w, disk, me, options.kernel_events, &events), streams(network, me, messages) {}
 
+    std::shared_ptr<void> user_code;  ///< destroyed last, since tasks of the models may hold its handlers
     life who;
     sim_runtime runtime;
     sim_file_system file_system;

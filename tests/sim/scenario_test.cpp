@@ -3,6 +3,7 @@
 
 #include <sim/all/draw_any.hpp>
 #include <sim/faults/slow_links.hpp>
+#include <sim/service/draw_service.hpp>
 #include <sim/shrink.hpp>
 #include <sim/simulation.hpp>
 
@@ -177,6 +178,7 @@ TEST_CASE("drawn runs vary every tunable, up to production sizes") {
         if (t.machine_has_time) varied.emplace("machine-has-time");
         if (t.machine_on_disk) varied.emplace("machine-on-disk");
         if (t.runtime.lends_loop) varied.emplace("on-loop");
+        if (draw_service_scenario(seed, {}).tuned.lost_answers_one_in != 0) varied.emplace("lost-answers");
     }
     how.workload = workload_kind::groups;
     for (std::uint64_t seed = 0; seed < 20; ++seed) {
