@@ -9,7 +9,6 @@
 #include <boost/asio/detail/reactor.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/strand.hpp>
 
 #include <atomic>
 #include <deque>
@@ -59,9 +58,7 @@ public:
     /// Precondition: the process has died.
     void close() {
         waits_.clear();
-        drop_handlers();
-        boost::asio::use_service<boost::asio::detail::strand_executor_service>(services()).shutdown();
-        // The handlers in channels go last. A destructor may send to a channel, which is not safe after its shutdown.
+        // The handlers in strands and channels go last, since a channel cannot be sent to after its shutdown.
         drop_handlers();
         do {
             context_.shutdown();

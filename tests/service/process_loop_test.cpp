@@ -76,7 +76,7 @@ asio::awaitable<void> await_child(steps made) {
 TEST_CASE("in a crash, a destructor may send to a channel on which another coroutine waits") {
     const auto made = std::make_shared<int>();
     lone_process p;
-    asio::co_spawn(asio::make_strand(p.get_executor()), await_child(made), asio::detached);
+    asio::co_spawn(p.get_executor(), await_child(made), asio::detached);
     p.run();
     p.crash();
     CHECK(*made == 0);
