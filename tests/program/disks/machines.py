@@ -6,7 +6,7 @@ import subprocess
 import sys
 import time
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from nodes import Cluster, cluster, skip, tool
@@ -27,13 +27,13 @@ def mount_for_next_node(nodes: Cluster, *arguments: str | Path) -> Path:
 class Machine:
     """Adds a node whose directory is on a loop device. With `has_state`, so is its state."""
 
-    def __init__(self, nodes: Cluster, kind: str = "ext4", has_state: bool = True) -> None:
+    def __init__(self, nodes: Cluster, kind: str = "ext4", has_state: bool = True, options: Sequence[str] = ()) -> None:
         self.image = nodes.root / f"disk{len(nodes.nodes) + 1}"
         with open(self.image, "wb") as image:
             image.truncate(600 << 20)
         subprocess.check_output([tool(f"mkfs.{kind}"), "-q", self.image])
         self.top = mount_for_next_node(nodes, "-o", "loop,noatime", self.image)
-        self.node = nodes.add() if has_state else nodes.add("--state", f"{self.image}.state")
+        self.node = nodes.add(*options, *([] if has_state else ["--state", f"{self.image}.state"]))
 
     def device(self) -> Path:
         """The loop device in sysfs. Fails if another file system has taken the mount point."""

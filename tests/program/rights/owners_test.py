@@ -1,52 +1,12 @@
 """Owners, ACLs, attributes and sticky bits on nodes that run as the system's unit does."""
 import json
 import os
-from pathlib import Path
 
-from host import SERVICE_ID, Host, User, ann, main, root, service
-from nodes import NodeProcess
-
-OPTIONS = "--owners names --xattrs --hide-conflicts"
+from rights.host import SERVICE_ID, ann, main, root
+from rights.several_servers import Servers, rights
 
 
-def rights(top: str) -> dict[str, tuple[object, ...]]:
-    def of(path: Path) -> tuple[object, ...]:
-        found = path.lstat()
-        names = [name for name in os.listxattr(path, follow_symlinks=False) if not name.startswith("security.")]
-        return found.st_uid, found.st_gid, oct(found.st_mode), {name: os.getxattr(path, name) for name in names}
-
-    return {str(path.relative_to(top)): of(path) for path in Path(top).rglob("*") if ".lockstep" not in path.parts}
-
-
-class Owners(Host):
-    maxDiff = None
-
-    def setUp(self) -> None:
-        super().setUp()
-        self.fixed: dict[str, str] = {}
-        self.running: dict[str, NodeProcess] = {}
-
-    def serve(self, name: str, options: str = OPTIONS, user: User = service) -> None:
-        if name not in self.fixed:
-            root.does(f"mkdir -p {name}; install -d -m 700 -o {user.id} {name}.state")
-            self.fixed[name] = f"{name} --state {name}.state {self.listen()} {self.join('a') if self.fixed else ''}"
-        self.running[name] = self.start(user, f"{self.fixed[name]} {options}")
-        root.does(f"lockstep barrier {name}")
-
-    def spreads(self, author: str, line: str = ":") -> None:
-        """Runs the line on one node. Afterwards `a` and `b` have the rights that it has left there."""
-        root.does(f"cd {author}; {line}")
-        wanted = rights(author)
-        for name in (author, "a", "b"):
-            root.does(f"lockstep barrier {name}")
-        self.assertEqual((rights("a"), rights("b")), (wanted, wanted))
-
-    def make_home(self) -> None:
-        root.does("mkdir -p a/home; echo 1 >a/home/f; head -c 2M /dev/urandom >a/home/large; ln -s f a/home/link")
-        root.does(f"chown -hR {ann.id}:team a/home; chmod 3750 a/home; setfacl -Rm u:63000:rwX,d:g:team:r a/home")
-        for path in ("a/home", "a/home/f"):
-            os.setxattr(path, "user.note", b"a private note")
-
+class Owners(Servers):
     def test_rights_arrive_and_are_restored(self) -> None:
         self.make_home()
         first = rights("a")

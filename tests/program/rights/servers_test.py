@@ -3,7 +3,7 @@ import glob
 import re
 from pathlib import Path
 
-from host import SERVICE_ID, SOURCE, TEAM_ID, Host, User, main, root
+from rights.host import SERVICE_ID, SOURCE, TEAM_ID, Host, User, main, root
 from nodes import NodeProcess, request, skip, tool, until
 
 PAGE = (SOURCE / "docs/operating/servers.md").read_text()

@@ -2,7 +2,7 @@
 import os
 from pathlib import Path
 
-from host import Host, main, root
+from rights.host import Host, main, root
 
 
 def openssl_with(settings: str) -> str:

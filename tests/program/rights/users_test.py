@@ -4,7 +4,7 @@ import os
 import re
 from pathlib import Path
 
-from host import SOURCE, TEAM_ID, Host, admin, ann, main, root
+from rights.host import SOURCE, TEAM_ID, Host, admin, ann, main, root
 from nodes import request, until
 
 FOREIGN_LINK = "link that another user could have placed"
