@@ -22,7 +22,7 @@
 #include <lockstep/mirror/scan/scan_records.hpp>
 #include <lockstep/mirror/scan/scan_turns.hpp>
 #include <lockstep/mirror/scan/stale_listings.hpp>
-#include <lockstep/mirror/scan/unseen_changes.hpp>
+#include <lockstep/mirror/scan/unseen_passes.hpp>
 #include <lockstep/mirror/scan/unstamped_writes.hpp>
 #include <lockstep/mirror/scan/waiting_links.hpp>
 
@@ -105,10 +105,7 @@ public:
 
     /// Checks the stat results of known files for changes that caused no event, queues scans for them, and calls
     /// `done`. Calls that arrive during such a pass share the next pass.
-    void find_unseen_changes(unique_function<void()> done) {
-        unseen_.push_back(std::move(done));
-        if (!finds_unseen_) begin_unseen_pass();
-    }
+    void find_unseen_changes(unique_function<void()> done) { unseen_.request(std::move(done)); }
 
     /// Call with entries that vanished together with the root's marker. Their removals are held, whatever the
     /// timestamps of their directories say.
@@ -331,21 +328,6 @@ private:
     bool is_own_rename(const hint& h) {
         const bool is_expected = h.moved_here && context_.own_renames.erase(h.path) != 0;
         return is_expected && !h.changed_again && !h.by_file && h.path != folder::ignore_file_name;
-    }
-
-    void begin_unseen_pass() {
-        finds_unseen_ = true;
-        offload(
-            context_.rt, lane::scan,
-            [&fs = context_.fs, root = context_.root, known = tracker_.local()] {
-                return sync::unseen_changes(fs, root, known, sync::scan_request{}.racy_ns);
-            },
-            alive_.guard([this, callers = std::exchange(unseen_, {})](const std::vector<std::string>& paths) mutable {
-                finds_unseen_ = false;
-                for (const auto& path : paths) request_scan({.path = path});
-                for (auto& done : callers) done();
-                if (!unseen_.empty() && !finds_unseen_) begin_unseen_pass();
-            }));
     }
 
     scan_done scanned(sync::scan_result<directory> result, std::vector<sync::scan_target> targets,
@@ -597,10 +579,9 @@ private:
     barrier_scans barrier_scans_;
     waiting_links links_{context_.link_targets, tracker_.local()};
     incomplete_moves moves_;
-    std::set<entry_id> emptied_;                   ///< entries from hold_removals() that are not held yet
-    sync::later_findings later_;                   ///< of the running scan
-    std::vector<unique_function<void()>> unseen_;  ///< callers that wait for the next pass of find_unseen_changes()
-    bool finds_unseen_ = false;
+    std::set<entry_id> emptied_;  ///< entries from hold_removals() that are not held yet
+    sync::later_findings later_;  ///< of the running scan
+    detail::unseen_passes<Context> unseen_{context_};
     /// True from start_without_records() until every file has been read once.
     bool lacks_records_ = false;
     bool may_be_founder_ = false;  ///< there were no records at the start, and few committed entries

@@ -16,6 +16,7 @@
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
 #include <lockstep/mirror/write/backlog.hpp>
+#include <lockstep/mirror/write/batch_contents.hpp>
 #include <lockstep/mirror/write/cross_volume_steps.hpp>
 #include <lockstep/mirror/write/disk_steps.hpp>
 #include <lockstep/mirror/write/prior_reads.hpp>
@@ -137,8 +138,10 @@ public:
     template <class Done>
     void write(std::vector<sync::disk_action> batch, Done done) {
         is_writing_ = true;
-        batch_ = std::move(batch);
-        find_contents(0, done);
+        contents_.find(std::move(batch), volume_, [this, done](detail::filled_batch filled) {
+            for (const sync::disk_action& step : filled.postponed) defer(step);
+            materialise(std::move(filled.ready), done);
+        });
     }
 
     /// Call when the large file of an entry was built in staging, or could not be built.
@@ -396,66 +399,6 @@ private:
 
     // --- writing ----------------------------------------------------------------------------------------------------
 
-    /// Finds the content of each write from batch_[at] on, and then runs the batch. A small content is in memory, or is
-    /// read back from the Raft log. A large file is built in the background; until then, its write is left out.
-    template <class Done>
-    void find_contents(std::size_t at, Done done) {
-        while (at < batch_.size()) {
-            sync::disk_action& step = batch_[at];
-            const folder::entry* const e = committed_.find(step.entry);
-            if (e && waits_for_content(step, *e)) {
-                defer(step);
-                drop_step(at);
-                continue;
-            }
-            // A large file is not built again for each look at its missing owner.
-            const bool writes = step.what == sync::disk_action::kind::write;
-            step.is_trial = writes && e && !e->manifest.empty() && unwritable_.waits_for_account(e->id);
-            if (writes && !step.is_trial) {
-                if (!e || e->manifest.empty()) return read_content(at, done);
-                auto name =
-                    builder_.take({e->id, e->content_version, e->manifest, e->hash, e->size, step.path, volume_});
-                if (!name) {
-                    backlog_.suspend(step.entry);
-                    drop_step(at);
-                    continue;
-                }
-                step.built = std::move(*name);
-            }
-            ++at;
-        }
-        materialise(std::exchange(batch_, {}), done);
-    }
-
-    /// A file that the node cannot read needs its spare first. And a file that somebody has brought here by other means
-    /// may have the content, so that is not fetched while the file is read.
-    bool waits_for_content(const sync::disk_action& step, const folder::entry& e) const {
-        const bool writes = step.what == sync::disk_action::kind::write;
-        if ((!writes && step.what != sync::disk_action::kind::set_attributes) || !context_.may_be_thin(e.size))
-            return false;
-        if (!context_.node.thin->lacks_packed_spare(e.manifest)) return false;
-        return (e.mode & 0400) == 0 || (writes && large_reader_.is_read(step.path));
-    }
-
-    template <class Done>
-    void read_content(std::size_t at, Done done) {
-        auto was_read = [this, at, done](std::optional<shared_bytes> bytes) {
-            if (bytes) {
-                batch_[at].content = std::move(*bytes);
-                return find_contents(at + 1, done);
-            }
-            // The content cannot be read now. Later steps that depend on this write will fail and be retried.
-            defer(batch_[at]);
-            drop_step(at);
-            find_contents(at, done);
-        };
-        const sync::local_record& record = batch_[at].record;
-        const content::chunk_ref content{record.hash, static_cast<std::uint32_t>(record.size)};
-        context_.node.read_content(record.content_version, content, alive_.guard(was_read));
-    }
-
-    void drop_step(std::size_t at) { batch_.erase(batch_.begin() + static_cast<std::ptrdiff_t>(at)); }
-
     template <class Done>
     void materialise(std::vector<sync::disk_action> actions, Done done) {
         if (actions.empty()) {
@@ -663,15 +606,15 @@ private:
     std::vector<entry_id> lost_;
     std::set<entry_id> early_;  // for confirm_some()
     unwritable_paths unwritable_;
+    detail::batch_contents<Context> contents_{context_, large_reader_, builder_, backlog_, unwritable_};
     taken_names names_;
     write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};
     cross_volume_steps volumes_{tracker_, options_.batch_actions_max};
-    std::string volume_;                    // the path of the volume that the latest batch writes to
-    std::vector<sync::disk_action> batch_;  // the batch whose contents are being found
-    bool is_writing_ = false;               // a batch is in progress; on a busy disk, it takes seconds
-    time_point progress_at_{};              // when a step last succeeded, or the backlog was last empty
-    time_point retry_ends_at_{};            // until then, barriers wait for the result of retry_now()
-    bool has_overtaken_ = false;            // the latest batch
+    std::string volume_;          // the path of the volume that the latest batch writes to
+    bool is_writing_ = false;     // a batch is in progress; on a busy disk, it takes seconds
+    time_point progress_at_{};    // when a step last succeeded, or the backlog was last empty
+    time_point retry_ends_at_{};  // until then, barriers wait for the result of retry_now()
+    bool has_overtaken_ = false;  // the latest batch
     time_point retry_at_ = never;
     time_point write_again_at_ = never;
     std::uint64_t nonce_;
