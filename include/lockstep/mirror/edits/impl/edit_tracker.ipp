@@ -377,7 +377,9 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
 
 /// inotify reports a change only for the hard link that it was made through. So the other links are scanned too.
 LOCKSTEP_DECL void edit_tracker::scan_other_names(const local_record& old, std::uint64_t generation) {
-    if (old.type != folder::entry_type::file || !asked_by_name_.emplace(old.disk.inode, generation).second) return;
+    const bool changes_in_place =
+        old.type == folder::entry_type::file || (old.type == folder::entry_type::symlink && old.seen);
+    if (!changes_in_place || !asked_by_name_.emplace(old.disk.inode, generation).second) return;
     for (auto& other : local_.other_paths_of(old)) scan_again({.path = std::move(other)}, {}, generation);
 }
 
