@@ -13,6 +13,13 @@ lockstep::folder::metadata_scope restored_scope(node_connection& node, bool may_
     return scope;
 }
 
+/// Whether `present` has an owner, ACL or attribute whose former state `wanted` does not tell.
+bool has_part_without_past(const lockstep::file_metadata& present, const lockstep::file_metadata& wanted) {
+    const lockstep::file_metadata added = present.only(~wanted.known());
+    return added.owner || (added.acls && *added.acls != lockstep::file_acls{}) ||
+           (added.xattrs && !added.xattrs->empty());
+}
+
 }  // namespace
 
 restored_metadata::restored_metadata(node_connection& node)
@@ -20,6 +27,7 @@ restored_metadata::restored_metadata(node_connection& node)
 
 bool restored_metadata::is_same(const tree_item& present, const tree_item& wanted) {
     left_out_ |= present.metadata->differences(*wanted.metadata) & ~scope_.parts();
+    lacks_past_ = lacks_past_ || has_part_without_past(present.metadata->only(scope_.parts()), *wanted.metadata);
     tree_item rest = present;
     rest.metadata = wanted.metadata;
     return rest == wanted && scope_.outdated(present.metadata, wanted.metadata) == 0;
@@ -34,10 +42,13 @@ lockstep::result<lockstep::file_metadata> restored_metadata::for_disk(const tree
 
 std::string restored_metadata::left_out_text() const {
     std::string text;
+    const auto add = [&text](const char* remark) { text.append(text.empty() ? "" : "; ").append(remark); };
     if ((left_out_ & ~lockstep::xattrs_part) != 0)
-        text = "owners and ACLs are not restored: that needs root, and a node with --owners";
-    if ((left_out_ & lockstep::xattrs_part) == 0) return text;
-    return text + (text.empty() ? "" : "; ") + "extended attributes are not restored: that needs a node with --xattrs";
+        add("owners and ACLs are not restored: that needs root, and a node with --owners");
+    if ((left_out_ & lockstep::xattrs_part) != 0)
+        add("extended attributes are not restored: that needs a node with --xattrs");
+    if (lacks_past_) add("some paths keep their owner, ACL or attributes: no node had sent the former ones");
+    return text;
 }
 
 }  // namespace program

@@ -26,6 +26,7 @@ private:
     lockstep::folder::metadata_scope scope_;
     lockstep::sync::detail::account_book<lockstep::os::posix_file_system> accounts_;
     lockstep::metadata_parts left_out_ = 0;
+    bool lacks_past_ = false;
 };
 
 }  // namespace program
