@@ -36,6 +36,13 @@ foreach(path locks/locks spares/spares spares/spares_room spares/verify spares/l
     add_to_suites(long program_${name} NEEDS lockstep_main)
 endforeach()
 
+add_test(NAME program_owner_cuts COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/disks/owner_cuts_test.py)
+add_test(NAME rights_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../released/with_program.sh rights_upgrade a4af00e9
+    ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/upgrade_test.py)
+set_tests_properties(program_owner_cuts rights_upgrade PROPERTIES TIMEOUT 600 LABELS program
+    ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
+add_to_suites(thorough program_owner_cuts rights_upgrade NEEDS lockstep_main)
+
 # Several users on one machine, the rights of the system's unit, and unusual settings of a machine.
 foreach(name users system owners servers)
     add_test(NAME rights_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/${name}_test.py)

@@ -58,6 +58,7 @@ class Plan:
     volume_mode: int
     subnets: tuple[str, ...] = (IPV4,)  # the first has the primary address
     address_variable: str = ""  # Kubernetes replaces $(VARIABLE) in the arguments with that address
+    root_capabilities: tuple[str, ...] = ()  # with any, the node runs as user 0
 
 
 class Container:
@@ -105,6 +106,9 @@ class Container:
         config = json.loads((self.image / "config.json").read_text())
         config["root"] = {"path": str(self.image / "rootfs"), "readonly": self.plan.is_read_only}
         config["process"].update(terminal=False, capabilities={}, args=config["process"]["args"] + arguments)
+        if self.plan.root_capabilities:
+            held = dict.fromkeys(("bounding", "effective", "permitted"), self.plan.root_capabilities)
+            config["process"].update(user={"uid": 0, "gid": 0}, capabilities=held)
         binds = {
             self.plan.volume_path: (self.volume, "rw"),
             self.plan.secret_path: (self.home / "secret", "ro"),
@@ -166,7 +170,7 @@ class ContainersTest(unittest.TestCase):
             (self.home / name).chmod(0o644)
         self.nodes: list[Container] = []
 
-    def test_the_compose_file(self) -> None:
+    def services(self) -> list[Plan]:
         plans = []
         for name, service in documents("compose.yaml")[0]["services"].items():
             path = service["volumes"][0].split(":")[1]
@@ -174,8 +178,31 @@ class ContainersTest(unittest.TestCase):
             port = next(int(word.split(":")[1]) for word in service["command"] if word.startswith("--metrics="))
             secret, owner = f"/run/secrets/{service['secrets'][0]}", (model.st_uid, model.st_gid)
             plans.append(Plan(name, service["command"], path, secret, port, service["read_only"], owner, model.st_mode))
-        self.live_through(plans)
+        return plans
+
+    def test_the_compose_file(self) -> None:
+        self.live_through(self.services())
         self.lose_two_volumes(re.findall(r"docker compose run --rm a (.*)", MANUAL)[0].split())
+
+    def test_files_of_several_users(self) -> None:
+        named = re.findall(r"`(\w+)`", re.findall(r"^capabilities .*", MANUAL, re.MULTILINE)[0])
+        plans = self.services()
+        for plan in plans:
+            plan.arguments = [*plan.arguments, "--owners=numbers", "--xattrs", "--hide-conflicts"]
+            plan.root_capabilities = tuple(f"CAP_{name}" for name in named)
+        self.live_through(plans)
+        first, second, third = self.nodes
+        first.stop()
+        for node in (first, second):
+            (node.files / "file").write_text(node.plan.name)
+        os.chown(first.files / "file", 33, 34)
+        os.setxattr(first.files / "file", "user.note", b"1")
+        second.command("barrier")
+        first.start()
+        self.expect_three_voters()
+        first.command("barrier", "--all")
+        (copy,) = third.files.glob(".file.conflict-*")
+        self.assertEqual((copy.stat().st_uid, copy.stat().st_gid, os.getxattr(copy, "user.note")), (33, 34, b"1"))
 
     def test_pods_with_ipv6_disabled(self) -> None:
         self.live_through(self.pods(IPV4))

@@ -1,4 +1,6 @@
 """Nodes that replicate owners are killed, or lose power, while the rights of many files change."""
+import contextlib
+import itertools
 import os
 import subprocess
 import time
@@ -48,7 +50,9 @@ def expect_after_return(steady: Node, machine: Machine, wanted: dict[str, tuple[
     for node in (machine.node, steady):
         node.barrier()
         found = rights(node.directory)
-        wrong = [(path, found.get(path), wanted.get(path)) for path in found | wanted if found.get(path) != wanted.get(path)]
+        wrong = [
+            (path, found.get(path), wanted.get(path)) for path in found | wanted if found.get(path) != wanted.get(path)
+        ]
         assert not wrong, f"node {node.number}: {wrong[:3]}"
     assert steady.ask("log", "--json") == edits, "the node has proposed edits:\n" + steady.ask("log")
 
@@ -78,6 +82,27 @@ def receiver_on_xfs(nodes: Cluster) -> None:
     interrupt_receiver(nodes, "xfs", Machine.cut_power)
 
 
+def between_two_calls(nodes: Cluster) -> None:
+    """strace kills the receiver within one change, and the disk keeps that half."""
+    steady, machine = begin(nodes, "ext4")
+    job = "chown $0 {0}; setfacl -m u:$0:r {0}; setfattr -n user.job -v $0 {0}"
+    moments = itertools.product(("d1", "d1/f1"), ("fchownat", "fsetxattr"), (False, True))
+    for user, (path, call, loses_power) in enumerate(moments, 62010):
+        process = machine.node.process
+        assert process
+        command = [tool("strace"), "-f", f"-p{process.pid}", f"--trace={call}", f"--inject={call}:signal=KILL"]
+        with subprocess.Popen(command, stderr=subprocess.PIPE) as tracer, contextlib.ExitStack() as cleanup:
+            cleanup.callback(machine.node.kill)
+            assert tracer.stderr and b"attached" in tracer.stderr.readline()
+            run_job(steady, job.format(path), user)
+            wanted = rights(steady.directory)
+            process.wait(PATIENCE_S)
+        if loses_power:
+            machine.write_back()
+            machine.cut_power()
+        expect_after_return(steady, machine, wanted)
+
+
 def author_after_a_barrier(nodes: Cluster) -> None:
     steady, machine = begin(nodes, "ext4")
     for user, job in enumerate(JOBS, 62010):
@@ -99,4 +124,6 @@ def lone_link(nodes: Cluster) -> None:
         expect_after_return(steady, machine, wanted)
 
 
-run_with_own_mounts(killed_receiver, receiver_on_ext4, receiver_on_xfs, author_after_a_barrier, lone_link)
+run_with_own_mounts(
+    killed_receiver, receiver_on_ext4, receiver_on_xfs, between_two_calls, author_after_a_barrier, lone_link
+)

@@ -2,8 +2,13 @@
 import json
 import os
 
+from nodes import request
 from rights.host import SERVICE_ID, ann, main, root
 from rights.several_servers import Servers, rights
+
+
+def last_index() -> int:
+    return int(json.loads(root.does("lockstep -C a log --json").splitlines()[0])["index"])
 
 
 class Owners(Servers):
@@ -13,7 +18,7 @@ class Owners(Servers):
         self.serve("a")
         self.serve("b")
         self.spreads("a")
-        index = json.loads(root.does("lockstep -C a log --json").splitlines()[0])["index"]
+        index = last_index()
         root.does("ln a/home/large outside")
         os.removexattr("b/home/f", "user.note")
         self.spreads("b", "chown -hR 63001:0 home; setfacl -Rb home; chmod 00700 home")
@@ -26,6 +31,43 @@ class Owners(Servers):
 
         self.spreads("a", "rm -r home; lockstep history purge home")
         self.assertEqual(root.tries("grep -rl 'a private note' a.state b.state").stdout, "")
+
+    def test_the_page_restores_rights(self) -> None:
+        self.make_home()
+        first = rights("a")
+        self.serve("a")
+        index = last_index()
+        root.does("cd a; rm home/large; chown -hR 0:0 home; setfacl -Rb home; lockstep barrier")
+        port, ticket = root.does("lockstep -C a page").strip().removeprefix("http://").split("/#ticket=")
+        session = json.loads(request(port, "/page-session", "POST", Authorization=f"Bearer {ticket}")[1])["session"]
+        target = f"/page-restore?path=home&at={index}&seen={last_index()}"
+        self.assertEqual(request(port, target, "POST", Authorization=f"Bearer {session}"), (200, '{"remark":""}'))
+        self.assertEqual(rights("a"), first)
+
+    def test_restore_says_that_a_former_owner_is_unknown(self) -> None:
+        root.does(f"install -D -o {SERVICE_ID} -g {SERVICE_ID} /dev/null a/f")
+        self.serve("a", "")
+        self.running["a"].stop()
+        self.serve("a")
+        done = root.tries(f"cd a; chown {ann.id} f; lockstep barrier; lockstep restore f --at {last_index()}")
+        self.assertIn("some paths keep their owner", done.stderr)
+
+    def test_a_chown_reaches_all_names_of_an_inode(self) -> None:
+        self.make_home()
+        root.does("cd a; cp -al home twin")
+        self.serve("a")
+        self.serve("b")
+        self.spreads("a", "chown -h 63001 twin/*")
+
+    def test_a_copied_directory_regains_its_rights(self) -> None:
+        self.make_home()
+        first = rights("a")
+        self.serve("a")
+        self.serve("b")
+        self.running["b"].stop()
+        root.does(f"mv b old; cp -r old b; chown -R {SERVICE_ID} b")
+        self.serve("b")
+        self.assertEqual((rights("a"), rights("b")), (first, first))
 
     def test_a_node_without_options_strips_nothing_and_a_reader_sets_back(self) -> None:
         self.make_home()

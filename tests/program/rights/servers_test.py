@@ -3,8 +3,8 @@ import glob
 import re
 from pathlib import Path
 
-from rights.host import SERVICE_ID, SOURCE, TEAM_ID, Host, User, main, root
 from nodes import NodeProcess, request, skip, tool, until
+from rights.host import SERVICE_ID, SOURCE, TEAM_ID, Host, User, main, root
 
 PAGE = (SOURCE / "docs/operating/servers.md").read_text()
 ACCOUNTS = {"root": 0, "lockstep": SERVICE_ID, "team": TEAM_ID}
@@ -24,7 +24,8 @@ class Servers(Host):
             self.mount(f"mount --bind {name}", f"/etc/{name}")
         self.mount("mount -t tmpfs -o mode=755 none", "/run")
         root.does("mkdir a b /run/sshd /var/lib/nginx")
-        options = "--owners names --xattrs --hide-conflicts"
+        Path("node.conf").write_text("".join(re.findall(r"^    ((?!dir|listen)[\w-]+ = .*\n)", PAGE, re.M)))
+        options = "--config node.conf"
         self.start_unit("a", options)
         self.start_unit("b", f"{options} {self.join('a')}")
         root.does("lockstep barrier b; cd a\n" + "".join(re.findall(r"```sh\n(.*?)```", PAGE, re.S)))

@@ -27,11 +27,11 @@ class Servers(Host):
         self.fixed: dict[str, str] = {}
         self.running: dict[str, NodeProcess] = {}
 
-    def serve(self, name: str, options: str = OPTIONS, user: User = service) -> None:
+    def serve(self, name: str, options: str = OPTIONS, user: User = service, environment: str = "") -> None:
         if name not in self.fixed:
             root.does(f"mkdir -p {name}; install -d -m 700 -o {user.id} {name}.state")
             self.fixed[name] = f"{name} --state {name}.state {self.listen()} {self.join('a') if self.fixed else ''}"
-        self.running[name] = self.start(user, f"{self.fixed[name]} {options}")
+        self.running[name] = self.start(user, f"{self.fixed[name]} {options}", environment)
         root.does(f"lockstep barrier {name}")
 
     def spreads(self, author: str, line: str = ":") -> None:

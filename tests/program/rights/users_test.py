@@ -4,8 +4,8 @@ import os
 import re
 from pathlib import Path
 
-from rights.host import SOURCE, TEAM_ID, Host, admin, ann, main, root
 from nodes import request, until
+from rights.host import SOURCE, TEAM_ID, Host, admin, ann, main, root
 
 FOREIGN_LINK = "link that another user could have placed"
 
