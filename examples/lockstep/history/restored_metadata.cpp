@@ -5,6 +5,9 @@
 namespace program {
 namespace {
 
+using lockstep::wording::is_true;
+using lockstep::wording::text_of;
+
 lockstep::folder::metadata_scope restored_scope(node_connection& node, bool may_set_owners) {
     const answer status = node.get("/status");
     lockstep::folder::metadata_scope scope{.xattrs = is_true(status.body, "xattrs")};
