@@ -78,10 +78,11 @@ inline std::vector<fault> draw_group_faults(const world& w, std::uint64_t hosts,
     return faults;
 }
 
-/// Half of the runs lose or damage stored data, mostly on one host. A third of the others fill a disk.
+/// Half of the runs lose or damage stored data, mostly on one host. Three quarters of the others fill a disk.
 inline void add_host_faults(const world& w, std::uint64_t hosts, duration end, std::vector<fault>& faults) {
     using enum fault_kind;
-    constexpr fault_kind kinds[] = {wipe_host, restore_host, restore_host, copy_host, damage_host, damage_host};
+    constexpr fault_kind kinds[] = {wipe_host,   restore_host, restore_host, copy_host,
+                                    damage_host, damage_host,  damage_host};
     constexpr std::int64_t by_max = 20'000;
     random_generator random = w.fork("host faults");
     node_id host(random.between(1, hosts));
@@ -103,7 +104,8 @@ inline void add_host_faults(const world& w, std::uint64_t hosts, duration end, s
             add(kinds[random.below(std::size(kinds))]);
             if (random.one_in(4)) host = node_id(random.between(1, hosts));
         }
-    } else if (random.one_in(3)) {
+    } else if (!random.one_in(4)) {
+        std::erase_if(faults, [](const fault& f) { return f.kind == full; });  // it would excuse the host
         add(fill_host);
     }
     std::erase_if(faults, [end](const fault& f) { return f.at >= end; });

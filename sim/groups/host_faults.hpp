@@ -128,15 +128,18 @@ private:
 
     // --- damage ------------------------------------------------------------------------------------------------------
 
-    /// An even `pick` hits a record that nobody needs, and an odd one a needed record.
+    /// An even `pick` hits a record that nobody needs, and an odd one a needed record. Every second odd one hits the
+    /// newest record of a group, and restarts the host before the group writes another.
     void damage(host_watch& host, std::uint64_t pick) {
         const bool hits_needed = pick % 2 == 1;
+        const bool hits_newest = pick % 4 == 3;
         auto records = stored_records(host.box().disk());
         std::erase_if(records, [&](const stored_record& r) { return r.is_needed != hits_needed; });
         if (records.empty() || (hits_needed && !planner_.can_spare(host.id())))
             return later(look_every, [this, &host, pick] { damage(host, pick); });
         random_generator random(mix64(pick));
-        const stored_record& hit = records[random.below(records.size())];
+        const stored_record& drawn = records[random.below(records.size())];
+        const stored_record& hit = hits_newest ? newest_record(records, drawn.group) : drawn;
         const std::uint64_t offset = hit.offset + random.below(hit.bytes);
         hit.file->altered[offset] = std::byte{1} << random.below(8);
         count(fault_kind::damage_host);
@@ -144,6 +147,7 @@ private:
         if (!hits_needed) return;
         host.of(hit.group).bytes.damaged();
         planner_.damaged({host.id(), hit.group});
+        if (hits_newest && host.box().running()) host.box().crash_loop(1, duration(1), crash_kind::process);
     }
 
     // --- a full disk -------------------------------------------------------------------------------------------------

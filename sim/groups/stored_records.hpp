@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace lockstep::sim {
@@ -82,6 +83,12 @@ inline std::vector<stored_record> stored_records(const sim_disk& disk) {
         old.is_needed =
             old.is_needed && std::ranges::none_of(records, [&](const stored_record& r) { return r.outdates(old); });
     return records;
+}
+
+/// Precondition: one of the records belongs to `group`.
+inline const stored_record& newest_record(const std::vector<stored_record>& records, group_id group) {
+    const auto rank = [group](const stored_record& r) { return std::pair(r.group == group, r.serial); };
+    return *std::ranges::max_element(records, {}, rank);
 }
 
 }  // namespace lockstep::sim
