@@ -10,6 +10,7 @@
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/os/trusted_path.hpp>
+#include <lockstep/storage/make_directories.hpp>
 
 #include <fcntl.h>
 #include <pwd.h>
@@ -171,12 +172,20 @@ found_state follow_control(const std::string& directory) {
     return is_copy ? found(what::copied, named, last) : with_state_owner(found(what::apart, named));
 }
 
+/// For a directory that an interrupted start may have made.
+lockstep::result<> sync_found_name(const fs::path& path) {
+    lockstep::os::posix_file_system files;
+    auto there = files.open_directory(path.string());
+    if (!there) return {};
+    return lockstep::storage::detail::sync_name_if_empty(files, *there, path.parent_path().string());
+}
+
 /// Like `mkdir -p`, with mode 0700 for each new directory. Makes none in another user's directory, as under `sudo -E`.
 lockstep::result<> make_private_directories(const fs::path& path) {
     lockstep::os::posix_file_system files;
     if (is_there(path)) {
         LOCKSTEP_TRY(lockstep::own_directory(files, enter(path)));
-        return {};
+        return sync_found_name(path);
     }
     if (path.has_relative_path()) LOCKSTEP_TRY(make_private_directories(path.parent_path()));
     auto parent = lockstep::open_own_directory(files, path.parent_path().string());
@@ -188,7 +197,7 @@ lockstep::result<> make_private_directories(const fs::path& path) {
 
 /// Like `mkdir -p`, and durable. `path` is absolute.
 lockstep::result<> make_directories(const fs::path& path) {
-    if (is_there(path) || !path.has_relative_path()) return {};
+    if (is_there(path) || !path.has_relative_path()) return sync_found_name(path);
     LOCKSTEP_TRY(make_directories(path.parent_path()));
     lockstep::os::posix_file_system files;
     auto parent = files.open_trusted_directory(path.parent_path().string());

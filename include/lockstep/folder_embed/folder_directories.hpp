@@ -4,6 +4,7 @@
 #include <lockstep/cluster/state/member_files.hpp>
 #include <lockstep/cluster/state/rescued_state.hpp>
 #include <lockstep/node/options.hpp>
+#include <lockstep/storage/make_directories.hpp>
 
 #include <string>
 #include <vector>
@@ -52,9 +53,9 @@ private:
     }
 
     result<> create(const std::string& path) {
-        const auto there = fs_.open_directory(path);
-        if (there) return {};
         const auto [above, name] = split_directory_path(path);
+        auto there = fs_.open_directory(path);
+        if (there) return storage::detail::sync_name_if_empty(fs_, *there, above);
         if (there.error() != errc::not_found || above == path) return there.error();
         LOCKSTEP_TRY(create(above));
         if (name == "." || name == "..") return {};

@@ -4,6 +4,7 @@
 #include <lockstep/cluster/state/copied_state.hpp>
 #include <lockstep/cluster/state/member_files.hpp>
 #include <lockstep/cluster/state/rescued_state.hpp>
+#include <lockstep/storage/make_directories.hpp>
 
 #include <functional>
 #include <memory>
@@ -57,13 +58,15 @@ public:
 
     /// Stores the key of a new node. Creates the state directory, but not its parents.
     start_result create(const private_key& key, key_purpose purpose) {
+        const auto [above, name] = split_directory_path(path_);
         if (!directory_) {
-            auto parent = open_above_state(fs_, split_directory_path(path_).first);
+            auto parent = open_above_state(fs_, above);
             if (!parent) return failed(parent.error());
-            if (auto made = fs_.make_directory(*parent, split_directory_path(path_).second, 0700); !made)
-                return failed(made.error());
+            if (auto made = fs_.make_directory(*parent, name, 0700); !made) return failed(made.error());
             if (auto synced = fs_.sync_directory(*parent); !synced) return failed(synced.error());
             made_directory_ = true;
+        } else if (auto synced = storage::detail::sync_name_if_empty(fs_, *directory_, above); !synced) {
+            return failed(synced.error());
         }
         if (auto why = read(); why.code) return why;
         if (!directory_) return failed(errc::not_found);

@@ -54,6 +54,9 @@ struct recovering_disk {
         out.state.synced.for_each_mount_or_held([&](const local_record& record, const std::string& path) {
             if (record.disk.mount != mount_point::yes || record.type != folder::entry_type::directory) return;
             const bool is_there = mount_away(fs, opened.root, path, record) == hold::none;
+            // The last run may have ended between making `.lockstep` or staging, and syncing its name.
+            if (is_there && open_control_of_volume(fs, opened, path, /*make=*/false))
+                sync_later(folder::join(path, control_directory), file_type::directory);
             auto its_staging =
                 is_there ? open_staging(fs, opened, path) : result<directory>(make_error_code(errc::not_found));
             if (its_staging) volumes[path] = std::make_shared<directory>(std::move(*its_staging));

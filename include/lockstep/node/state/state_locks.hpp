@@ -9,6 +9,7 @@
 #include <lockstep/node/state/foreign_control.hpp>
 #include <lockstep/node/state/known_root.hpp>
 #include <lockstep/node/state/private_files.hpp>
+#include <lockstep/storage/make_directories.hpp>
 
 #include <memory>
 #include <string>
@@ -50,6 +51,7 @@ public:
 
     /// Creates and locks whatever take_existing() did not find. Does not create the parents of the state directory.
     start_result take_rest(directory& root) {
+        if (auto why = sync_found_names(); why.code) return why;
         if (!home_ && is_apart_) {
             const auto [parent, name] = split_directory_path(state_path_);
             auto above = open_above_state(fs_, parent);
@@ -115,7 +117,8 @@ public:
     /// Whether the state directory is outside the replicated directory.
     bool is_apart() const noexcept { return is_apart_; }
 
-    /// Opens a directory, and creates it durably if it is missing.
+    /// Opens a directory, and creates it durably if it is missing. A name that a crash has left unsynced becomes durable
+    /// in the next start, which syncs the state directory and `.lockstep`.
     result<directory> subdirectory(directory& parent, std::string_view name) const {
         if (auto made = fs_.make_directory(parent, name, 0700); made) {
             LOCKSTEP_TRY(fs_.sync_directory(parent));
@@ -148,6 +151,18 @@ private:
     start_result check_way_to_root() {
         if constexpr (knows_users<FileSystem>)
             if (const auto way = fs_.open_trusted_directory(root_path_); !way) return about_root(way.error());
+        return {};
+    }
+
+    /// An interrupted start may have made the directories. Must run before they get their lock files.
+    start_result sync_found_names() {
+        using storage::detail::sync_name_if_empty;
+        if (home_ && is_apart_)
+            if (auto synced = sync_name_if_empty(fs_, *home_, split_directory_path(state_path_).first); !synced)
+                return about_state(synced.error());
+        if (control_)
+            if (auto synced = sync_name_if_empty(fs_, *control_, root_path_); !synced)
+                return about_root(synced.error());
         return {};
     }
 
