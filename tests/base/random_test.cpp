@@ -2,6 +2,7 @@
 
 #include <tests/catch.hpp>
 
+#include <random>
 #include <set>
 
 using lockstep::random_generator;
@@ -57,4 +58,11 @@ TEST_CASE("a forked generator is independent of later draws of its parent", "[ba
     a();
     for (int i = 0; i < 10; ++i) CHECK(from_a() == from_b());
     CHECK(from_a() != b());
+}
+
+TEST_CASE("the generator serves the distributions of the standard library", "[base]") {
+    random_generator random;
+    std::set<int> seen;
+    for (int i = 0; i < 100; ++i) seen.insert(std::uniform_int_distribution<int>(1, 3)(random));
+    CHECK(seen == std::set{1, 2, 3});
 }

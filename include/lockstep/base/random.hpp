@@ -16,6 +16,11 @@ constexpr std::uint64_t mix64(std::uint64_t x) noexcept {
 
 class random_generator {
 public:
+    // For <random> and std::shuffle. Their results differ between standard libraries; those of below() do not.
+    using result_type = std::uint64_t;
+    static constexpr result_type min() noexcept { return 0; }
+    static constexpr result_type max() noexcept { return ~result_type{0}; }
+
     constexpr explicit random_generator(std::uint64_t seed = 0) noexcept {
         for (auto& word : state_) {
             word = mix64(seed);
