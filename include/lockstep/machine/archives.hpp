@@ -5,6 +5,7 @@
 
 #include <lockstep/base/endian.hpp>
 #include <lockstep/machine/byte_pipes.hpp>
+#include <lockstep/machine/missing_header.hpp>
 
 #include <cereal/cereal.hpp>
 
@@ -43,6 +44,14 @@ public:
 
     /// For a command, its version. For a state or an answer, the version of the machine that writes it.
     std::uint32_t version() const noexcept { return version_; }
+
+    template <class... T>
+    basic_writer& operator()(T&&... values) {
+        if constexpr ((lockstep::detail::lacks_output_header<T, basic_writer> || ...))
+            lockstep::detail::ask_for_header<std::remove_cvref_t<T>...>();
+        else basic_writer::OutputArchive::operator()(std::forward<T>(values)...);
+        return *this;
+    }
 
     template <class T>
     void write(std::span<const T> items) {
@@ -98,6 +107,14 @@ public:
 
     /// The version() of the archive that wrote these bytes.
     std::uint32_t version() const noexcept { return version_; }
+
+    template <class... T>
+    reader& operator()(T&&... values) {
+        if constexpr ((lockstep::detail::lacks_input_header<T, reader> || ...))
+            lockstep::detail::ask_for_header<std::remove_cvref_t<T>...>();
+        else InputArchive::operator()(std::forward<T>(values)...);
+        return *this;
+    }
 
     template <class T>
     void read(std::span<T> items) {
