@@ -10,6 +10,7 @@ namespace {
 
 struct wrong_diary : diary<> {
     answer apply(const command& line) { return diary::apply(line) + 1; }
+    static std::uint64_t digest(int seed) { return static_cast<std::uint64_t>(seed); }
 };
 
 /// A new machine holds no page, so only a later snapshot shows the class version.
@@ -79,6 +80,12 @@ bool has_diverged(const cluster_status& s) { return s.diverged != log_index{}; }
 TEST_CASE("a node warns of a class version of cereal above 0") {
     CHECK(warns_of_class_version<paged_diary<1>>());
     CHECK_FALSE(warns_of_class_version<paged_diary<0>>());
+}
+
+TEST_CASE("a starting node warns of a digest with a wrong signature") {
+    nodes n(1);
+    const auto node = n.started<wrong_diary>(n.options(1));
+    CHECK(n.reported("`digest` is ignored"));
 }
 
 TEST_CASE("a new command is refused until every member reads it, and then no dead member blocks it") {

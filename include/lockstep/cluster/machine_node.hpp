@@ -59,9 +59,10 @@ public:
 
     machine_node(cluster_options options, const machine_kind& kind, runtime_type& rt, file_system_type& fs,
                  typename P::byte_streams& streams, typename P::observer& observer, const machine_tuning& tuning = {})
-        : options_(std::move(options)), takes_bytes_(kind.takes_bytes), class_versions_(kind), rt_(rt), fs_(fs),
-          observer_(observer), member_(member_options_of(options_, tuning, kind.has_time), rt, fs, streams, observer,
-                                       callbacks_for_member()),
+        : options_(std::move(options)), takes_bytes_(kind.takes_bytes), class_versions_(kind),
+          ignored_members_(kind.ignored_members), rt_(rt), fs_(fs), observer_(observer),
+          member_(member_options_of(options_, tuning, kind.has_time), rt, fs, streams, observer,
+                  callbacks_for_member()),
           founding_(rt, fs, streams), start_(member_, rt, fs, streams),
           machine_(member_, rt, kind, tuning.digest_interval, [this](applied_batch b) { applied(std::move(b)); }),
           keeper_(member_, machine_, rt, fs, keeper_options_of(options_, tuning),
@@ -89,6 +90,7 @@ public:
     /// left running. Call only once.
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
+        for (const std::string& text : ignored_members_) observer_.observe({report::level::warning, text});
         founding_.check(founding_rules_of(options_, options_.directory), [this](start_result why) {
             if (why.code) member_.life().refuse_start(std::move(why));
             else identify();
@@ -505,6 +507,7 @@ private:
     cluster_options options_;
     const bool takes_bytes_;
     class_version_warning class_versions_;
+    const std::vector<std::string> ignored_members_;
     runtime_type& rt_;
     file_system_type& fs_;
     typename P::observer& observer_;

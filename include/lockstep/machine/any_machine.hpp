@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace lockstep {
 
@@ -63,7 +64,8 @@ struct machine_kind {
     std::optional<shared_bytes> (*older_answer)(const shared_bytes&, std::uint32_t from, std::uint32_t to) = nullptr;
     /// Opens a machine on disk in an existing directory. Empty for a machine in memory.
     std::function<std::unique_ptr<any_machine>(const std::string& directory)> open{};
-    bool has_time = false;  ///< it takes an apply_context, so its log needs time entries
+    bool has_time = false;                       ///< it takes an apply_context, so its log needs time entries
+    std::vector<std::string> ignored_members{};  ///< a warning for each one with a wrong signature
 };
 
 }  // namespace lockstep

@@ -4,6 +4,7 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/machine/any_machine.hpp>
 #include <lockstep/machine/archives.hpp>
+#include <lockstep/machine/ignored_members.hpp>
 #include <lockstep/machine/lowest_version.hpp>
 #include <lockstep/machine/shape_archive.hpp>
 
@@ -112,7 +113,7 @@ concept has_one_version = requires {
 /// The version in which a command is sent.
 template <replicable M>
 std::uint32_t version_of(const typename M::command& command) {
-    if constexpr (requires { M::version_of(command); }) return static_cast<std::uint32_t>(M::version_of(command));
+    if constexpr (detail::has_version_of<M>) return static_cast<std::uint32_t>(M::version_of(command));
     else if constexpr (has_one_version<M>) return 1;
     else return archives::lowest_version(command, version_of_machine<M>());
 }
@@ -138,7 +139,7 @@ public:
         archives::write_value(answer, apply_to(machine_, command, at), version_of_machine<M>());
     }
     std::uint64_t digest() const final {
-        if constexpr (requires { machine_.digest(); }) return machine_.digest();
+        if constexpr (detail::has_digest<M>) return machine_.digest();
         else return 0;
     }
     const void* get() const noexcept final { return &machine_; }
@@ -220,6 +221,7 @@ machine_kind kind_of() {
         kind.open = [](const std::string& directory) { return std::make_unique<stored_machine_of<M>>(directory); };
     else kind.make = [] { return std::make_unique<machine_of<M>>(); };
     kind.has_time = applies_with_context<M> || has_timers<M>;
+    kind.ignored_members = detail::ignored_members_of<M>(has_timers<M>);
     kind.shape = &archives::shape_archive::shape_of<command>;
     kind.keeps_to = &archives::shape_archive::keeps_to<command>;
     if constexpr (!has_one_version<M>) kind.older_answer = &archives::without_loss<typename M::answer>;
