@@ -7,6 +7,7 @@
 #include <sim/faults/draw_faults.hpp>
 #include <sim/tunables.hpp>
 #include <sim/turns/story_step.hpp>
+#include <sim/user_machine/script/script_line.hpp>
 
 #include <optional>
 #include <set>
@@ -48,8 +49,13 @@ struct scenario {
     /// If not 0, no cluster runs: the user's machine gets up to this many commands (user_machine/lone_run.hpp).
     std::uint64_t alone = 0;
     std::vector<story_step> story;  ///< only for the workload `turns`
+    std::string state_machine{};    ///< for the workload `machine`: the name of the user's type, if it is known
+    /// If not empty, no cluster runs: the user's machine gets exactly these steps.
+    std::vector<detail::script_line> script{};
 };
 
+/// The `state_machine` of lockstep-sim.
+inline constexpr const char* built_in_machine = "built-in";
 inline constexpr std::uint64_t scenario_seeds_max = 1'000'000;
 inline constexpr std::uint64_t scenario_alone_max = 1'000'000;
 

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <lockstep/base/byte_arena.hpp>
-#include <lockstep/embed/fitting_machine.hpp>
 #include <lockstep/embed/hosted_cluster.hpp>
 #include <lockstep/embed/in_term.hpp>
 #include <lockstep/embed/node_handle.hpp>
 #include <lockstep/embed/on_loop.hpp>
+#include <lockstep/machine/fitting_machine.hpp>
 #include <lockstep/machine/replicable.hpp>
 
 #define LOCKSTEP_HAS_CLUSTER  // see standard_policies.hpp
@@ -40,7 +40,7 @@ struct simulated_handle;
 /// node and change the members, and the rules for threads and handlers.
 ///
 /// Each `async_` call takes an Asio completion token last. Without `within`, its limit is cluster_options::timeout.
-template <embed::names_commands Machine, class Policies = standard_policies>
+template <detail::names_commands Machine, class Policies = standard_policies>
 class cluster : public embed::node_handle<embed::hosted_cluster, cluster_status> {
 public:
     using command = typename Machine::command;
@@ -200,7 +200,7 @@ private:
                 return made;
             };
         } else {
-            embed::reject_machine<Machine>();
+            detail::reject_machine<Machine>();
             return {};
         }
     }

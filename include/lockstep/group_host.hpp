@@ -77,7 +77,7 @@ public:
     }
 
 private:
-    template <embed::names_commands, class>
+    template <detail::names_commands, class>
     friend class cluster;
     using shared_handler = std::shared_ptr<const report_handler>;
 
@@ -100,7 +100,7 @@ private:
         static_assert(borrows, "a cluster on a group_host needs group_policies: see docs/groups.md");
         embed::group_factory make;
         if constexpr (!replicable<Machine>) {
-            embed::reject_machine<Machine>();
+            detail::reject_machine<Machine>();
         } else if constexpr (borrows) {
             make = [group, options](embed::lent_parts& parts, report_handler to) {
                 constexpr bool takes_stores = stored_machine<Machine> || embed::is_group_compiled;

@@ -3,13 +3,12 @@
 #include <sim/commands/isolated_run.hpp>
 #include <sim/commands/report.hpp>
 #include <sim/commands/story.hpp>
-#include <sim/commands/trace_run.hpp>
 #include <sim/commands/version.hpp>
 #include <sim/commands/view.hpp>
 #include <sim/trace/recorder.hpp>
-#include <sim/trace/trace_file.hpp>
 #include <sim/user_machine/machine_runs.hpp>
 #include <sim/user_machine/order_book.hpp>
+#include <sim/user_machine/run_trace.hpp>
 
 #include <CLI/CLI.hpp>
 
@@ -66,17 +65,10 @@ std::string size_in_words(const scenario& s) {
            with_count(s.operations.size(), "client action");
 }
 
-/// The trace does not include the scenario, because `--scenario` would run it on another machine.
 parsed_trace trace_of(const machine_subject& subject, const scenario& s) {
-    const trace_request usual;
-    trace_log log(static_cast<std::size_t>(usual.events_max));
-    trace_recorder recorder(usual.kinds, [&log](const trace_event& e) { log.add(e); });
-    run_hooks hooks;
-    hooks.trace = &recorder;
-    const failure outcome = simulate_machine(subject, s, hooks).outcome;
-    std::ostringstream out;
-    log.write(out, {version(), s.seed, "lockstep-sim demo " + std::to_string(s.seed), {}, outcome}, recorder.lanes());
-    parsed_trace parsed = parse_trace(out.str());
+    const auto run = [&](const run_hooks& hooks) { return simulate_machine(subject, s, hooks).outcome; };
+    parsed_trace parsed =
+        parse_trace(sim::detail::trace_of(s.seed, run, version(), "lockstep-sim demo " + std::to_string(s.seed)));
     LOCKSTEP_ASSERT(parsed.wrong.empty());
     return parsed;
 }
@@ -92,7 +84,7 @@ int find_planted_bug(std::uint64_t first_seed, const std::string& page) {
     }
     print_lines("  Found in " + with_count(found.seed - first_seed + 1, "random run") + ", with " +
                 size_in_words(draw_machine_scenario(found.seed)) + ".");
-    print_lines("  Shrunk to " + size_in_words(found.scenario) + ":");
+    if (found.scenario.script.empty()) print_lines("  Shrunk to " + size_in_words(found.scenario) + ":");
     for (const fault& f : found.scenario.faults) print_lines(line_of(f), "    ");
     print_lines(found.text, "    ");
 

@@ -144,6 +144,8 @@ LOCKSTEP_DECL std::string line_of(const story_step& step) {
 LOCKSTEP_DECL std::string to_text(const scenario& s) {
     std::string text = "scenario " + std::to_string(detail::scenario_version) + "\n";
     if (s.workload != workload_kind::folder) text += "workload " + std::string(detail::name_of(s.workload)) + "\n";
+    if (s.workload == workload_kind::machine)
+        text += "state-machine " + (s.state_machine.empty() ? built_in_machine : s.state_machine) + "\n";
     if (s.more_seeds == 0) text += "seed " + std::to_string(s.seed);
     else text += "seeds " + std::to_string(s.seed) + ".." + std::to_string(s.seed + s.more_seeds);
     text += "\nnodes " + std::to_string(s.nodes) + "\nfaulty " + to_text(s.faulty) + "\ncalm " + to_text(s.calm) + "\n";
@@ -164,6 +166,7 @@ LOCKSTEP_DECL std::string to_text(const scenario& s) {
     });
     for (const fault& f : s.faults) text += detail::to_text(f) + "\n";
     for (const planned_edit& e : s.edits) text += detail::to_text(e) + "\n";
+    for (const detail::script_line& step : s.script) text += step.text() + "\n";
     for (const story_step& step : s.story) text += line_of(step) + "\n";
     for (const planned_operation& o : s.operations)
         text += "at " + to_text(o.at) + " " + std::string(detail::name_of(o.kind)) + " " +

@@ -90,7 +90,7 @@ private:
         const std::string value(peek());
         scenario& s = out_.what;
         bool ok = true;
-        if (what != "at" && what != "then" && !is_expectation(what) &&
+        if (what != "at" && what != "then" && what != "step" && !is_expectation(what) &&
             !said_.insert(what == "set" ? "set " + value : std::string(what)).second)
             return what == "set" ? value + " is set twice" : std::string(what) + " is given twice";
         if (what == "scenario") {
@@ -133,9 +133,13 @@ private:
             ok = parse_duration(next(), s.idle);
         } else if (what == "alone") {
             ok = parse_whole(next(), s.alone) && s.alone <= scenario_alone_max;
-            check_later([this] {
-                return out_.what.workload == workload_kind::machine ? "" : "alone: needs \"workload machine\"";
-            });
+            needs_machine("alone");
+        } else if (what == "state-machine") {
+            s.state_machine = next();
+            ok = !s.state_machine.empty();
+            needs_machine("state-machine");
+        } else if (what == "step") {
+            return script_step_line();
         } else if (what == "set") {
             return set();
         } else if (what == "quiet") {
@@ -159,6 +163,25 @@ private:
     }
 
     static bool is_expectation(std::string_view word) { return word == "expect" || word == "require"; }
+
+    void needs_machine(const std::string& word) {
+        check_later([this, word] {
+            return out_.what.workload == workload_kind::machine ? "" : word + ": needs \"workload machine\"";
+        });
+    }
+
+    std::string script_step_line() {
+        const auto step = parse_script_line(std::span(words_).subspan(at_));
+        if (!step) return "step: want a line such as \"step apply 7 0 1 x2a00\", \"step time 8 5000\" or \"step load\"";
+        out_.what.script.push_back(*step);
+        needs_machine("step");
+        check_later([this] {
+            const scenario& s = out_.what;
+            const bool has_more = s.alone != 0 || !s.faults.empty() || !s.operations.empty() || !s.expected.empty();
+            return has_more ? "step: not available with \"at\", \"expect\" or \"alone\"" : "";
+        });
+        return {};
+    }
 
     std::string seeds() {
         const std::string_view range = next();

@@ -13,6 +13,11 @@ struct store_origin {
 
 namespace lockstep::sim::causes {
 
+inline constexpr const char* wrong_logic =
+    "the machine's logic breaks this rule. It does so on a single machine too, without faults or snapshots.";
+inline constexpr const char* framework_assertion =
+    "an assertion of a test framework fails in the check. It would report each repetition, so this run is not shrunk. "
+    "Return false, or the reason as a string.";
 inline constexpr const char* impure =
     "apply() is not deterministic. It may use only the machine's fields and the command: no static or global "
     "variable, random number, clock, address or uninitialised value.";

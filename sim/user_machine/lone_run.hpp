@@ -20,19 +20,18 @@ public:
 
     /// The end of a seed: a copy loads the reference's state once.
     void after_cluster() {
-        machine_copy copy = loaded(same_.history().reference(), program::newest, subject_.kind.version);
+        machine_copy copy = loaded(same_.history().reference(), machine_age::newest, subject_.kind.version);
         same_.compare(copy);
-        for (std::size_t i = 0; i < commands_after_cluster && !world_.failed(); ++i)
-            give(subject_.draw(commands_), copy);
+        for (std::size_t i = 0; i < commands_after_cluster && !world_.failed(); ++i) give(same_.draw(commands_), copy);
         same_.compare(copy);
     }
 
     /// A copy loads its own snapshots.
     void with_loads(std::uint64_t commands) {
-        machine_copy copy = loaded(same_.history().reference(), program::newest, subject_.kind.version);
+        machine_copy copy = loaded(same_.history().reference(), machine_age::newest, subject_.kind.version);
         for (std::uint64_t i = 0; i < commands && can_go_on(); ++i) {
-            give(subject_.draw(commands_), copy);
-            if (is_load_due()) reload(copy, program::newest, subject_.kind.version);
+            give(same_.draw(commands_), copy);
+            if (is_load_due()) reload(copy, machine_age::newest, subject_.kind.version);
         }
         same_.compare(copy);
     }
@@ -42,22 +41,20 @@ public:
     void during_upgrade(std::uint64_t commands) {
         const std::uint32_t version = subject_.older->version;
         if (!subject_.older->has_time) history_.stop_time();
-        machine_copy old = fresh(program::older), changing = fresh(program::newest);
+        machine_copy old = new_copy(subject_, machine_age::older), changing = new_copy(subject_, machine_age::newest);
         for (std::uint64_t i = 0; i < commands && can_go_on(); ++i) {
-            const drawn_command command = subject_.draw(commands_);
+            const drawn_command command = same_.draw(commands_);
             if (command.encoded.version > version) continue;
             give(command, old);
             catch_up(changing);
-            if (is_load_due()) reload(changing, loads_.one_in(2) ? program::older : program::newest, version);
+            if (is_load_due()) reload(changing, loads_.one_in(2) ? machine_age::older : machine_age::newest, version);
         }
-        same_.compare(loaded(*old.machine, program::newest, version));
-        reload(changing, program::older, version);
-        same_.compare(loaded(*changing.machine, program::newest, version));
+        same_.compare(loaded(*old.machine, machine_age::newest, version));
+        reload(changing, machine_age::older, version);
+        same_.compare(loaded(*changing.machine, machine_age::newest, version));
     }
 
 private:
-    enum class program : std::uint8_t { older, newest };
-
     static constexpr std::size_t commands_after_cluster = 256;
     static constexpr std::uint64_t loaded_bytes_per_command = 32;  ///< on average, so a large state is loaded seldom
     static constexpr std::uint64_t loads_per_comparison = 4;
@@ -80,21 +77,17 @@ private:
         visited_bytes_ += state_bytes_;
     }
 
-    machine_copy fresh(program which) const {
-        if (which == program::older) return {"the old machine", true, nullptr, subject_.older->make()};
-        return {subject_.older ? "the new machine" : "a copy of the machine", false, nullptr, subject_.kind.make()};
-    }
-    machine_copy loaded(const any_machine& source, program which, std::uint32_t version) {
+    machine_copy loaded(const any_machine& source, machine_age which, std::uint32_t version) {
         byte_sink saved;
         same_.save("a copy of the machine", [&] { source.freeze()(saved, version); });
         state_bytes_ = saved.size();
-        machine_copy copy = fresh(which);
+        machine_copy copy = new_copy(subject_, which);
         copy.commands = same_.history().size();
         byte_source from(saved.held());
         same_.load(copy, from, version);
         return copy;
     }
-    void reload(machine_copy& copy, program which, std::uint32_t version) {
+    void reload(machine_copy& copy, machine_age which, std::uint32_t version) {
         copy = loaded(*copy.machine, which, version);
         if (loads_.one_in(loads_per_comparison)) same_.compare(copy);
     }

@@ -25,10 +25,10 @@ namespace lockstep::sim {
 class machine_clients {
 public:
     machine_clients(world& w, const scenario& what, const machine_site& site, const raft_record& record,
-                    const machine_subject& subject, same_machine& same, call_promises& promises, lasting_reads& reads,
-                    honest_time& time, leader_work& leaders, true_reports& reports)
-        : world_(w), what_(what), site_(site), record_(record), subject_(subject), same_(same), promises_(promises),
-          reads_(reads), time_(time), leaders_(leaders), reports_(reports) {}
+                    same_machine& same, call_promises& promises, lasting_reads& reads, honest_time& time,
+                    leader_work& leaders, true_reports& reports)
+        : world_(w), what_(what), site_(site), record_(record), same_(same), promises_(promises), reads_(reads),
+          time_(time), leaders_(leaders), reports_(reports) {}
     machine_clients(const machine_clients&) = delete;
     machine_clients& operator=(const machine_clients&) = delete;
 
@@ -47,7 +47,7 @@ public:
         last = {site_.at(id).starts(), false};
         const auto op = operation_of({{}, id, last_numbers + last_count_++, operation_kind::propose});
         const auto ended = [&last](error_code error) { last = {error ? 0 : last.start, !error}; };
-        send(op, id, promises_.add(subject_.draw(op->random)), [this, op, id, ended](error_code error) {
+        send(op, id, promises_.add(same_.draw(op->random)), [this, op, id, ended](error_code error) {
             if (error || !site_.serving(id)) return ended(errc::halted);
             read(op, id, read_kind::linearizable, ended);
         });
@@ -62,7 +62,7 @@ public:
     void send_burst(node_id id) {
         const auto op = operation_of({{}, id, last_numbers + last_count_++, operation_kind::propose});
         for (std::uint64_t left = op->random.below(burst_max); left > 0; --left)
-            send(op, id, promises_.add(subject_.draw(op->random)), {});
+            send(op, id, promises_.add(same_.draw(op->random)), {});
     }
 
     bool is_answered(std::uint64_t number) const { return answered_.contains(number); }
@@ -104,7 +104,7 @@ private:
         const continuation note = [this, number = o.number](error_code error) {
             if (!error) answered_.insert(number);
         };
-        if (o.kind == operation_kind::propose) return send(op, id, promises_.add(subject_.draw(op->random)), note);
+        if (o.kind == operation_kind::propose) return send(op, id, promises_.add(same_.draw(op->random)), note);
         const std::uint64_t percent = op->random.below(100);
         client& c = clients_[o.number % what_.tuned.clients.clients];
         if (o.kind == operation_kind::read || percent < 20) return read(op, id, read_kind::linearizable, note);
@@ -115,7 +115,7 @@ private:
         if (percent >= 80 && percent < 90) return send_in_term(op, id, note);
         const std::uint64_t most = percent < 99 ? burst_max : large_burst_max;
         for (std::uint64_t left = percent < 90 ? 1 : op->random.between(2, most); left > 0; --left)
-            send(op, id, promises_.add(subject_.draw(op->random)), note);
+            send(op, id, promises_.add(same_.draw(op->random)), note);
     }
 
     // --- sessions ----------------------------------------------------------------------------------------------------
@@ -143,7 +143,7 @@ private:
 
     void request(const operation_ptr& op, node_id id, client& c) {
         c.is_busy = true;
-        drawn_command command = subject_.draw(op->random);
+        drawn_command command = same_.draw(op->random);
         command.encoded.kind = machine_command::what::request;
         command.encoded.request = {c.session, ++c.requests};
         const std::uint64_t number = promises_.add(std::move(command));
@@ -170,7 +170,7 @@ private:
 
     /// The node may have been deposed since that term, or may never have led.
     void send_in_term(const operation_ptr& op, node_id id, const continuation& then) {
-        drawn_command command = subject_.draw(op->random);
+        drawn_command command = same_.draw(op->random);
         command.encoded.kind = machine_command::what::in_term;
         command.encoded.term = leaders_.term_for(id);
         send(op, id, promises_.add(std::move(command)), then);
@@ -254,7 +254,6 @@ private:
     const scenario& what_;
     const machine_site& site_;
     const raft_record& record_;
-    const machine_subject& subject_;
     same_machine& same_;
     call_promises& promises_;
     lasting_reads& reads_;

@@ -286,7 +286,7 @@ private:
     honest_time time_{w_, machines(), same_.history()};
     leader_work leaders_{w_, site_, record(), same_.history()};
     true_reports reports_{w_, site_, same_.history()};
-    machine_clients clients_{w_, what_, site_, record(), subject_, same_, promises_, reads_, time_, leaders_, reports_};
+    machine_clients clients_{w_, what_, site_, record(), same_, promises_, reads_, time_, leaders_, reports_};
     machine_restarts restarts_{w_, site_, *faults_, clients_, promises_, reads_};
     restore_faults restores_{w_, root_path};
     duration founding_wait_{};  ///< of an empty founder

@@ -19,11 +19,14 @@ namespace lockstep::sim {
 
 /// A command, or a call of on_time().
 struct history_step {
-    apply_context at;
+    apply_context at{};
     std::uint64_t number = 0;  ///< names the command among all that clients have sent
-    drawn_command command;
+    drawn_command command{};
     bool is_timer = false;
     shared_bytes answer{};
+    bool is_answered = false;
+    std::string answer_kind{};
+    std::size_t commands = 0;  ///< in the history, up to and including this step
     // Of the state after the step.
     std::uint64_t digest = 0;
     std::optional<cluster_time> due{};
@@ -43,20 +46,48 @@ struct history_step {
 /// Every function may throw what the user's code throws.
 class machine_history {
 public:
-    explicit machine_history(const machine_subject& subject)
-        : subject_(subject), reference_(subject.kind.make()), has_equality_(static_cast<bool>(subject.equal)),
+    /// `seed` selects the reads by which states are compared.
+    explicit machine_history(const machine_subject& subject, std::uint64_t seed = 0)
+        : subject_(subject), seed_(seed), reference_(subject.kind.make()),
+          before_(subject.check_step ? subject.kind.make() : nullptr), has_equality_(static_cast<bool>(subject.equal)),
           due_(reference_->next_due()) {}
 
     /// Returns false if the answer does not survive its serialize().
     bool append(history_step next) {
+        next.commands = commands_before(size()) + (next.is_timer ? 0 : 1);
         history_step& step = steps_.emplace_back(std::move(next));
         byte_sink answer;
         const bool survives = step.give_original_to(*reference_, answer);
         step.answer = shared_bytes(std::move(answer.held()));
+        step.is_answered = !step.is_timer;
+        if (step.is_answered && survives) {
+            step.answer_kind = subject_.answer_kind(step.answer);
+            if (subject_.remember) subject_.remember(recent_, step.answer);
+        }
         step.digest = reference_->digest();
         step.due = due_ = reference_->next_due();
-        if (size() % steps_per_commit == 0) reference_->commit(shared_bytes::copy_of("a bookmark"), /*durable=*/false);
+        commit_if_due(*reference_);
         return survives;
+    }
+    /// Asks `check_step` about the last step. Call once after each append().
+    judgement check_last_step() {
+        if (!before_) return true;
+        judgement result;
+        if (!last().is_timer)
+            result = subject_.check_step(before_->get(), last().command, last().answer, reference_->get());
+        byte_sink answer;
+        last().give_original_to(*before_, answer);
+        commit_if_due(*before_);
+        return result;
+    }
+    drawn_command draw(random_generator& random) {
+        return subject_.draw_from ? subject_.draw_from(random, reference_->get(), recent_) : subject_.draw(random);
+    }
+
+    const history_step& last() const { return steps_.back(); }
+    /// Does not count timers.
+    std::size_t commands_before(std::size_t position) const {
+        return position == 0 ? 0 : steps_[position - 1].commands;
     }
     std::size_t size() const noexcept { return steps_.size(); }
     const history_step& operator[](std::size_t position) const { return steps_.at(position); }
@@ -79,7 +110,36 @@ public:
         return agrees;
     }
 
-    bool holds(const any_machine& m) const { return !subject_.holds || subject_.holds(m.get()); }
+    judgement holds(const any_machine& m) const { return subject_.holds ? subject_.holds(m.get()) : judgement(); }
+
+    /// Whether a copy of the reference keeps its due timer. An on_time() may handle only a few timers in each call.
+    bool has_stuck_timer() const {
+        const auto m = reloaded(*reference_);
+        const auto is_due = [&] { return m->next_due().value_or(cluster_time::max()) <= now(); };
+        for (std::size_t call = 1; call <= timer_calls_max && is_due(); ++call)
+            m->on_time({last_index() + call, now() + std::chrono::seconds(call)});
+        return m->next_due() == due_;
+    }
+
+    /// As difference(), but by the user's `read`.
+    std::string difference_in_reads(const any_machine& m) const {
+        for (std::uint64_t i = 0; subject_.read && i < reads_per_comparison; ++i) {
+            random_generator first(mix64(mix64(seed_) + last_index().value) + i), second = first;
+            const std::string got = subject_.read(m.get(), first), wanted = subject_.read(reference_->get(), second);
+            if (got == wanted) continue;
+            const auto common = static_cast<std::size_t>(std::ranges::mismatch(got, wanted).in1 - got.begin());
+            const std::size_t cut = common - std::min(common, field_printer::text_max / 2);
+            const auto shown = [cut](const std::string& text) {
+                return (cut == 0 ? "" : "...") + field_printer::text_of(text.substr(cut));
+            };
+            return "`read` returns " + shown(got) + " instead of " + shown(wanted);
+        }
+        return {};
+    }
+    /// Does nothing if the user has said how to compare states.
+    void compare_fields(const any_machine& m, detail::field_findings& found) const {
+        if (subject_.compare_fields && !has_equality_) subject_.compare_fields(m.get(), reference_->get(), found);
+    }
 
     /// How a machine that has applied the whole history differs from the reference; empty if it does not.
     std::string difference(const any_machine& m) {
@@ -120,6 +180,8 @@ private:
     static constexpr std::size_t steps_per_commit = 100;
     /// A repetition loads only after this many first and last commands of a long history.
     static constexpr std::size_t repeated_loads_max = 512;
+    static constexpr std::uint64_t reads_per_comparison = 16;
+    static constexpr std::size_t timer_calls_max = 4096;
 
     enum class way : std::uint8_t {
         original,    ///< as the reference got the commands
@@ -127,6 +189,10 @@ private:
         reloaded,    ///< the machine does too, after each command
         downgraded,  ///< the same with snapshots of the older version, until the first newer command
     };
+
+    void commit_if_due(any_machine& m) const {
+        if (size() % steps_per_commit == 0) m.commit(shared_bytes::copy_of("a bookmark"), /*durable=*/false);
+    }
 
     const char* cause_between_versions() {
         const machine_kind& older = *subject_.older;
@@ -158,7 +224,7 @@ private:
                     m->next_due() != step.due || !holds(*m))
                     return;
             }
-            is_equal = difference(*m).empty();
+            is_equal = difference_in_reads(*m).empty() && difference(*m).empty();
         });
         return is_equal ? std::nullopt : std::optional(at);
     }
@@ -184,7 +250,10 @@ private:
     }
 
     const machine_subject& subject_;
+    std::uint64_t seed_;
     std::unique_ptr<any_machine> reference_;
+    std::unique_ptr<any_machine> before_;  ///< a second reference, one step behind; only for `check_step`
+    detail::recent_answers recent_;
     std::deque<history_step> steps_;
     bool has_equality_;
     std::optional<cluster_time> due_;  ///< of the reference

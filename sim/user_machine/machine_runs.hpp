@@ -4,21 +4,12 @@
 
 #include <sim/run_result.hpp>
 #include <sim/scenario.hpp>
+#include <sim/user_machine/machine_report.hpp>
 #include <sim/user_machine/machine_subject.hpp>
-#include <sim/user_machine/test_counts.hpp>
 
 #include <cstdint>
-#include <string>
 
 namespace lockstep::sim {
-
-struct machine_report {
-    bool passed = false;
-    std::uint64_t seed = 0;  ///< the seed that failed
-    std::string text;        ///< what happened, for a person
-    sim::scenario scenario;  ///< the smallest scenario found that fails in the same way
-    test_counts counts{};    ///< of all seeds, if they passed
-};
 
 /// A pure function of the scenario, if the machine is deterministic. Precondition: its workload is `machine`.
 LOCKSTEP_DECL run_result simulate_machine(const machine_subject& subject, const scenario& what,

@@ -2,11 +2,13 @@
 // A failure here is a fault of the user's code, so its text is for the user.
 #pragma once
 
-#include <sim/user_machine/machine_history.hpp>
+#include <sim/user_machine/history_text.hpp>
+#include <sim/user_machine/machine_findings.hpp>
+#include <sim/user_machine/run_evidence.hpp>
 #include <sim/user_machine/store/real_directory.hpp>
 #include <sim/world.hpp>
 
-#include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -28,18 +30,34 @@ struct machine_copy {
     const store_origin* origin = nullptr;       ///< of `files`
 };
 
+enum class machine_age : std::uint8_t { older, newest };
+
+/// A copy outside any cluster.
+inline machine_copy new_copy(const machine_subject& subject, machine_age which) {
+    if (which == machine_age::older) return {"the old machine", true, nullptr, subject.older->make()};
+    return {subject.older ? "the new machine" : "a copy of the machine", false, nullptr, subject.kind.make()};
+}
+
 /// After a failure of the run, its functions do nothing.
 class same_machine {
 public:
     static constexpr std::string_view name = "same_machine";  ///< failure::checker
 
-    same_machine(world& w, const machine_subject& subject) : world_(w), subject_(subject), history_(subject) {}
+    same_machine(world& w, const machine_subject& subject)
+        : world_(w), subject_(subject), history_(subject, w.seed()) {}
 
     const machine_history& history() const noexcept { return history_; }
+    bool is_repeatable() { return history_.is_repeatable(); }
     /// Precondition: `kind` is a member of the subject. Both members may have the same version.
     bool is_older(const machine_kind& kind) const noexcept { return &kind != &subject_.kind; }
     /// Later failures are of other kinds, so that shrinking keeps the faults of a failure in a cluster.
     void leave_cluster() noexcept { is_alone_ = true; }
+
+    /// After a failure it repeats the last command, so that `draw_from` never sees a broken state.
+    drawn_command draw(random_generator& random) {
+        if (!drawn_ || !world_.failed()) drawn_ = history_.draw(random);
+        return *drawn_;
+    }
 
     /// Call when a command is applied for the first time in the cluster.
     void commit(const apply_context& at, std::uint64_t number, const drawn_command& command) {
@@ -54,16 +72,16 @@ public:
     void apply(machine_copy& copy, byte_sink& answer) {
         if (world_.failed()) return;
         const history_step& step = history_[copy.commands++];
-        if (const auto thrown = attempt([&] { step.give_to(*copy.machine, answer); }))
+        if (const auto thrown = attempt([&] { step.give_to(*copy.machine, answer); }, &copy))
             return differs(copy, "throws", "throws an exception at " + command_text(copy.commands) + ": " + *thrown);
         const auto given = shared_bytes::copy_of(byte_view(answer.held()));
         const std::uint32_t version = version_of(copy);
         world_.judged(checker_id::same_machine);
         if (!history_.is_right(step, given, version))
             return differs(copy, "answer differs",
-                           "answers " + command_text(copy.commands) + " with " + answer_text(given, version) +
-                               ", but the reference machine answers " +
-                               answer_text(step.answer, subject_.kind.version));
+                           "answers " + command_text(copy.commands) + " with " +
+                               detail::answer_text(subject_, given, version) + ", but the reference machine answers " +
+                               detail::answer_text(subject_, step.answer, subject_.kind.version));
         // The other checkers know one encoding of each answer.
         if (copy.is_older) answer.held().assign(step.answer.view().begin(), step.answer.view().end());
         check_invariants(copy, "after ");
@@ -73,7 +91,7 @@ public:
     void load(machine_copy& copy, byte_source& from, std::uint32_t version) {
         copy.loaded_after = copy.commands;
         const char* const unreadable = subject_.kind.open ? causes::from_checkpoint.cause : causes::unreadable_snapshot;
-        if (const auto thrown = attempt([&] { copy.machine->load(from, version); }))
+        if (const auto thrown = attempt([&] { copy.machine->load(from, version); }, &copy))
             return accuse("load throws", copy.name + " cannot load a snapshot: " + *thrown,
                           subject_.older && version <= subject_.older->version ? causes::changed_snapshot : unreadable);
         check_invariants(copy, "after loading a snapshot that ends with ");
@@ -89,7 +107,14 @@ public:
     void compare(const machine_copy& copy) {
         if (copy.commands != history_.size() || copy.is_older) return;
         std::string how;
-        if (const auto thrown = attempt([&] { how = history_.difference(*copy.machine); }))
+        if (const auto thrown = attempt([&] { how = history_.difference_in_reads(*copy.machine); }, &copy))
+            return accuse("read throws", "`read` throws after " + command_text(copy.commands) + ": " + *thrown,
+                          "`read` does not accept every state, or serialize() leaves out a field that it needs.");
+        const auto compare_states = [&] {
+            if (how.empty()) how = history_.difference(*copy.machine);
+            if (how.empty() && subject_.findings) history_.compare_fields(*copy.machine, subject_.findings->fields);
+        };
+        if (const auto thrown = attempt(compare_states, &copy))
             return accuse("round trip throws",
                           "the machine of " + copy.name + " cannot be saved and loaded: " + *thrown,
                           "serialize() throws, or does not read the same fields as it, or snapshot(), writes.");
@@ -100,23 +125,53 @@ public:
 
 private:
     friend class same_store;
-    static constexpr std::size_t commands_shown = 8;
 
     void append(const history_step& step) {
-        bool survives = true, holds = true;
+        bool survives = true;
         const std::size_t count = history_.size() + 1;
         if (const auto thrown = attempt([&] { survives = history_.append(step); }))
-            return accuse("apply throws", "apply() throws an exception at " + command_text(count) + ": " + *thrown,
+            return accuse("apply throws",
+                          (step.is_timer ? "the machine throws an exception in " : "apply() throws an exception at ") +
+                              command_text(count) + ": " + *thrown,
                           "apply() refuses a command by throwing. That stops every node, at each start. Return the "
                           "refusal in the answer.");
         if (!survives)
             return accuse("answer", "the answer to " + command_text(count) + " changes on its way to the caller",
                           "serialize() leaves out a field of the answer.");
-        const auto thrown = attempt([&] { holds = history_.holds(history_.reference()); });
-        if (thrown || !holds)
-            accuse("holds",
-                   (thrown ? "`holds` throws (" + *thrown + ")" : "`holds` is false") + " after " + command_text(count),
-                   "apply() breaks the invariant. It does so on a single machine too, without faults or snapshots.");
+        ask("holds", [&] { return history_.holds(history_.reference()); });
+        ask("check_step", [&] { return history_.check_last_step(); });
+        if (subject_.findings && !world_.failed()) note(history_.last(), *subject_.findings);
+    }
+
+    /// Asks a check of the user about the reference machine.
+    void ask(const std::string& check, const unique_function<judgement()>& question) {
+        judgement result;
+        bool is_foreign = true;
+        const auto thrown = attempt([&] {
+            try {
+                result = question();
+            } catch (const std::exception&) {
+                is_foreign = false;
+                throw;
+            }
+        });
+        if (!thrown && result) return;
+        const std::string what = "`" + check + (thrown ? "` throws (" + *thrown + ")" : "` is false") + " after " +
+                                 command_text(history_.size()) +
+                                 (result.reason().empty() ? "" : ": " + result.reason());
+        if (thrown && is_foreign) accuse(detail::accusation::framework, what, causes::framework_assertion);
+        else accuse(thrown ? check + " throws" : check, what, causes::wrong_logic);
+    }
+
+    void note(const history_step& step, detail::machine_findings& found) {
+        if (!step.is_timer) {
+            detail::count_answer(found.answers, step.command.kind, step.answer_kind);
+            if (subject_.older && step.command.encoded.version <= subject_.older->version) found.has_old_command = true;
+        } else if (step.due && *step.due <= step.at.now && !found.timer_stays_due) {
+            ++timers_left_due_;  // the trial costs a snapshot, so it gets ever rarer
+            if (std::has_single_bit(timers_left_due_))
+                attempt([&] { found.timer_stays_due = history_.has_stuck_timer(); });
+        }
     }
 
     std::uint32_t version_of(const machine_copy& copy) const {
@@ -124,9 +179,11 @@ private:
     }
 
     /// Returns the text of the exception that the user's code throws. A failing disk is the node's business.
-    std::optional<std::string> attempt(const unique_function<void()>& job) const {
+    std::optional<std::string> attempt(const unique_function<void()>& job, const machine_copy* of = nullptr) const {
         if (world_.failed()) return std::nullopt;
+        if (subject_.evidence) subject_.evidence->running = steps_of(of);
         storage_error error = run_guarded(job);
+        if (subject_.evidence) subject_.evidence->running = {};
         if (!error.code) return std::nullopt;
         if (error.code != errc::machine_failed) throw broken_pipe{error.code};
         return real_directory::without_paths(std::move(error.detail));
@@ -134,26 +191,32 @@ private:
 
     void check_invariants(const machine_copy& copy, const char* when) {
         if (copy.commands == 0 || version_of(copy) != subject_.kind.version) return;
-        bool holds = true, has_digest = true, has_due = true;
-        const auto thrown = attempt([&] {
-            holds = copy.is_older || history_.holds(*copy.machine);
-            has_digest = copy.machine->digest() == history_[copy.commands - 1].digest;
-            has_due = copy.machine->next_due() == history_[copy.commands - 1].due;
-        });
+        judgement holds;
+        bool has_digest = true, has_due = true;
+        const auto thrown = attempt(
+            [&] {
+                if (!copy.is_older) holds = history_.holds(*copy.machine);
+                has_digest = copy.machine->digest() == history_[copy.commands - 1].digest;
+                has_due = copy.machine->next_due() == history_[copy.commands - 1].due;
+            },
+            &copy);
         if (!thrown && holds && has_digest && has_due) return;
         const std::string other = has_digest ? "next_due()" : "digest()";
         const std::string what = thrown  ? "throws in `holds` or digest() (" + *thrown + ") "
                                  : holds ? "has another " + other + " than the reference machine "
                                          : "violates `holds`, unlike the reference machine, ";
-        differs(copy, holds ? "digest differs" : "holds differs", what + when + command_text(copy.commands));
+        differs(copy, holds ? "digest differs" : "holds differs",
+                what + when + command_text(copy.commands) + (holds.reason().empty() ? "" : ": " + holds.reason()));
     }
 
     void differs(const machine_copy& copy, const std::string& kind, const std::string& what) {
+        const bool wants_cause = !subject_.evidence || subject_.evidence->wants_cause;
         accuse(kind, copy.name + " " + what + ".\n" + past_of(copy),
-               history_.likely_cause(copy.loaded_after.has_value(), copy.origin), copy.commands);
+               wants_cause ? history_.likely_cause(copy.loaded_after.has_value(), copy.origin) : "", &copy);
     }
-    static std::string past_of(const machine_copy& copy) {
-        const std::string command = "command " + std::to_string(copy.loaded_after.value_or(0));
+    std::string past_of(const machine_copy& copy) const {
+        const std::string command =
+            "command " + std::to_string(history_.commands_before(copy.loaded_after.value_or(0)));
         const std::string reference = ". The reference machine gets the same commands, and ";
         if (copy.origin)
             return std::string("It has opened its directory ") + copy.origin->when + ", at the bookmark of " + command +
@@ -163,36 +226,36 @@ private:
                reference + "never loads one";
     }
 
-    /// Lists the commands up to the `last`-th, or else the newest.
+    /// Without a copy, those of the reference.
+    detail::copy_past steps_of(const machine_copy* copy) const {
+        if (!copy) return {&history_};
+        return {&history_, copy->commands, copy->loaded_after};
+    }
+
     void accuse(const std::string& kind, const std::string& what, const std::string& cause,
-                std::optional<std::size_t> last = {}) {
-        const std::size_t end = last.value_or(history_.size());
-        std::string text = what + ".\nLikely cause: " + cause;
-        if (end > 1) text += "\nThe last commands:";
-        for (std::size_t count = end - std::min(end, commands_shown); end > 1 && count < end;)
-            text += "\n  " + command_text(++count);
-        world_.fail(exit_class::correctness, std::move(text), is_alone_ ? kind + ", without a cluster" : kind);
+                const machine_copy* differing = nullptr) {
+        if (world_.failed()) return;
+        const detail::copy_past past = steps_of(differing);
+        const std::string text = what + ".\nLikely cause: " + cause;
+        if (subject_.evidence) {
+            detail::accusation& failed = subject_.evidence->failed.emplace(kind, past);
+            failed.text = text;
+            failed.is_of_node = differing && !is_alone_;
+        }
+        world_.fail(exit_class::correctness, text + "\n" + detail::last_steps(subject_, history_, past.end()),
+                    is_alone_ ? kind + ", without a cluster" : kind);
     }
 
     /// Counts from 1.
     std::string command_text(std::size_t count) const {
-        if (count == 0) return "no command";
-        const history_step& step = history_[count - 1];
-        const std::string fields = step.command.text();
-        const std::string time =
-            " at " + std::to_string(step.at.now.time_since_epoch() / std::chrono::milliseconds(1)) + " ms";
-        return "command " + std::to_string(count) + " " + (fields.starts_with('{') ? fields : "{" + fields + "}") +
-               (subject_.kind.has_time ? time : "");
-    }
-    std::string answer_text(const shared_bytes& answer, std::uint32_t version) const {
-        std::string text = "bytes that serialize() cannot read";
-        run_guarded([&] { text = subject_.answer_text(answer, version); });
-        return text;
+        return count == 0 ? "no command" : detail::step_name(subject_, history_[count - 1]);
     }
 
     world& world_;
     const machine_subject& subject_;
     machine_history history_;
+    std::optional<drawn_command> drawn_;
+    std::uint64_t timers_left_due_ = 0;
     bool is_alone_ = false;
 };
 

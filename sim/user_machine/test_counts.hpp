@@ -4,9 +4,13 @@
 #include <sim/run_result.hpp>
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 namespace lockstep::sim {
+
+/// By the kind of the command, and then by the kind of its answer. A type with only one kind has the empty name.
+using answer_counts = std::map<std::string, std::map<std::string, std::uint64_t>>;
 
 struct test_counts {
     std::uint64_t faults = 0;   ///< all planned faults that took effect, the next three kinds among them
@@ -18,6 +22,7 @@ struct test_counts {
     std::uint64_t upgrades = 0;  ///< of single nodes
     std::uint64_t calls = 0;
     std::uint64_t commands_alone = 0;  ///< in the long run without a cluster
+    answer_counts answers{};
 
     void add(const run_result& r) {
         using enum fault_kind;
@@ -36,16 +41,41 @@ struct test_counts {
     }
 };
 
-/// Two indented lines.
-inline std::string to_text(const test_counts& c) {
-    const auto counted = [](std::uint64_t count, const char* noun, const char* plural_ending = "s") {
-        return std::to_string(count) + " " + noun + (count == 1 ? "" : plural_ending);
+namespace detail {
+
+inline std::string counted(std::uint64_t count, const char* noun, const char* plural_ending = "s") {
+    return std::to_string(count) + " " + noun + (count == 1 ? "" : plural_ending);
+}
+
+inline void count_answer(answer_counts& counts, const std::string& command, const std::string& answer) {
+    constexpr std::size_t kinds_max = 16;
+    const auto entry = [](auto& kinds, const std::string& name) -> auto& {
+        return kinds[kinds.size() < kinds_max || kinds.contains(name) ? name : "others"];
     };
+    if (!command.empty() || !answer.empty()) ++entry(entry(counts, command), answer);
+}
+
+inline std::string answer_lines(const answer_counts& counts) {
+    std::string text;
+    for (const auto& [command, answers] : counts) {
+        text += command.empty() ? "\n  answers:" : "\n  answers to " + command + ":";
+        for (const auto& [answer, count] : answers)
+            text += " " + std::to_string(count) + (answer.empty() ? "" : " " + answer) + ",";
+        text.pop_back();
+    }
+    return text;
+}
+
+}  // namespace detail
+
+/// Two indented lines, and one for each kind of command.
+inline std::string to_text(const test_counts& c) {
+    using detail::counted;
     return "  " + counted(c.faults, "fault") + ", with " + counted(c.crashes, "crash", "es") + ", " +
            counted(c.partitions, "partition") + " and " + counted(c.disk_faults, "disk fault") + "\n  " +
            (c.upgrades == 0 ? "" : counted(c.upgrades, "node") + " upgraded, ") + counted(c.elections, "election") +
            ", " + counted(c.snapshots_installed, "snapshot") + " installed, " + counted(c.calls, "call") + ", " +
-           counted(c.commands_alone, "command") + " without a cluster";
+           counted(c.commands_alone, "command") + " without a cluster" + detail::answer_lines(c.answers);
 }
 
 }  // namespace lockstep::sim

@@ -20,6 +20,8 @@ const names pure_areas = {"base", "concepts", "raft", "content", "folder"};
 constexpr std::string_view real_time_user = "sim/user_machine/later_replay.hpp";
 /// Kills a copy of a user's machine within its commit, outside any simulation.
 constexpr std::string_view real_process_user = "sim/user_machine/store/doomed_process.hpp";
+/// Reports a fatal signal, which ends any simulation.
+constexpr std::string_view real_signal_user = "sim/user_machine/crash_report.hpp";
 
 names with(names all, const names& more) {
     all.insert(more.begin(), more.end());
@@ -346,7 +348,7 @@ std::vector<std::string> check_includes(std::string_view path, std::string_view 
             if (!ranges_in_a_program && !starts_with_any(include, rule.foreign))
                 complain(include, "this layer may not use it");
         } else if (is_operating_system(include)) {
-            if (area != "os" && area != "commands" && path != real_process_user)
+            if (area != "os" && area != "commands" && path != real_process_user && path != real_signal_user)
                 complain(include, "only os/ speaks to the operating system");
         } else if (rule.deterministic && path != real_time_user && refused_headers.contains(include)) {
             complain(include, "runs in the simulator, which has one thread and one order");

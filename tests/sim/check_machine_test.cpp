@@ -218,7 +218,7 @@ TEST_CASE("a failure is shrunk, and its scenario repeats it") {
     const machine_report report = check_machine(test);
     REQUIRE_FALSE(report.passed);
     check_says(report.text, {"`holds` is false after command", ", 7}.\n"});
-    CHECK(report.scenario.operations.size() <= 2);
+    CHECK(report.scenario.script.size() == 1);
     CHECK(report.scenario.faults.empty());
 
     const parsed_scenario saved = parse_scenario(to_text(report.scenario));

@@ -1,6 +1,7 @@
-// The comparison of an answer with its loaded copy: what it tells apart, and that it compiles for awkward types.
+// The comparisons of answers and of states: what they tell apart, and that they compile for awkward types.
 #include <tests/catch.hpp>
 
+#include <sim/user_machine/state_comparison.hpp>
 #include <sim/user_machine/value_comparison.hpp>
 
 #include <lockstep/base/ids.hpp>
@@ -11,8 +12,11 @@
 #include <filesystem>
 #include <limits>
 #include <map>
+#include <mutex>
 #include <queue>
 #include <string>
+#include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 namespace value_comparison_test {
@@ -87,20 +91,32 @@ struct with_reference {
 };
 
 template <class T>
+lockstep::sim::detail::field_findings as_states(const T& a, const T& b) {
+    lockstep::sim::detail::field_findings found;
+    lockstep::sim::detail::state_comparison::run(a, b, found);
+    return found;
+}
+
+template <class T>
 bool notices(auto change) {
     const holder<T> before;
     holder<T> after;
     CHECK(seem_equal(before, after));
     change(after.held);
+    const auto found = as_states(before, after);
+    CHECK((found.differing.empty() && found.hidden.empty()) == seem_equal(before, after));
     return !seem_equal(before, after);
 }
 template <class T>
 bool tells_apart(T a, T b) {
     const holder<T> first{0, std::move(a)}, second{0, std::move(b)};
+    CHECK(as_states(first, first).differing.empty());
+    CHECK(as_states(first, second).differing.size() == 1);
     return seem_equal(first, first) && !seem_equal(first, second);
 }
 template <class... T>
 bool equal_themselves() {
+    CHECK((as_states(holder<T>(), holder<T>()).differing.empty() && ...));
     return ((seem_equal(T(), T()) && seem_equal(holder<T>(), holder<T>())) && ...);
 }
 
@@ -137,13 +153,37 @@ TEST_CASE("a field that operator== ignores may differ") {
 TEST_CASE("types whose fields cannot be compared count as equal") {
     CHECK(equal_themselves<padded_derived, with_private_items, with_union, with_constructed_field, with_reference,
                            std::queue<plain>, std::atomic<int>, std::any, std::filesystem::path, std::monostate,
-                           std::shared_ptr<void>, std::unique_ptr<int[]>, std::tuple<>>());
+                           std::shared_ptr<void>, std::unique_ptr<int[]>, std::tuple<>, std::mutex,
+                           std::function<void()>>());
+}
+
+TEST_CASE("each differing field of a state is named, whatever the order of its unordered containers") {
+    struct state {
+        std::unordered_multimap<int, plain> items;
+        std::unordered_set<int> keys;
+        std::queue<int> waiting{};
+        std::unordered_set<int>::iterator cache = keys.begin();
+        with_private_items closed{};
+    };
+    const state a{{{1, {true, 1}}, {1, {true, 2}}, {2, {}}}, {1, 2}};
+    state b{{{2, {}}, {1, {true, 2}}, {1, {true, 1}}}, {2, 1}};
+    CHECK(as_states(a, b).differing.empty());
+    CHECK(as_states(a, b).hidden == std::set<std::string>{"field 5 of state"});
+
+    b.items.find(2)->second.number = 7;
+    b.keys = {1, 3};
+    b.waiting.push(1);
+    const std::map<std::string, std::string> expected = {{"field 2 of plain", "0 instead of 7"},
+                                                         {"field 2 of state", "other keys"},
+                                                         {"field 3 of state", "size 0 instead of 1"}};
+    CHECK(as_states(a, b).differing == expected);
 }
 
 TEST_CASE("the comparison of a cycle of pointers ends") {
     const auto ring = std::make_shared<tree>();
     ring->link = ring;
     CHECK(seem_equal(ring, ring));
+    CHECK(as_states(ring, ring).differing.empty());
     ring->link.reset();
 }
 

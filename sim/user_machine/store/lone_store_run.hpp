@@ -96,7 +96,7 @@ private:
     }
     void apply_batch() {
         for (std::uint64_t left = random_.between(batch_min, batch_max); left > 0; --left)
-            history_.add(subject_.draw(random_));
+            history_.add(same_.draw(random_));
         history_.catch_up(copy_);
     }
     void commit_batch(bool durable) {

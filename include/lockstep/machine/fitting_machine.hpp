@@ -1,11 +1,11 @@
-// Tells the user of a `cluster`, in one compile error, why a machine is not `replicable`.
+// Tells the user of a `cluster` or of the simulator, in one compile error, why a machine is not `replicable`.
 #pragma once
 
 #include <lockstep/machine/replicable.hpp>
 
 #include <concepts>
 
-namespace lockstep::embed {
+namespace lockstep::detail {
 
 /// Enough to declare the calls of a cluster.
 template <class M>
@@ -14,9 +14,9 @@ concept names_commands = requires {
     typename M::answer;
 };
 
-/// Fails to compile, with one message about the first part that does not fit.
+/// Fails to compile, with one message about the first part that does not fit. Returns true, for static_assert.
 template <names_commands M>
-void reject_machine() {
+constexpr bool reject_machine() {
     constexpr bool fits = replicable<M>;
     constexpr bool is_for_disk = commits_bookmarks<M> || makes_checkpoints<M> || requires(M & m) { m.bookmark(); };
     if constexpr (!serializable<typename M::command> || !serializable<typename M::answer>)
@@ -42,6 +42,7 @@ void reject_machine() {
     else
         static_assert(fits, "a machine on disk needs a constructor (const std::filesystem::path&): see "
                             "docs/stored_machines.md");
+    return true;
 }
 
-}  // namespace lockstep::embed
+}  // namespace lockstep::detail
