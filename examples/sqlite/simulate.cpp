@@ -5,6 +5,7 @@
 
 #include <charconv>
 #include <iostream>
+#include <string>
 #include <string_view>
 
 namespace {
@@ -33,6 +34,13 @@ bool keeps_the_money(const sql::store& s) {
     return sum.results.front().rows == std::vector<sql::row>{{std::int64_t{0}}};
 }
 
+/// No answer shows the transfers.
+std::string read_a_table(const sql::store& s, lockstep::random_generator& random) {
+    const sql::outcome all = s.query({random.one_in(2) ? "SELECT 'balances ' || total(id * balance) FROM accounts"
+                                                       : "SELECT 'transfers ' || total(amount) FROM transfers"});
+    return all.error ? *all.error : std::get<std::string>(all.results.front().rows.front().front());
+}
+
 bool parse(std::string_view text, std::uint64_t& number) {
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
     return error == std::errc{} && end == text.data() + text.size() && number != 0;
@@ -44,6 +52,7 @@ int main(int argc, char** argv) {
     lockstep::sim::machine_test<sql::store> test;
     test.draw = draw;
     test.holds = keeps_the_money;
+    test.read = read_a_table;
     test.seeds = 5;
     if (argc > 2 || (argc == 2 && !parse(argv[1], test.seeds))) {
         std::cerr << "usage: lockstep-sqlite-simulate [SEEDS], with a number above 0\n";
