@@ -24,6 +24,9 @@ inline constexpr const char* impure =
 inline constexpr const char* forgetful =
     "serialize() leaves out a field of the machine, or apply() or digest() depends on the order of an unordered "
     "container, which a load changes.";
+inline constexpr const char* shared_data =
+    "a copy of the machine, or the result of snapshot(), shares data that apply() changes, such as through a "
+    "shared_ptr. A node saves that copy while apply() goes on.";
 inline constexpr const char* short_command = "serialize() leaves out a field of the command.";
 inline constexpr const char* low_version =
     "serialize() leaves out a field of the command, or version_of() names a version that lacks the field.";

@@ -1,6 +1,7 @@
 // The words in which a report names the steps of a history.
 #pragma once
 
+#include <sim/user_machine/machine_copy.hpp>
 #include <sim/user_machine/machine_history.hpp>
 
 #include <algorithm>
@@ -35,6 +36,17 @@ inline std::string step_line(const machine_subject& subject, const history_step&
     const std::string index = "index " + std::to_string(step.at.index.value);
     if (subject.kind.has_time) return line + "  (" + index + ", " + time_text(step.at.now) + ")";
     return subject.takes_index ? line + "  (" + index + ")" : line;
+}
+
+inline std::string past_of(const machine_history& history, const machine_copy& copy) {
+    const std::string command = "command " + std::to_string(history.commands_before(copy.loaded_after.value_or(0)));
+    const std::string reference = ". The reference machine gets the same commands, and ";
+    if (copy.origin)
+        return std::string("It has opened its directory ") + copy.origin->when + ", at the bookmark of " + command +
+               reference + "is never closed";
+    return (copy.loaded_after ? "It has loaded a snapshot of the state after " + command
+                              : "It has not loaded a snapshot") +
+           reference + "never loads one";
 }
 
 /// Lists the steps before position `end`.

@@ -3,7 +3,7 @@
 #pragma once
 
 #include <sim/user_machine/causes.hpp>
-#include <sim/user_machine/machine_subject.hpp>
+#include <sim/user_machine/history_step.hpp>
 
 #include <lockstep/machine/machine_state.hpp>
 
@@ -17,31 +17,18 @@
 
 namespace lockstep::sim {
 
-/// A command, or a call of on_time().
-struct history_step {
-    apply_context at{};
-    std::uint64_t number = 0;  ///< names the command among all that clients have sent
-    drawn_command command{};
-    bool is_timer = false;
-    shared_bytes answer{};
-    bool is_answered = false;
-    std::string answer_kind{};
-    std::size_t commands = 0;  ///< in the history, up to and including this step
-    // Of the state after the step.
-    std::uint64_t digest = 0;
-    std::optional<cluster_time> due{};
+namespace detail {
 
-    void give_to(any_machine& m, byte_sink& its_answer) const {
-        if (is_timer) m.on_time(at);
-        else m.apply(at, command.encoded.bytes, command.encoded.version, its_answer);
-    }
-    /// As give_to(), but the command does not pass through serialize(). Returns false if the answer does not survive it.
-    bool give_original_to(any_machine& m, byte_sink& its_answer) const {
-        if (!is_timer) return command.apply_original(m, at, its_answer);
-        m.on_time(at);
-        return true;
-    }
-};
+/// Ignores the order of the bytes, since equal unordered containers write their items in different orders.
+inline std::uint64_t fingerprint_of_state(const frozen_machine& state, std::uint32_t version) {
+    byte_sink to;
+    state(to, version);
+    std::uint64_t sum = 0;
+    for (const std::byte b : to.held()) sum += mix64(std::to_integer<std::uint64_t>(b) + 1);
+    return sum;
+}
+
+}  // namespace detail
 
 /// Every function may throw what the user's code throws.
 class machine_history {
@@ -242,11 +229,8 @@ private:
         m.freeze()(to, version);
         return std::move(to.held());
     }
-    /// Ignores the order of the bytes, since equal unordered containers write their items in different orders.
     std::uint64_t fingerprint(const any_machine& m) const {
-        std::uint64_t sum = 0;
-        for (const std::byte b : saved(m, subject_.kind.version)) sum += mix64(std::to_integer<std::uint64_t>(b) + 1);
-        return sum;
+        return detail::fingerprint_of_state(m.freeze(), subject_.kind.version);
     }
 
     const machine_subject& subject_;

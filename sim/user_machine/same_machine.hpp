@@ -3,6 +3,7 @@
 #pragma once
 
 #include <sim/user_machine/history_text.hpp>
+#include <sim/user_machine/machine_copy.hpp>
 #include <sim/user_machine/machine_findings.hpp>
 #include <sim/user_machine/run_evidence.hpp>
 #include <sim/user_machine/store/real_directory.hpp>
@@ -17,26 +18,6 @@
 #include <utility>
 
 namespace lockstep::sim {
-
-struct store_files;
-
-struct machine_copy {
-    std::string name;                      ///< the subject of a sentence, such as "node 2"
-    bool is_older = false;                 ///< it is a machine_subject::older
-    std::shared_ptr<store_files> files{};  ///< of a machine on disk
-    std::unique_ptr<any_machine> machine{};
-    std::size_t commands = 0;                   ///< its state is that after this many commands of the history
-    std::optional<std::size_t> loaded_after{};  ///< the same for the snapshot that it has loaded
-    const store_origin* origin = nullptr;       ///< of `files`
-};
-
-enum class machine_age : std::uint8_t { older, newest };
-
-/// A copy outside any cluster.
-inline machine_copy new_copy(const machine_subject& subject, machine_age which) {
-    if (which == machine_age::older) return {"the old machine", true, nullptr, subject.older->make()};
-    return {subject.older ? "the new machine" : "a copy of the machine", false, nullptr, subject.kind.make()};
-}
 
 /// After a failure of the run, its functions do nothing.
 class same_machine {
@@ -70,21 +51,9 @@ public:
 
     /// Gives `copy` the next command of the history.
     void apply(machine_copy& copy, byte_sink& answer) {
-        if (world_.failed()) return;
-        const history_step& step = history_[copy.commands++];
-        if (const auto thrown = attempt([&] { step.give_to(*copy.machine, answer); }, &copy))
-            return differs(copy, "throws", "throws an exception at " + command_text(copy.commands) + ": " + *thrown);
-        const auto given = shared_bytes::copy_of(byte_view(answer.held()));
-        const std::uint32_t version = version_of(copy);
-        world_.judged(checker_id::same_machine);
-        if (!history_.is_right(step, given, version))
-            return differs(copy, "answer differs",
-                           "answers " + command_text(copy.commands) + " with " +
-                               detail::answer_text(subject_, given, version) + ", but the reference machine answers " +
-                               detail::answer_text(subject_, step.answer, subject_.kind.version));
-        // The other checkers know one encoding of each answer.
-        if (copy.is_older) answer.held().assign(step.answer.view().begin(), step.answer.view().end());
-        check_invariants(copy, "after ");
+        // The trial costs about as much as a load, so each load pays for one.
+        if (is_alone_ && !subject_.kind.open && copy.loaded_after == copy.commands) apply_during_snapshot(copy, answer);
+        else apply_next(copy, answer);
     }
 
     /// Precondition: `copy.commands` is that of the snapshot.
@@ -125,6 +94,39 @@ public:
 
 private:
     friend class same_store;
+
+    void apply_next(machine_copy& copy, byte_sink& answer) {
+        if (world_.failed()) return;
+        const history_step& step = history_[copy.commands++];
+        if (const auto thrown = attempt([&] { step.give_to(*copy.machine, answer); }, &copy))
+            return differs(copy, "throws", "throws an exception at " + command_text(copy.commands) + ": " + *thrown);
+        const auto given = shared_bytes::copy_of(byte_view(answer.held()));
+        const std::uint32_t version = version_of(copy);
+        world_.judged(checker_id::same_machine);
+        if (!history_.is_right(step, given, version))
+            return differs(copy, "answer differs",
+                           "answers " + command_text(copy.commands) + " with " +
+                               detail::answer_text(subject_, given, version) + ", but the reference machine answers " +
+                               detail::answer_text(subject_, step.answer, subject_.kind.version));
+        // The other checkers know one encoding of each answer.
+        if (copy.is_older) answer.held().assign(step.answer.view().begin(), step.answer.view().end());
+        check_invariants(copy, "after ");
+    }
+
+    /// A node writes a snapshot while it applies later commands.
+    void apply_during_snapshot(machine_copy& copy, byte_sink& answer) {
+        frozen_machine frozen;
+        std::uint64_t before = 0, after = 0;
+        save(copy.name, [&] {
+            before = detail::fingerprint_of_state(copy.machine->freeze(), version_of(copy));
+            frozen = copy.machine->freeze();
+        });
+        apply_next(copy, answer);
+        save(copy.name, [&] { after = detail::fingerprint_of_state(frozen, version_of(copy)); });
+        if (before != after)
+            accuse("shared data", command_text(copy.commands) + " changes a snapshot that was begun before it",
+                   causes::shared_data, &copy);
+    }
 
     void append(const history_step& step) {
         bool survives = true;
@@ -211,19 +213,8 @@ private:
 
     void differs(const machine_copy& copy, const std::string& kind, const std::string& what) {
         const bool wants_cause = !subject_.evidence || subject_.evidence->wants_cause;
-        accuse(kind, copy.name + " " + what + ".\n" + past_of(copy),
+        accuse(kind, copy.name + " " + what + ".\n" + detail::past_of(history_, copy),
                wants_cause ? history_.likely_cause(copy.loaded_after.has_value(), copy.origin) : "", &copy);
-    }
-    std::string past_of(const machine_copy& copy) const {
-        const std::string command =
-            "command " + std::to_string(history_.commands_before(copy.loaded_after.value_or(0)));
-        const std::string reference = ". The reference machine gets the same commands, and ";
-        if (copy.origin)
-            return std::string("It has opened its directory ") + copy.origin->when + ", at the bookmark of " + command +
-                   reference + "is never closed";
-        return (copy.loaded_after ? "It has loaded a snapshot of the state after " + command
-                                  : "It has not loaded a snapshot") +
-               reference + "never loads one";
     }
 
     /// Without a copy, those of the reference.

@@ -176,7 +176,8 @@ TEST_CASE("an operator== that compares pointers accuses nobody") {
 
 TEST_CASE("a field that serialize() leaves out is found and named as the cause") {
     constexpr const char* cause = "Likely cause: serialize() leaves out a field of the machine";
-    check_says(first_failure(flaw::forgets_count), {": node ", " answers command ", "It has loaded a snapshot", cause});
+    check_says(first_failure(flaw::forgets_count),
+               {": node ", " answers command ", "It has loaded a snapshot", cause, "Shrunk to 2 commands"});
     check_says(first_failure(flaw::forgets_bonus), {"but the reference machine answers {", cause});
     check_says(first_failure(flaw::forgets_unasked), {"serialize() writes other values", cause});
     check_says(first_failure(flaw::forgets_amount), {"leaves out a field of the command"});

@@ -122,6 +122,19 @@ private:
     std::uint64_t count_ = 0;
 };
 
+struct shared_sum {
+    using command = int;
+    using answer = int;
+    std::shared_ptr<int> sum = std::make_shared<int>();
+    answer apply(command amount) const { return *sum += amount; }
+    void serialize(auto& ar) { ar(*sum); }
+};
+
+TEST_CASE("a copy that shares its data is found without a cluster") {
+    const machine_test<shared_sum> test{.draw = [](random_generator&) { return 5; }};
+    has_parts(check_machine(test, scenario_with("alone 3")).text, {"command 1 {5} changes a snapshot", "shares data"});
+}
+
 TEST_CASE("a correct machine gets no warning, and its report counts the kinds of answer") {
     const machine_report report = check_machine(hotel_test(defect::none));
     has_parts(report.text, {"1 seed passed\n", "answers to renew: ", " refusal::wrong_key"});
@@ -185,12 +198,6 @@ TEST_CASE("a failure shrinks to its commands, although their ids change, and its
     CHECK(check_machine(test, saved).text == report.text);
     CHECK(check_machine(hotel_test(defect::none), saved).passed);
     has_parts(commands::why_foreign(saved, to_text(saved)), {R"(for the state machine "hotel")"});
-}
-
-TEST_CASE("a node that differs keeps its faults, and the report ends with a few commands") {
-    const machine_report report = check_machine(hotel_test(defect::forgets_number), draw_machine_scenario(0));
-    has_parts(report.text, {": node ", "Shrunk to 2 commands", "save a snapshot"});
-    CHECK_FALSE(report.scenario.faults.empty());
 }
 
 TEST_CASE("a due timer runs before a later command, even if the steps omit it") {

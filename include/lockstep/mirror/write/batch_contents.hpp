@@ -27,7 +27,8 @@ class batch_contents {
 public:
     batch_contents(Context& context, const large_file_reader<Context>& large_reader,
                    large_file_builder<Context>& builder, sync::backlog& backlog, const unwritable_paths& unwritable)
-        : context_(context), large_reader_(large_reader), builder_(builder), backlog_(backlog), unwritable_(unwritable) {}
+        : context_(context), large_reader_(large_reader), builder_(builder), backlog_(backlog),
+          unwritable_(unwritable) {}
 
     /// Calls `done(filled_batch)`, possibly before it returns. Precondition: the previous call has ended.
     template <class Done>
