@@ -42,7 +42,7 @@ set_target_properties(lockstep_sim_turns PROPERTIES UNITY_BUILD ON UNITY_BUILD_B
 
 # The three kinds of simulated node. They share their member, log and transport. Hosts of groups share little with them.
 set(node_sources simulation.cpp replicated/consensus.cpp user_machine/word_lists.cpp user_machine/order_book.cpp
-    groups/group_run.cpp checkers/provenance.cpp)
+    groups/group_run.cpp checkers/granted_rights.cpp checkers/provenance.cpp)
 set_source_files_properties(groups/group_run.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 list(TRANSFORM node_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 add_library(lockstep_sim_nodes STATIC ${node_sources} ${CMAKE_CURRENT_BINARY_DIR}/machine_runs.cpp)

@@ -46,6 +46,7 @@ namespace lockstep::sim {
     X(follower_commit)                                                                                                 \
     X(frame_routes)                                                                                                    \
     X(full_hosts)                                                                                                      \
+    X(granted_rights)                                                                                                  \
     X(honest_answers)                                                                                                  \
     X(honest_time)                                                                                                     \
     X(idle_cluster)                                                                                                    \

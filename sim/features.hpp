@@ -65,6 +65,12 @@ void for_each_feature(const tunables& t, F f) {
     f("budgets", on(has_budgets(t)));
     f("no-reflinks", t.disks_without_clones);
     f("state-disk", on(t.state_disk));
+    f("owners", t.servers.owners);
+    f("xattrs", t.servers.xattrs);
+    f("hidden-conflicts", on(t.node.hide_conflicts));
+    f("late-accounts", t.servers.late_accounts);
+    f("refused-owners", t.servers.refusing_disks);
+    f("refused-xattrs", t.servers.disks_without_xattrs);
     f("upgrades", on(t.upgraded_max != duration::zero()));
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <sim/checkers/contained_damage.hpp>
+#include <sim/checkers/granted_rights.hpp>
 #include <sim/checkers/stored_contents.hpp>
 #include <sim/checkers/taken_names.hpp>
 #include <sim/checkers/trees_equal.hpp>
@@ -36,6 +37,7 @@ public:
         administrator& admin;
         const started_copies& copies;
         trees_equal& trees;
+        const granted_rights& rights;
         contained_damage& damage;
         stored_contents<node_type>& contents;
     };
@@ -221,6 +223,8 @@ private:
         for (const auto& m : run_.machines())
             if (run_.takes_part(m->id()) && has_files(m->id())) present.insert(m->id());
         std::string what = of_.trees.difference(present);
+        for (const node_id id : present)
+            if (what.empty()) what = of_.rights.difference_on(id);
         return what.empty() ? of_.trees.temporary_name(present) : what;
     }
 

@@ -6,6 +6,7 @@
 #include <sim/checkers/contained_damage.hpp>
 #include <sim/checkers/final_tree.hpp>
 #include <sim/checkers/folder_checkers.hpp>
+#include <sim/checkers/granted_rights.hpp>
 #include <sim/checkers/log_file_checker.hpp>
 #include <sim/checkers/needless_witness.hpp>
 #include <sim/checkers/past_states.hpp>
@@ -55,6 +56,8 @@ public:
             if (m->id().value <= what.tuned.mounts) add_mounts(*m);
             m->disk().ignore_rename_flags(m->id().value <= what.tuned.unsafe_disks);
             m->disk().enforce_modes(what.tuned.user.closes_directories);
+            m->disk().accounts = what.tuned.servers.accounts_of(m->id(), /*with_faults=*/true);
+            const metadata_parts parts = what.tuned.servers.parts_of(m->id());
             const bool is_reader = members().kind_of(m->id()) == member_kind::reader;
             users_.push_back(std::make_unique<machine_users>(
                 w_, *m, is_reader ? folders_.add_reader(*m) : history_, what.tuned, root_path,
@@ -65,7 +68,8 @@ public:
             if (members().has_data(m->id()) && what.tuned.ignores) add_private_user(*m, *users_.back());
             if (members().has_data(m->id()) && what.tuned.feed && what.tuned.node.history.enabled)
                 add_feed_client(m->id(), *users_.back());
-            if (has_files(m->id()) && !is_reader) provenance_.watch(m->id(), m->disk());
+            if (has_files(m->id()) && !is_reader) provenance_.watch(m->id(), m->disk(), parts);
+            if (has_files(m->id()) && what.tuned.servers.any()) rights_.watch(m->id(), m->disk(), parts);
             if (has_files(m->id()) && what.tuned.arrive_within != duration::zero()) arrivals_.watch(m->id(), m->disk());
             contents_.watch(*m);
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
@@ -80,7 +84,7 @@ public:
         };
         liveness_.emplace(*this, what_,
                           detail::folder_liveness::parts{site_, faults_->atlas(), users_, locks_, admin_, copies_,
-                                                         *trees_, damage_, contents_});
+                                                         *trees_, rights_, damage_, contents_});
         for (const auto& u : users_)
             if (u->log) log_files_->add(*u->log);
         faults_->set_directory(directories_);
@@ -277,6 +281,8 @@ private:
     }
     void end_workload() override {
         liveness_->workload_ended();
+        for (const auto& m : machines())
+            m->disk().accounts = what_.tuned.servers.accounts_of(m->id(), /*with_faults=*/false);
         admin_.calm();
         locks_.calm();
         past_.stop();
@@ -306,6 +312,7 @@ private:
         o.log_format = std::min(o.log_format, upgrades_.log_format_of(id));
         o.listen = address_of(id.value);
         o.peers = peers_of(id.value);
+        what_.tuned.servers.configure(o);
         admin_.configure(o);
         return o;
     }
@@ -434,6 +441,7 @@ private:
     void command_applied(log_index index, const folder::command& command, const folder::tree& tree) {
         if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
         provenance_.applied(index, command, tree);
+        rights_.applied(index, tree);
         if (command.what == folder::operation::purge) past_.purge_applied(index);
         if (may_have_old_files(command.session.node)) {
             locks_.edited_without_lock(index, command, history_);
@@ -513,6 +521,7 @@ private:
     upgrade_plan upgrades_{w_, what_};
     edit_history history_;
     provenance provenance_{w_, root_path};
+    granted_rights rights_{w_, root_path};
     contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};
     folder_checkers<node_type> folders_;
     std::unique_ptr<trees_equal> trees_;

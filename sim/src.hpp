@@ -9,11 +9,13 @@
 #include <sim/checkers/impl/ignored_files.ipp>
 #include <sim/checkers/impl/wal_image.ipp>
 #include <sim/disk/impl/disk_inode.ipp>
+#include <sim/disk/impl/inode_rights.ipp>
 #include <sim/disk/impl/sim_disk.ipp>
 #include <sim/disk/impl/sim_disk_descriptors.ipp>
 #include <sim/disk/impl/sim_disk_mounts.ipp>
 #include <sim/disk/impl/sim_disk_names.ipp>
 #include <sim/disk/impl/sim_disk_power.ipp>
+#include <sim/disk/impl/sim_file_system.ipp>
 #include <sim/history/impl/history_file.ipp>
 #include <sim/impl/determinism.ipp>
 #include <sim/impl/draw_scenario.ipp>
@@ -28,5 +30,6 @@
 #include <sim/workload/impl/choose_edit.ipp>
 #include <sim/workload/impl/feed_client.ipp>
 #include <sim/workload/impl/private_user.ipp>
+#include <sim/workload/impl/rights_edits.ipp>
 #include <sim/workload/impl/sim_user.ipp>
 #include <sim/workload/impl/user_edits.ipp>

@@ -6,6 +6,7 @@
 #include <sim/machine/machine.hpp>
 #include <sim/network/sim_transport.hpp>
 #include <sim/replicated/operations.hpp>
+#include <sim/server_tunables.hpp>
 #include <sim/user_machine/machine_flaw.hpp>
 #include <sim/workload/sim_user.hpp>
 
@@ -92,16 +93,12 @@ struct tunables {
     std::uint64_t unstamped_disks = 0;  ///< on the first N machines, a write through a mapping changes no timestamp
     std::uint64_t upgraded_from = first_log_format;  ///< the log format of an open cluster before its upgrade
     host_tunables hosts;
+    server_tunables servers;
     duration close_time_max{};  ///< see disk_options::close_ns_max
     duration arrive_within{};   ///< the limit of checkers/prompt_arrival.hpp; 0: none
     /// For a service: the odds that an answer becomes outcome_unknown while the faults last; 0: never.
     std::uint64_t lost_answers_one_in = 0;
 };
-
-inline bool lists(std::uint64_t digits, node_id machine) {
-    while (digits != 0 && digits % 10 != machine.value) digits /= 10;
-    return digits != 0;
-}
 
 inline newcomer_role role_of(const tunables& t, node_id machine) {
     if (machine.value == 1) return newcomer_role::member;  // the founder has no invitation
@@ -122,9 +119,10 @@ inline bool has_budgets(const tunables& t) { return t.no_spares != 0 || t.few_sp
 /// Whether users write files that are large enough to become thin, or twins.
 inline bool has_thin_sizes(const tunables& t) { return t.node.spares.thin_bytes_min <= ordered_bytes_max; }
 
-inline user_options user_options_of(const tunables& t) {
+inline user_options user_options_of(const tunables& t, node_id machine) {
     user_options user = t.user;
     user.numbers_lines = has_thin_sizes(t);
+    if (t.servers.any()) user.changed_parts = t.servers.parts_of(machine);
     return user;
 }
 
@@ -351,6 +349,14 @@ void for_each_tunable(T& t, F f) {
     time("call-time", t.runtime.call_time, duration::zero(), milliseconds(10));
     time("arrive-within", t.arrive_within, duration::zero(), seconds(60));
     number("lost-answers", t.lost_answers_one_in, 0, 1000);
+
+    number("owners", t.servers.owners, 0, 987'654'321);
+    flag("owners-by-number", t.servers.by_number);
+    number("xattrs", t.servers.xattrs, 0, 987'654'321);
+    flag("hide-conflicts", t.node.hide_conflicts);
+    number("late-accounts", t.servers.late_accounts, 0, 987'654'321);
+    number("refusing-disks", t.servers.refusing_disks, 0, 987'654'321);
+    number("disks-without-xattrs", t.servers.disks_without_xattrs, 0, 987'654'321);
 }
 
 /// Disables random faults.

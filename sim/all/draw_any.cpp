@@ -6,6 +6,7 @@
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/slow_links.hpp>
 #include <sim/turns/draw_story.hpp>
+#include <sim/turns/server_story.hpp>
 #include <sim/workload/rotting_files.hpp>
 #include <sim/workload/unattended_node.hpp>
 
@@ -79,6 +80,7 @@ public:
 
     void story() { s_ = turns::draw_story(world_.seed()); }
     void offline_work() { s_ = draw_offline_work(world_.seed()); }
+    void server_story() { s_ = turns::on_servers(turns::draw_story(world_.seed())); }
     void edits_at_rest() { s_ = draw_edits_at_rest(world_.seed()); }
     void edits_beside_burst() { s_ = draw_edits_beside_burst(world_.seed()); }
 
@@ -140,6 +142,34 @@ public:
         if (random_.one_in(2)) s_.tuned.lock_users = random_.between(2, s_.nodes + 1);
         add_edits(1500ms);
         add_faults({part::transfers, part::writer, part::locks, part::members});
+    }
+
+    /// Users change owners, ACLs and attributes. One node may be a laptop without the options, or a reader.
+    void servers() {
+        begin_folder(3);
+        tunables& t = s_.tuned;
+        t.servers.owners = random_.one_in(4) ? 12 : 123;
+        t.servers.xattrs = random_.one_in(4) ? 12 : 123;
+        t.servers.by_number = random_.one_in(4);
+        for (std::uint64_t* const machine :
+             {&t.servers.late_accounts, &t.servers.refusing_disks, &t.servers.disks_without_xattrs})
+            if (random_.one_in(2)) *machine = any_node().value;
+        t.node.hide_conflicts = random_.one_in(2);
+        t.user.hard_links = random_.one_in(3);
+        if (random_.one_in(3)) t.races_one_in = random_.between(100, 1000);
+        if (t.servers.owners == 123 && t.servers.xattrs == 123 && random_.one_in(4)) {
+            invite_with_roles();
+            t.witnesses = t.learners = 0;
+            t.readers = 3;
+        }
+        add_edits(600ms);
+        add_faults({part::writer});
+        for (auto left = random_.below(6); left != 0; --left) {
+            const duration at = draw(random_, options_act_after, s_.faulty);
+            add_fault(s_, at, fault_kind::crash, any_node(), 300ms).how = crash_kind::power;
+        }
+        std::erase_if(s_.faults, [](const fault& f) { return f.at < options_act_after && !is_of_members(f.kind); });
+        std::erase_if(s_.edits, [](const planned_edit& e) { return e.at < options_act_after; });
     }
 
     void locks() {
@@ -219,6 +249,7 @@ public:
     }
 
 private:
+    static constexpr duration options_act_after = 3s;              ///< the members have met, and raised their format
     static constexpr std::uint64_t first_edit_number = 4'000'000;  ///< above those of all other drawn edits
     static constexpr std::uint64_t swarm_work_max = 2500;  ///< edits times nodes; larger runs take up to minutes
 
@@ -365,6 +396,8 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 60 == 17) return &themed_run::edits_at_rest;
     if (seed % 60 == 41) return &themed_run::edits_beside_burst;
     if (seed % 20 == 5) return &themed_run::offline_work;
+    if (seed % 24 == 12) return &themed_run::servers;
+    if (seed % 24 == 16) return &themed_run::server_story;
     if (seed % 4 == 3) return &themed_run::story;
     std::uint64_t ticket =
         world(seed).fork("theme").below(ranges::accumulate(themes, std::uint64_t{0}, {}, &theme::weight));

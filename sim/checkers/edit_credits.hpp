@@ -3,6 +3,7 @@
 #pragma once
 
 #include <sim/checkers/known_paths.hpp>
+#include <sim/checkers/metadata_pieces.hpp>
 #include <sim/workload/edit_history.hpp>
 
 #include <algorithm>
@@ -23,7 +24,16 @@ enum class aspect : std::uint8_t {
     torn,       ///< a content that a power failure left
     mode,
     mtime,
+    // The metadata_pieces; the value is their key.
+    owner,
+    acls,
+    first_xattr,
+    second_xattr,
 };
+
+inline aspect aspect_of(const metadata_piece& piece) {
+    return static_cast<aspect>(static_cast<int>(aspect::owner) + (&piece - metadata_pieces));
+}
 
 /// Must live until the disk's last change.
 class edit_credits final : public disk_observer {
@@ -40,8 +50,8 @@ public:
         std::set<std::string, std::less<>> outdated_at{};  ///< the paths that have got a later value
     };
 
-    edit_credits(const world& w, sim_disk& disk, const std::string& root)
-        : world_(w), disk_(disk), root_(disk.find(root)), paths_(disk, root) {
+    edit_credits(const world& w, sim_disk& disk, const std::string& root, metadata_parts parts)
+        : world_(w), disk_(disk), root_(disk.find(root)), paths_(disk, root), parts_(parts) {
         disk.add_observer(*this);
         credit_all();
     }
@@ -99,6 +109,14 @@ public:
         });
     }
 
+    bool stores(const metadata_piece& piece) const noexcept { return (piece.part & parts_) != 0; }
+    /// Whether an inode at this path has ever had the value.
+    bool had(std::string_view path, const metadata_piece& piece, std::uint64_t value) const {
+        return std::ranges::any_of(paths_.inodes_at(path), [&](std::uint64_t inode) {
+            return account_of(inode).pieces.contains({aspect_of(piece), value});
+        });
+    }
+
     /// Whether a user has renamed or removed a directory that was at this path, or above it.
     bool was_replaced(std::string_view path) const {
         return std::ranges::any_of(paths_.inodes_at(path),
@@ -135,6 +153,7 @@ private:
         bool is_linked = false;  ///< a user has given it a second name
         std::optional<std::uint32_t> mode;
         std::map<std::uint32_t, std::uint64_t> modes_until;  ///< for each former mode, the call that ended it
+        std::set<std::pair<aspect, std::uint64_t>> pieces;   ///< all values that its metadata has had
     };
 
     void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
@@ -149,7 +168,7 @@ private:
         if (edits.size() == 2 && edits[1].after->is_directory()) paths_.directory_moved(edits[0], edits[1]);
         for (const name_edit& e : edits) {
             if (e.after) paths_.add(*e.directory, e.name, *e.after);
-            if (e.after) note_mode(*e.after);
+            if (e.after) note_rights(*e.after);
             if (disk_.actor() != sim_disk::user) {
                 if (e.after) placed(*e.after);
                 continue;
@@ -160,8 +179,9 @@ private:
     }
 
     void inode_changed(const disk_inode& inode, inode_change how) override {
+        if (how == inode_change::lost_rights) return;
         ++calls_;
-        note_mode(inode);
+        note_rights(inode);
         if (how == inode_change::torn) return tore(inode);
         // The attributes that a node gives to one of a user's hard links are a change of the others.
         const bool is_shared = how != inode_change::content && inode.links > 1 && account_of(inode.serial).is_linked;
@@ -175,7 +195,9 @@ private:
         if (how == inode_change::content || a.is_torn) add(inode, aspect::content, edit_history::key(inode.content));
         a.is_torn = false;
         if (how == inode_change::mode) add(inode, aspect::mode, inode.mode & 01777);
-        else add(inode, aspect::mtime, static_cast<std::uint64_t>(inode.mtime_ns));
+        if (!is_of_rights(how)) add(inode, aspect::mtime, static_cast<std::uint64_t>(inode.mtime_ns));
+        for (const metadata_piece& piece : metadata_pieces)
+            if (stores(piece) && piece.changed_by == how) add(inode, aspect_of(piece), piece.key_in(inode.rights()));
     }
 
     void placed(const disk_inode& inode) {
@@ -201,9 +223,11 @@ private:
 
     void arrived(const disk_inode& directory, const std::string& name, const disk_inode& inode) {
         const known_paths::place at = paths_.add(directory, name, inode);
-        note_mode(inode);
+        note_rights(inode);
         add(inode, aspect::arrival, static_cast<std::uint64_t>(inode.type), at);
         add(inode, aspect::mode, inode.mode & 01777, at);
+        for (const metadata_piece& piece : metadata_pieces)
+            if (stores(piece)) add(inode, aspect_of(piece), piece.key_in(inode.rights()), at);
         for (const auto& [inner, below] : inode.entries) arrived(inode, inner, *below);
         if (inode.is_directory()) return;
         if (inode.links > 1) accounts_[inode.serial].is_linked = true;
@@ -217,7 +241,9 @@ private:
         for (const auto& [inner, below] : inode.entries) departed(inode, inner, *below);
     }
 
-    void note_mode(const disk_inode& inode) {
+    void note_rights(const disk_inode& inode) {
+        for (const metadata_piece& piece : metadata_pieces)
+            if (stores(piece)) accounts_[inode.serial].pieces.emplace(aspect_of(piece), piece.key_in(inode.rights()));
         if (!inode.is_directory()) return;
         paths_.add_directory(inode);
         account& a = accounts_[inode.serial];
@@ -246,6 +272,7 @@ private:
     const sim_disk& disk_;
     inode_ptr root_;
     known_paths paths_;
+    metadata_parts parts_;
     std::map<std::uint64_t, account> accounts_;  ///< by the serial of the inode
     std::vector<credit> tears_;                  ///< since the last session was opened
     time_point directory_left_at_{};

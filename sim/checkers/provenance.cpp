@@ -30,6 +30,16 @@ public:
         }
     }
 
+    /// Like unfounded_change(), and after it.
+    std::string unfounded_metadata() {
+        if (!command_.metadata) return {};
+        const inode_rights sent = committed_rights(0, *command_.metadata);
+        for (const metadata_piece& piece : metadata_pieces)
+            if ((command_.metadata->known() & piece.part) != 0 && !claim_piece(piece, piece.key_in(sent)))
+                return std::string("a change of ") + piece.name;
+        return {};
+    }
+
     /// The path of a new directory whose mode is neither its former one nor that on the node, or an empty string.
     std::string directory_with_other_mode(const std::map<entry_id, folder::entry>& former) const {
         std::string_view path = command_.path;
@@ -105,6 +115,22 @@ private:
         return has_mode && !claim(aspect::mode, command_.mode) ? "a change of the mode" : "";
     }
 
+    bool claim_piece(const metadata_piece& piece, std::uint64_t value) {
+        const folder::metadata_changes& changes = command_.changes;
+        const bool edits =
+            command_.what == folder::operation::set_attributes ||
+            (command_.what == folder::operation::write && before_.find(command_.entry) && !after_.find(own_id()));
+        if (!edits || (changes.offers & piece.part) != 0) {
+            if (!claimed_.empty()) claim_along(aspect_of(piece), value);
+            return !credits_.stores(piece) || credits_.had(command_.path, piece, value);
+        }
+        const bool is_named = std::ranges::count(changes.xattrs, piece.name) != 0;
+        if (!is_named && (changes.sets & piece.part) == 0) return true;
+        if (credits_.stores(piece)) return claim(aspect_of(piece), value);
+        return !is_named && command_.what == folder::operation::write &&
+               credits_.find(command_.path, aspect::arrival, type());
+    }
+
     bool claim(aspect what, std::uint64_t value) {
         const auto found = credits_.find(command_.path, what, value);
         if (found) claimed_.push_back(*found);
@@ -141,8 +167,8 @@ private:
 provenance::provenance(world& w, std::string root) : world_(w), root_(std::move(root)) {}
 provenance::~provenance() = default;
 
-void provenance::watch(node_id id, sim_disk& disk) {
-    credits_[id] = std::make_unique<edit_credits>(world_, disk, root_);
+void provenance::watch(node_id id, sim_disk& disk, metadata_parts parts) {
+    credits_[id] = std::make_unique<edit_credits>(world_, disk, root_, parts);
 }
 
 void provenance::lost_records(node_id id) {
@@ -187,6 +213,7 @@ void provenance::applied(log_index index, const folder::command& command, const 
     }
     audit books(*credits_.at(id), command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) return fail(change, command.path);
+    if (const std::string change = books.unfounded_metadata(); !change.empty()) return fail(change, command.path);
     if (const std::string path = books.directory_with_other_mode(directories_); !has_old_formats_ && !path.empty())
         return fail("a change of a returning directory's mode", path);
     books.spend();

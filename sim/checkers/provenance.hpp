@@ -5,6 +5,8 @@
 // - A command that changes nothing needs a call too, but does not use it up.
 // - A removal is committed before the next barrier on its node passes, or never.
 // - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
+// - A new entry has an owner, ACLs and attributes that the author's disk had. A node changes none that it does not store,
+//   unless its user moves one file over another.
 // Source: README, "What it promises".
 #pragma once
 
@@ -31,7 +33,8 @@ public:
     provenance& operator=(const provenance&) = delete;
 
     /// The files that the disk already has count as new. A node that is not watched must propose no edit.
-    void watch(node_id id, sim_disk& disk);
+    /// The node replicates `parts`, and its disk stores them.
+    void watch(node_id id, sim_disk& disk, metadata_parts parts = 0);
     /// Call when a node's records may be lost or outdated. It may propose each of its files once more.
     void lost_records(node_id id);
     void stopped_cleanly(node_id id);

@@ -4,6 +4,7 @@
 #include <sim/commands/progress.hpp>
 #include <sim/commands/report.hpp>
 #include <sim/turns/draw_story.hpp>
+#include <sim/turns/server_story.hpp>
 #include <sim/turns/short_stories.hpp>
 
 #include <CLI/CLI.hpp>
@@ -25,6 +26,7 @@ constexpr std::uint64_t story_jobs_max = 1024;
 struct stories_request {
     std::string part, directory = ".";
     std::uint64_t sample = number_max, jobs = 1, seed = 0, long_ones = 0;
+    bool on_servers = false;
 };
 
 std::uint64_t count_syncs(const scenario& s) {
@@ -47,6 +49,7 @@ class story_runs {
 public:
     explicit story_runs(const stories_request& r) : request_(r) {
         if (r.long_ones == 0) short_ = turns::short_stories(r.seed, &count_syncs);
+        if (r.on_servers) std::erase_if(short_, [](const turns::short_story& story) { return !story.on_servers; });
     }
     std::uint64_t size() const { return short_.size() + request_.long_ones; }
 
@@ -68,8 +71,9 @@ public:
 private:
     double seconds() const { return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin_).count(); }
     scenario scenario_at(std::uint64_t number) const {
-        if (short_.empty()) return turns::draw_story(request_.seed + number);
-        return turns::scenario_of(short_[number], request_.seed);
+        if (!short_.empty()) return turns::scenario_of(short_[number], request_.seed);
+        const scenario drawn = turns::draw_story(request_.seed + number);
+        return request_.on_servers ? turns::on_servers(drawn) : drawn;
     }
     std::string circumstances_of(std::uint64_t number) const {
         if (short_.empty()) return "";
@@ -121,6 +125,7 @@ int stories(int argc, char** argv) {
     app.add_option("--sample", r.sample, "run only this many, evenly spread")->check(count);
     app.add_option("--seed", r.seed, "selects the delays and the leaders (default: 0)");
     app.add_option("--long", r.long_ones, "instead, draw this many long stories as `all` does")->check(count);
+    app.add_flag("--servers", r.on_servers, "run only stories with owners, ACLs and attributes");
     app.add_option("-o,--save", r.directory, "directory for one failing story of each kind (default: .)")
         ->check(CLI::ExistingDirectory);
     try {

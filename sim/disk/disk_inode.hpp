@@ -1,6 +1,7 @@
 // An inode of a simulated disk: its visible state, and the durable state that survives a power failure.
 #pragma once
 
+#include <sim/disk/inode_rights.hpp>
 #include <sim/disk/volume.hpp>
 
 #include <lockstep/base/config.hpp>
@@ -15,6 +16,8 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace lockstep::sim {
 
@@ -27,11 +30,16 @@ struct unsynced_counts {
     std::uint64_t names_lost = 0;
 };
 
+/// `mode` includes the ACLs. `torn` and `lost_rights`: a power failure has changed the content, or the rights.
+enum class inode_change : std::uint8_t { content, mtime, torn, mode, owner, xattrs, lost_rights };
+inline bool is_of_rights(inode_change how) noexcept { return how >= inode_change::mode; }
+
 struct disk_inode {
-    disk_inode(std::shared_ptr<volume> file_system, std::uint64_t unique, file_type kind, std::uint32_t permissions,
+    disk_inode(std::shared_ptr<volume> file_system, std::uint64_t unique, file_type kind, const inode_rights& first,
                std::int64_t now_ns)
-        : pool(std::move(file_system)), serial(unique), type(kind), mode(permissions), durable_mode(permissions),
-          mtime_ns(now_ns), ctime_ns(now_ns), birth_ns(now_ns), durable_mtime_ns(now_ns), durable_ctime_ns(now_ns) {
+        : pool(std::move(file_system)), serial(unique), type(kind), mode(first.mode), metadata(first.metadata),
+          durable_rights(first), mtime_ns(now_ns), ctime_ns(now_ns), birth_ns(now_ns), durable_mtime_ns(now_ns),
+          durable_ctime_ns(now_ns) {
         if (pool->free.empty()) number = pool->next++;
         else number = pool->free.extract(pool->free.begin()).value();
     }
@@ -53,6 +61,9 @@ struct disk_inode {
 
     LOCKSTEP_DECL void write(std::uint64_t at, byte_view bytes);
     LOCKSTEP_DECL void resize(std::uint64_t size);
+    inode_rights rights() const { return {mode, metadata}; }
+    LOCKSTEP_DECL void set_rights(inode_rights next, std::int64_t now_ns);
+    LOCKSTEP_DECL void sync_rights();
     /// fdatasync, and fsync if `attributes`.
     LOCKSTEP_DECL void sync(bool attributes);
     /// Call just before lose_power(), which then keeps no unsynced change.
@@ -84,7 +95,8 @@ struct disk_inode {
     std::uint64_t number = 0;
     file_type type;
     std::uint32_t mode;
-    std::uint32_t durable_mode;
+    inode_metadata metadata;
+    inode_rights durable_rights;
     std::int64_t mtime_ns;
     std::int64_t ctime_ns;
     std::int64_t birth_ns;
@@ -120,6 +132,10 @@ private:
     byte_buffer durable_content();
     void note(change c);
     void set_size(std::uint64_t size);
+    void go_back_to(const inode_rights& former, std::int64_t former_ctime_ns);
+
+    /// The states between the durable rights and the present ones, with their ctimes. None of a mere series of chmods.
+    std::vector<std::pair<inode_rights, std::int64_t>> passed_rights_;
 };
 using inode_ptr = std::shared_ptr<disk_inode>;
 

@@ -8,6 +8,7 @@
 // Other file systems can be mounted on directories. The mounted root replaces the covered directory in the tree.
 #pragma once
 
+#include <sim/disk/accounts.hpp>
 #include <sim/disk/disk_inode.hpp>
 #include <sim/node_clock.hpp>
 
@@ -32,9 +33,6 @@ enum class crash_kind : std::uint8_t {
 };
 
 enum class alteration : std::uint8_t { append, overwrite, unlink, decay };
-
-/// `torn`: a power failure has changed the content.
-enum class inode_change : std::uint8_t { content, mode, mtime, torn };
 
 /// A change of one directory entry. Null stands for a free name.
 struct name_edit {
@@ -76,11 +74,15 @@ public:
 
     LOCKSTEP_DECL sim_disk(world& w, std::uint64_t number, disk_options options = {});
 
+    machine_accounts accounts;
+
     // Descriptors. All descriptors of `owner` are closed when its process ends.
     LOCKSTEP_DECL result<fd> open_directory(std::uint64_t owner, std::string_view native_path);
     LOCKSTEP_DECL result<fd> open_directory_at(std::uint64_t owner, fd dir, std::string_view path);
     LOCKSTEP_DECL result<fd> open_file(std::uint64_t owner, fd dir, std::string_view name, open_mode om,
                                        std::uint32_t mode);
+    /// Opens a file, a directory or a link itself. An empty name means `dir`.
+    LOCKSTEP_DECL result<fd> open_entry(std::uint64_t owner, fd dir, std::string_view name);
     LOCKSTEP_DECL result<fd> lock_file(std::uint64_t owner, fd dir, std::string_view name);
     LOCKSTEP_DECL void close(fd f);
 
@@ -95,7 +97,9 @@ public:
     LOCKSTEP_DECL result<std::string> read_symlink(fd dir, std::string_view name) const;
     LOCKSTEP_DECL result<> rename(fd from, std::string_view name, fd to, std::string_view new_name, rename_mode how);
     LOCKSTEP_DECL result<> sync_directory(fd dir);
-    LOCKSTEP_DECL result<> set_mode(fd f, std::uint32_t mode);
+    LOCKSTEP_DECL result<> set_mode(fd f, std::uint32_t mode);  ///< chmod
+    /// One call that changes `what`, unless `accounts` refuse the result.
+    LOCKSTEP_DECL result<> set_rights(fd f, inode_rights rights, inode_change what);
     /// Like utimensat without changing the access time. `touch` models setting both times, which raises an attribute
     /// event instead of a modify event.
     LOCKSTEP_DECL result<> set_mtime(fd f, std::int64_t ns, bool touch = false);
@@ -257,7 +261,7 @@ private:
     LOCKSTEP_DECL fd add_descriptor(descriptor d);
     LOCKSTEP_DECL void begin_close(const disk_inode& file);
     LOCKSTEP_DECL bool is_closing(const disk_inode& file) const;
-    LOCKSTEP_DECL inode_ptr make_inode(const std::shared_ptr<volume>& in, file_type type, std::uint32_t mode);
+    LOCKSTEP_DECL inode_ptr make_inode(const disk_inode& directory, file_type type, std::uint32_t mode);
     std::int64_t stamp_of(const volume& v) const noexcept {
         return v.stamp(clock_ ? clock_->wall_ns() : world_.wall_ns());
     }

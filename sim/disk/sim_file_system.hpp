@@ -5,6 +5,8 @@
 #include <sim/disk/disk_damage.hpp>
 #include <sim/disk/sim_disk.hpp>
 
+#include <lockstep/concepts/metadata.hpp>
+
 namespace lockstep::sim {
 
 enum class fs_call : std::uint8_t {
@@ -214,6 +216,21 @@ public:
     std::int64_t boot_ns() const { return disk_.boot_ns(); }
     std::int64_t clock_ns() const { return disk_.clock_ns(); }
 
+    result<file> open_entry(const directory& d, std::string_view name) {
+        return opened<file>(fs_call::open_file, name, [&] { return disk_.open_entry(owner(), d.fd_, name); });
+    }
+    LOCKSTEP_DECL result<file_metadata> read_metadata(const file& f, metadata_parts parts);
+    LOCKSTEP_DECL result<> set_owner(file& f, const file_owner& to);
+    LOCKSTEP_DECL result<> set_mode_and_mask(file& f, std::uint32_t mode);
+    LOCKSTEP_DECL result<> set_acl(file& f, acl_kind which, acl_entries acl);
+    LOCKSTEP_DECL result<> set_xattr(file& f, const std::string& name, const std::string* value);
+    result<system_account> find_account(account_kind, const std::string& name) { return disk_.accounts.find(name); }
+    result<system_account> find_account(account_kind kind, std::uint32_t number) {
+        return find_account(kind, word_for_account(disk_.accounts.stored(number)));
+    }
+    file_owner own_accounts() const { return {}; }
+    bool may_set_owners() const { return true; }
+
     result<std::size_t> read_at(const file& f, std::uint64_t at, std::span<std::byte> out) {
         return call(fs_call::read, {}, [&] {
             const auto got = disk_.read_at(f.fd_, at, out);
@@ -338,9 +355,9 @@ private:
         return Handle(disk_, who_, *fd);
     }
 
-    result<> set_mode_of(const handle& h, std::uint32_t mode) {
-        return call(fs_call::set_attributes, {}, [&] { return disk_.set_mode(h.fd_, mode); });
-    }
+    template <class Change>
+    result<> change_rights(const handle& h, inode_change what, Change change);
+    LOCKSTEP_DECL result<> set_mode_of(const handle& h, std::uint32_t mode);
     result<> set_mtime_of(const handle& h, std::int64_t ns) {
         return call(fs_call::set_attributes, {}, [&] { return disk_.set_mtime(h.fd_, ns); });
     }
@@ -367,6 +384,10 @@ private:
 
 static_assert(file_system<sim_file_system> && clones_files<sim_file_system> && tells_other_handles<sim_file_system> &&
               syncs_volumes<sim_file_system> && watches_files<sim_file_system> &&
-              writes_synchronously<sim_file_system>);
+              writes_synchronously<sim_file_system> && stores_metadata<sim_file_system>);
 
 }  // namespace lockstep::sim
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <sim/disk/impl/sim_file_system.ipp>
+#endif

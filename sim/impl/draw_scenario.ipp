@@ -136,6 +136,13 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "close-time",
                                           "call-time",
                                           "unstamped-disks",
+                                          "owners",
+                                          "owners-by-number",
+                                          "xattrs",
+                                          "hide-conflicts",
+                                          "late-accounts",
+                                          "refusing-disks",
+                                          "disks-without-xattrs",
                                           "upgraded-from",
                                           "round-trip"};
     return name.starts_with("host-") || std::ranges::find(apart, name) != std::end(apart);

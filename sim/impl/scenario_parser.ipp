@@ -4,6 +4,7 @@
 #include <sim/impl/scenario.ipp>
 #include <sim/rendezvous/draw_rendezvous.hpp>
 #include <sim/scenario_examples.hpp>
+#include <sim/workload/rights_edits.hpp>
 
 #include <algorithm>
 #include <charconv>
@@ -319,8 +320,11 @@ private:
         e.what.verb = static_cast<edit_verb>(verb - std::begin(edit_grammars));
         e.what.path = next();
         if (!is_edited_path(e.what.path)) return name + ": want a path below the directory";
-        if (verb->to) {
-            e.what.to = next();
+        if (verb->to) e.what.to = next();
+        if (!verb->example.empty()) {
+            if (!rights_after(e.what, file_type::directory, {}))
+                return name + ": want a value such as " + std::string(verb->example);
+        } else if (verb->to) {
             const bool anything = e.what.verb == edit_verb::symlink;  // links may lead anywhere
             if (anything ? e.what.to.empty() : !is_edited_path(e.what.to)) return name + ": want a second path";
         }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <tuple>
 #include <utility>
 
 namespace lockstep::sim::turns {
@@ -36,10 +37,26 @@ bool overwrites_by_move(const plain_tree& base, const plain_tree& side) {
     });
 }
 
+/// The last change of each wins: the owner, the mode with the ACLs, and each attribute.
+void take_changed_rights(item& both, const item& old, const item& later) {
+    const auto take = [&](auto piece_of) {
+        if (piece_of(later) != piece_of(old)) piece_of(both) = piece_of(later);
+    };
+    take([](auto& it) { return std::tie(it.metadata.user, it.metadata.group); });
+    take([](auto& it) { return std::tie(it.mode, it.metadata.access, it.metadata.defaults); });
+    const file_xattrs &from = old.metadata.xattrs, &to = later.metadata.xattrs;
+    for (const auto& [name, value] : from)
+        if (!to.contains(name)) both.metadata.xattrs.erase(name);
+    for (const auto& [name, value] : to)
+        if (!from.contains(name) || from.at(name) != value) both.metadata.xattrs[name] = value;
+}
+
 class merger {
 public:
-    merger(const plain_tree& base, const plain_tree& first, const plain_tree& second, std::string copy_mark)
-        : base_(by_id(base)), first_(by_id(first)), second_(by_id(second)), copy_mark_(std::move(copy_mark)) {}
+    merger(const plain_tree& base, const plain_tree& first, const plain_tree& second, std::string copy_mark,
+           bool hides_copy)
+        : base_(by_id(base)), first_(by_id(first)), second_(by_id(second)), copy_mark_(std::move(copy_mark)),
+          hides_copy_(hides_copy) {}
 
     std::optional<plain_tree> run() {
         for (const auto& [id, one] : ranges::views::concat(first_, second_)) {
@@ -74,7 +91,7 @@ private:
             return;
         }
         if (later.what.bytes != old.what.bytes) both.what.bytes = later.what.bytes;
-        if (later.what.mode != old.what.mode) both.what.mode = later.what.mode;
+        take_changed_rights(both.what, old.what, later.what);
         if (later.what.mtime_ns != old.what.mtime_ns) both.what.mtime_ns = later.what.mtime_ns;
     }
 
@@ -94,6 +111,7 @@ private:
     }
 
     std::string marked(std::string name) const {
+        if (hides_copy_ && !name.starts_with('.')) name.insert(0, ".");
         const auto dot = name.rfind('.');
         return name.insert(dot == name.npos || dot == 0 ? name.size() : dot, copy_mark_);
     }
@@ -108,15 +126,16 @@ private:
 
     const items_by_id base_, first_, second_;
     const std::string copy_mark_;
+    const bool hides_copy_;
     items_by_id kept_;
 };
 
 }  // namespace
 
 std::optional<plain_tree> merged(const plain_tree& base, const plain_tree& first, const plain_tree& second,
-                                 const std::string& copy_mark) {
+                                 const std::string& copy_mark, bool hides_copy) {
     if (overwrites_by_move(base, first) || overwrites_by_move(base, second)) return std::nullopt;
-    return merger(base, first, second, copy_mark).run();
+    return merger(base, first, second, copy_mark, hides_copy).run();
 }
 
 }  // namespace lockstep::sim::turns

@@ -48,7 +48,7 @@ bool open_edits::past::has_given_up(const item& state) const {
                !ranges::contains(std::span(states).subspan(committed), state.*aspect, aspect);
     };
     return is_replaced(&item::type) || is_replaced(&item::bytes) || is_replaced(&item::mode) ||
-           is_replaced(&item::mtime_ns);
+           is_replaced(&item::mtime_ns) || is_replaced(&item::metadata);
 }
 
 void open_edits::add(const path_set& paths, const plain_tree& before, const plain_tree& after) {
@@ -104,14 +104,14 @@ bool open_edits::has_unseen_remains() const {
     });
 }
 
-/// Whether a chmod or touch follows another edit of its file. To the node, it may look like a loss within that edit.
+/// Whether new rights or a touch follow another edit of a file. To the node, that may look like a loss in that edit.
 bool open_edits::has_late_attributes(const path_set& made) const {
     const std::vector<item> states = all_states();
     return ranges::any_of(last_tree(), [&](const auto& entry) {
         const item& last = entry.second;
         const auto had_other_attributes = [&](const item& it) {
             return it.id == last.id &&
-                   (it.mode != last.mode || (it.bytes == last.bytes && it.mtime_ns != last.mtime_ns));
+                   (it.rights() != last.rights() || (it.bytes == last.bytes && it.mtime_ns != last.mtime_ns));
         };
         return ranges::any_of(states, had_other_attributes) &&
                (made.contains(entry.first) || ranges::count(states, last.id, &item::id) > 2);

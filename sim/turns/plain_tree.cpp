@@ -1,5 +1,7 @@
 #include <sim/turns/plain_tree.hpp>
 
+#include <sim/workload/rights_edits.hpp>
+
 #include <range/v3/view/concat.hpp>
 #include <range/v3/view/map.hpp>
 
@@ -10,8 +12,6 @@
 
 namespace lockstep::sim::turns {
 namespace {
-
-constexpr std::uint32_t new_file_mode = 0644, new_directory_mode = 0755;
 
 /// Numbered words, so that no two chunks are equal.
 std::string bytes_of_edit(std::uint64_t number, std::uint64_t size) {
@@ -27,6 +27,26 @@ bool has_parent(const plain_tree& tree, const std::string& path) {
 
 void put_item(plain_tree& tree, const std::string& path, item what) {
     if (has_parent(tree, path)) tree[path] = std::move(what);
+}
+
+file_type on_disk(item_type type) {
+    if (type == item_type::link) return file_type::symlink;
+    return type == item_type::file ? file_type::regular : file_type::directory;
+}
+
+/// It inherits from its directory.
+item new_item(const plain_tree& tree, const std::string& path, item it) {
+    inode_rights rights = item_at(tree, parent_of(path)).rights().of_new_entry(on_disk(it.type), it.mode);
+    it.mode = rights.mode;
+    it.metadata = std::move(rights.metadata);
+    return it;
+}
+
+void change_rights(item& it, const edit_order& edit) {
+    auto rights = rights_after(edit, on_disk(it.type), it.rights());
+    if (!rights) return;
+    it.mode = rights->mode;
+    it.metadata = std::move(rights->metadata);
 }
 
 void move_items(plain_tree& tree, const std::string& from, const std::string& to) {
@@ -57,26 +77,30 @@ void edit_tree(plain_tree& tree, const edit_order& edit, std::uint64_t number, s
             if (tree.contains(draft_of(path))) return;
             [[fallthrough]];
         case edit_verb::write:
-            if (!it.exists()) it = {file, {}, new_file_mode, 0, number};
+            if (!it.exists()) it = new_item(tree, path, {file, {}, new_file_mode, 0, number});
             if (it.type == file)
-                put_item(tree, path, {file, bytes_of_edit(number, edit.number), it.mode, now_ns, it.id});
+                put_item(tree, path, {file, bytes_of_edit(number, edit.number), it.mode, now_ns, it.id, it.metadata});
             return;
         case edit_verb::append:
             if (it.type != file || edit.number == 0) return;
-            return put_item(tree, path, {file, it.bytes + bytes_of_edit(number, edit.number), it.mode, now_ns, it.id});
+            return put_item(tree, path,
+                            {file, it.bytes + bytes_of_edit(number, edit.number), it.mode, now_ns, it.id, it.metadata});
         case edit_verb::copy: return copy_file(tree, it, edit.to, number);
         case edit_verb::touch:
             if (it.type == file) tree[path].mtime_ns = now_ns;
             return;
         case edit_verb::chmod:
-            if (it.type == file || it.type == directory)
-                tree[path].mode = static_cast<std::uint32_t>(edit.number & 0777);
+        case edit_verb::chown:
+        case edit_verb::setfacl:
+        case edit_verb::setfattr:
+            if (it.exists()) change_rights(tree[path], edit);
             return;
         case edit_verb::mkdir:
-            if (!it.exists()) put_item(tree, path, {directory, {}, new_directory_mode, 0, number});
+            if (!it.exists())
+                put_item(tree, path, new_item(tree, path, {directory, {}, new_directory_mode, 0, number}));
             return;
         case edit_verb::symlink:
-            if (!it.exists()) put_item(tree, path, {link, edit.to, 0, 0, number});
+            if (!it.exists()) put_item(tree, path, new_item(tree, path, {link, edit.to, 0, 0, number}));
             return;
         case edit_verb::remove:
             if (it.type != directory) tree.erase(path);
@@ -94,6 +118,7 @@ std::string kind_of_mismatch(const std::string& path, const item& expected, cons
     if (!found.exists()) return "missing path";
     if (expected.type != found.type) return "wrong type";
     if (expected.bytes != found.bytes) return "wrong bytes";
+    if (expected.metadata != found.metadata) return "wrong metadata";
     return expected.mode != found.mode ? "wrong mode" : "wrong mtime";
 }
 
@@ -123,7 +148,10 @@ std::string original_of(const std::string& path) {
     const auto from = path.rfind(mark);
     if (from == path.npos) return path;
     const auto to = std::min(path.find_first_not_of("0123456789-", from + mark.size()), path.size());
-    return path.substr(0, from) + path.substr(to);
+    std::string original = path.substr(0, from) + path.substr(to);
+    const auto name = path.rfind('/', from) + 1;
+    if (path[name] == '.' && path.find(mark, name) == from) original.erase(name, 1);
+    return original;
 }
 
 std::optional<plain_tree> edited(plain_tree tree, const edit_order& edit, std::uint64_t number, std::int64_t now_ns) {
@@ -137,9 +165,10 @@ std::string to_text(const item& what) {
     constexpr std::size_t shown_bytes_max = 5;
     constexpr std::int64_t second_ns = 1'000'000'000;
     if (!what.exists()) return "nothing";
-    if (what.type == item_type::link) return "a link to " + what.bytes;
+    if (what.type == item_type::link)
+        return "a link to " + what.bytes + (what.metadata == inode_metadata() ? "" : " (" + what.rights().text() + ")");
     std::ostringstream out;
-    out << (what.type == item_type::file ? "a file" : "a directory") << " (mode " << std::oct << what.mode << std::dec;
+    out << (what.type == item_type::file ? "a file" : "a directory") << " (" << what.rights().text();
     if (what.type == item_type::file) {
         std::string head = what.bytes.substr(0, shown_bytes_max);
         std::ranges::replace(head, '\0', '_');

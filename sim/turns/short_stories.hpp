@@ -18,6 +18,7 @@ struct short_story {
     /// 0: just after the edit. Otherwise at this sync, or after the edit's barrier if there are fewer.
     std::uint64_t sync = 0;
     bool by_snapshot = false;
+    bool on_servers = false;  ///< with owners, attributes and hidden conflicts, and with other edits
 };
 
 /// `count_syncs` runs a scenario, and returns its `armed_calls`. The stories and their order depend only on that.

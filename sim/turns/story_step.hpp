@@ -59,7 +59,8 @@ struct story_step {
 
 inline bool is_story_edit(const edit_order& edit) {
     using enum edit_verb;
-    for (const edit_verb verb : {write, save, append, copy, remove, remove_tree, mkdir, move, symlink, chmod, touch})
+    for (const edit_verb verb :
+         {write, save, append, copy, remove, remove_tree, mkdir, move, symlink, chmod, touch, chown, setfacl, setfattr})
         if (edit.verb == verb) return edit.held == duration::zero();
     return false;
 }

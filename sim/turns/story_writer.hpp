@@ -27,6 +27,11 @@ public:
         make_legal(t);
     }
 
+    void use_server_options() {
+        what.tuned.servers.owners = what.tuned.servers.xattrs = 123;
+        what.tuned.node.hide_conflicts = true;
+    }
+
     void add(story_verb verb, node_id node) { what.story.push_back({.verb = verb, .node = node}); }
     void edit(node_id node, edit_order order) { what.story.push_back({story_verb::edit, node, std::move(order)}); }
     void race(node_id node, edit_order first, node_id rival, edit_order second) {

@@ -1,6 +1,7 @@
 // The cluster of the workload `turns`: nodes of a directory, whose users and faults follow a story.
 #pragma once
 
+#include <sim/checkers/granted_rights.hpp>
 #include <sim/checkers/provenance.hpp>
 #include <sim/cluster.hpp>
 #include <sim/folder_program.hpp>
@@ -23,7 +24,10 @@ public:
         const std::string state = std::string(root_path) + "/.lockstep";
         for (const auto& m : machines()) {
             m->set_state(state);
-            provenance_.watch(m->id(), m->disk());
+            const server_tunables& servers = what.tuned.servers;
+            m->disk().accounts = servers.accounts_of(m->id(), /*with_faults=*/false);
+            provenance_.watch(m->id(), m->disk(), servers.parts_of(m->id()));
+            if (servers.any()) rights_.watch(m->id(), m->disk(), servers.parts_of(m->id()));
         }
         watch_logs(state);
         if (hooks.trace && hooks.trace->wants(traced::files))
@@ -41,7 +45,14 @@ private:
         if (what_.tuned.polling) o.watcher = watcher_choice::polling;
         o.listen = address_of(id.value);
         o.peers = peers_of(id.value);
+        what_.tuned.servers.configure(o);
         return o;
+    }
+
+    metadata_parts common_parts() const {
+        metadata_parts parts = all_metadata_parts;
+        for (const auto& m : machines()) parts &= what_.tuned.servers.parts_of(m->id());
+        return parts;
     }
 
     std::shared_ptr<folder_program> make_program(machine& m, node_system& s) override {
@@ -55,6 +66,7 @@ private:
             if (e.kind != raft::entry_kind::command) return;
             if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
             if (const auto command = decode_command(e.data)) provenance_.applied(e.index, *command, tree);
+            rights_.applied(e.index, tree);
         };
         p->node.on_installed = [this, id](log_position at, const folder::tree& tree) {
             ++installed_;
@@ -105,9 +117,12 @@ private:
         [this](node_id id) {
             node_of(id).stop();
             provenance_.stopped_cleanly(id);
-        }};
+        },
+        common_parts(),
+        what_.tuned.node.hide_conflicts};
     played_story played_;
     provenance provenance_{w_, root_path};
+    granted_rights rights_{w_, root_path};
     standing_cache standings_;
     std::list<files_trace> traced_files_;
     std::uint64_t installed_ = 0;

@@ -1,5 +1,7 @@
 #include <sim/turns/turn_model.hpp>
 
+#include <sim/workload/rights_edits.hpp>
+
 #include <range/v3/view/concat.hpp>
 #include <range/v3/view/map.hpp>
 
@@ -46,9 +48,9 @@ bool turn_model::is_turn_of(node_id author, const edit_order& edit, const plain_
     // docs/operating/crashes.md: no disk reveals whether a user or the power failure has removed a new file.
     const bool removes = edit.verb == edit_verb::remove || edit.verb == edit_verb::remove_tree;
     if (removes && overlap(users_.at(author).maybe_lost, touched)) return false;
-    // Nor whether a user or the power failure has given a file its former mode or name.
+    // Nor whether a user or the power failure has given a file its former rights or name.
     const path_set& maybe_undone = users_.at(author).maybe_undone;
-    if (edit.verb == edit_verb::chmod && maybe_undone.contains(edit.path)) return false;
+    if (changes_rights(edit.verb) && maybe_undone.contains(edit.path)) return false;
     if (edit.verb == edit_verb::move && maybe_undone.contains(edit.to)) return false;
     return !overlap(users_.at(author).unseen, touched);
 }
@@ -69,7 +71,7 @@ void turn_model::edit(node_id author, const edit_order& edit, plain_tree after) 
         if (after.contains(path) &&
             (!tree_.contains(path) || edit.verb == edit_verb::save || edit.verb == edit_verb::move))
             users_.at(author).made.insert(path);
-    if (edit.verb == edit_verb::chmod || (edit.verb == edit_verb::move && !tree_.contains(edit.to)))
+    if (changes_rights(edit.verb) || (edit.verb == edit_verb::move && !tree_.contains(edit.to)))
         users_.at(author).reversible.insert(edit.path);
     if (path_set& lost = users_.at(author).maybe_lost; edit.verb == edit_verb::move && overlap(lost, {edit.path}))
         lost.insert(edit.to);

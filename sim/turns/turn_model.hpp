@@ -39,7 +39,7 @@ private:
         path_set unseen;               ///< changed by others since a barrier last reached this node
         path_set made;                 ///< new, or saved anew, since this node's last barrier
         path_set maybe_lost;           ///< those of them that a power failure has met
-        path_set reversible;           ///< given a mode, or moved to a free name, since this node's last barrier
+        path_set reversible;           ///< given rights, or moved to a free name, since this node's last barrier
         path_set maybe_undone;         ///< those of them that a power failure has met
     };
 

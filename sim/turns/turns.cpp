@@ -4,6 +4,7 @@
 #include <sim/turns/conflict_table.hpp>
 #include <sim/turns/turn_model.hpp>
 #include <sim/turns/user_disk.hpp>
+#include <sim/workload/rights_edits.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -29,7 +30,7 @@ std::string copy_mark_in(const plain_tree& found, const plain_tree& before, node
         const std::string name = name_of(entry.first);
         const bool is_old = std::ranges::any_of(before, [&](const auto& old) { return name_of(old.first) == name; });
         if (const auto at = name.find(start); at != name.npos && !is_old)
-            return name.substr(at, name.size() - original_of(name).size());
+            return name.substr(at, name.find('.', at + 1) - at);
     }
     return start + "INDEX";
 }
@@ -105,9 +106,14 @@ private:
         }
     }
 
+    std::optional<plain_tree> propose(node_id author, const edit_order& order) {
+        if ((parts_needed_by(order) & ~on_.parts) != 0) return std::nullopt;
+        return model_.propose(order, box(author).disk().clock_ns());
+    }
+
     void edit(const story_step& step) {
         await_boot(step.node);
-        auto after = model_.propose(step.edit, box(step.node).disk().clock_ns());
+        auto after = propose(step.node, step.edit);
         if (!after) return;
         if (!model_.is_turn_of(step.node, step.edit, *after, disk(step.node).tree())) return put_off_.push_back(step);
         disk(step.node).carry_out(step.edit, *after);
@@ -118,8 +124,8 @@ private:
     void race(const story_step& step) {
         gather();
         const plain_tree base = model_.tree();
-        const auto first = model_.propose(step.edit, box(step.node).disk().clock_ns());
-        const auto second = model_.propose(step.rival_edit, box(step.rival).disk().clock_ns());
+        const auto first = propose(step.node, step.edit);
+        const auto second = propose(step.rival, step.rival_edit);
         if (w_.failed() || !first || !second || !merged(base, *first, *second, ".copy")) return;
         cut_off(step.rival, true);
         disk(step.node).carry_out(step.edit, *first);
@@ -129,7 +135,8 @@ private:
         if (step.restarts) restart_rival(step);
         cut_off(step.rival, false);
         pass_barrier(step.rival);
-        model_.replace(*merged(base, *first, *second, copy_mark_in(disk(step.rival).tree(), base, step.rival)));
+        model_.replace(*merged(base, *first, *second, copy_mark_in(disk(step.rival).tree(), base, step.rival),
+                               on_.hides_conflicts));
         gather();
     }
 
@@ -177,7 +184,9 @@ private:
 
     void before_call(node_id id, fs_call call) {
         std::optional<story_step>& armed = nodes_[id].armed;
-        if (!armed || (armed->at_sync && !is_sync(call))) return;
+        // A change of rights takes several calls, with no sync between them.
+        const bool is_like_sync = is_sync(call) || (on_.parts != 0 && call == fs_call::set_attributes);
+        if (!armed || (armed->at_sync && !is_like_sync)) return;
         ++played_.armed_calls;
         if (--armed->call == 0) crash(id, armed->how);
     }

@@ -24,6 +24,8 @@ struct stage {
     std::function<void(node_id, duration timeout, std::function<void(barrier_result)>)> barrier;
     std::function<void(node_id, std::function<void()> done)> hand_over;
     std::function<void(node_id)> stop;
+    metadata_parts parts = 0;  ///< that all nodes replicate
+    bool hides_conflicts = false;
 };
 
 struct played_story {

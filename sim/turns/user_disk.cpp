@@ -12,6 +12,7 @@ void list_items(const disk_inode& directory, const std::string& prefix, plain_tr
         if (inode->is_directory()) tree[path] = {item_type::directory, {}, inode->mode};
         else if (inode->type == file_type::symlink) tree[path] = {item_type::link, bytes};
         else tree[path] = {item_type::file, bytes, inode->mode, inode->mtime_ns};
+        tree[path].metadata = inode->metadata;
         list_items(*inode, path + "/", tree);
     }
 }
@@ -41,21 +42,38 @@ user_disk::descriptor user_disk::open_directory(const std::string& path) {
     return {disk_, disk_.open_directory(sim_disk::user, root_ + "/" + path)};
 }
 
-/// Without a mode, it opens an existing file or directory for reading.
+/// Without a mode, it opens an existing entry for reading.
 user_disk::descriptor user_disk::open(const std::string& path, std::optional<std::uint32_t> mode) {
-    if (!mode && inode_at(path).is_directory()) return open_directory(path);
+    if (!mode) return {disk_, disk_.open_entry(sim_disk::user, open_directory(parent_of(path)), name_of(path))};
     return {disk_, disk_.open_file(sim_disk::user, open_directory(parent_of(path)), name_of(path),
-                                   mode ? open_mode::create_or_open : open_mode::read, mode.value_or(0))};
+                                   open_mode::create_or_open, *mode)};
+}
+
+/// Makes one call for each part that differs.
+void user_disk::give_rights(const std::string& path, const item& wanted) {
+    const disk_inode& inode = inode_at(path);
+    inode_rights rights = inode.rights();
+    const auto set = [&](inode_change what) {
+        if (rights != inode.rights()) disk_.set_rights(open(path), rights, what).value();
+    };
+    rights.metadata.user = wanted.metadata.user;
+    rights.metadata.group = wanted.metadata.group;
+    set(inode_change::owner);
+    rights.metadata.xattrs = wanted.metadata.xattrs;
+    set(inode_change::xattrs);
+    if (wanted.type != item_type::link) rights = wanted.rights();
+    set(inode_change::mode);
 }
 
 void user_disk::write(const std::string& path, const item& file, const edit_order& edit) {
-    const descriptor out = open(path, file.mode);
+    const descriptor out = open(path, edit.verb == edit_verb::write ? new_file_mode : file.mode);
     if (edit.verb != edit_verb::append) disk_.resize(out, 0).value();
     const std::size_t from = inode_at(path).content.size();
     disk_.write_at(out, from, as_bytes(file.bytes).subspan(from)).value();
+    if (edit.verb != edit_verb::copy || file.metadata != inode_at(path).metadata) give_rights(path, file);
     if (edit.verb == edit_verb::copy) {
         disk_.set_mtime(out, file.mtime_ns, /*touch=*/true).value();
-        disk_.set_mode(out, file.mode).value();
+        disk_.set_rights(out, file.rights(), inode_change::mode).value();
     }
     if (edit.synced) disk_.sync(out, /*attributes=*/true).value();
 }
@@ -85,9 +103,12 @@ void user_disk::carry_out(const edit_order& edit, const plain_tree& after) {
         case edit_verb::remove:
         case edit_verb::remove_tree: return remove(path);
         case edit_verb::touch: return disk_.set_mtime(open(path), it.mtime_ns, /*touch=*/true).value();
-        case edit_verb::chmod: return disk_.set_mode(open(path), it.mode).value();
+        case edit_verb::chmod:
+        case edit_verb::chown:
+        case edit_verb::setfacl:
+        case edit_verb::setfattr: return give_rights(path, it);
         case edit_verb::mkdir:
-            return disk_.make_directory(open_directory(parent_of(path)), name_of(path), it.mode).value();
+            return disk_.make_directory(open_directory(parent_of(path)), name_of(path), new_directory_mode).value();
         case edit_verb::symlink:
             return disk_.make_symlink(open_directory(parent_of(path)), name_of(path), it.bytes).value();
         default: write(path, it, edit);

@@ -28,6 +28,7 @@ private:
     descriptor open_directory(const std::string& path);
     descriptor open(const std::string& path, std::optional<std::uint32_t> mode = {});
     void write(const std::string& path, const item& file, const edit_order& edit);
+    void give_rights(const std::string& path, const item& wanted);
     void rename(const std::string& from, const std::string& to);
     void remove(const std::string& path);
     void write_back(const std::string& path, outage how);

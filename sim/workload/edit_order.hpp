@@ -30,6 +30,10 @@ enum class edit_verb : std::uint8_t {
     read,   ///< keep the file open for reading
     decay,  ///< the disk changes a bit, without an event or a timestamp
     map,    ///< overwrite the first bytes through a memory mapping
+    // For these three, `to` says what to set (rights_edits.hpp).
+    chown,
+    setfacl,
+    setfattr,
 };
 
 struct edit_order {
@@ -50,7 +54,8 @@ struct edit_grammar {
     bool to = false;
     edit_number number = edit_number::none;
     bool may_sync = false;
-    bool opens = false;  ///< the edit opens the path, so it accepts "held DURATION"
+    bool opens = false;          ///< the edit opens the path, so it accepts "held DURATION"
+    std::string_view example{};  ///< of `to`, if that is no path
 };
 inline constexpr edit_grammar edit_grammars[] = {
     {.name = ""},
@@ -73,6 +78,9 @@ inline constexpr edit_grammar edit_grammars[] = {
     {.name = "read", .opens = true},
     {.name = "decay"},
     {.name = "map", .opens = true},
+    {.name = "chown", .to = true, .example = "ann:bob"},
+    {.name = "setfacl", .to = true, .example = "u:ann:rw-"},
+    {.name = "setfattr", .to = true, .example = "user.a=1"},
 };
 inline constexpr std::uint64_t ordered_bytes_max = 1'000'000;
 

@@ -39,8 +39,8 @@ class machine_users {
 public:
     machine_users(world& w, machine& m, edit_history& history, const tunables& tuned, const std::string& root_path,
                   barrier_asker::ask_function ask)
-        : user(w, m.disk(), m.id(), history, user_options_of(tuned)),
-          racer(w, m, history, tuned.user, tuned.races_one_in),
+        : user(w, m.disk(), m.id(), history, user_options_of(tuned, m.id())),
+          racer(w, m, history, user_options_of(tuned, m.id()), tuned.races_one_in),
           asker(w, m.id(), tuned.barrier_pause_max, std::move(ask)) {
         // The checkers of logs and savers expect their files on all nodes.
         const bool sends = role_of(tuned, m.id()) != newcomer_role::reader;

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <vector>
 
 namespace lockstep::sim {
@@ -33,6 +34,8 @@ struct user_options {
     bool closes_directories = false;    ///< remove the owner's write permission from some directories
     bool capitals = false;              ///< some names differ from others in case only
     bool numbers_lines = false;         ///< in the contents of explicit edits, so that no chunk repeats
+    /// If it is set, many edits change modes, and these parts.
+    std::optional<metadata_parts> changed_parts{};
 };
 
 /// A user's n-th edit and its start time. Unless `what` specifies the action, the edit draws it from its own generator.
@@ -101,6 +104,8 @@ public:
     LOCKSTEP_DECL void make_hard_link(const std::string& path, const std::string& to);
     LOCKSTEP_DECL void set_mode(const std::string& path, std::uint32_t mode);
     LOCKSTEP_DECL void set_directory_mode(const std::string& path, std::uint32_t mode);
+    /// Precondition: changes_rights(order.verb). Follows no link.
+    LOCKSTEP_DECL void change_rights(const edit_order& order);
     LOCKSTEP_DECL void touch(const std::string& path);
     LOCKSTEP_DECL void copy(const std::string& path, const std::string& to, bool synced);
     LOCKSTEP_DECL void read(const std::string& path);
@@ -120,6 +125,8 @@ private:
     LOCKSTEP_DECL void choose();
     LOCKSTEP_DECL void obey(const planned_edit& edit);
     LOCKSTEP_DECL void choose_race(const std::string& path);
+    LOCKSTEP_DECL void choose_rights(const std::string& path);
+    LOCKSTEP_DECL bool make_directory_in(fd dir, const std::string& name);
     LOCKSTEP_DECL std::string signature() const;
     LOCKSTEP_DECL void come_again();
     LOCKSTEP_DECL shared_bytes new_content();

@@ -198,6 +198,10 @@ TEST_CASE("drawn runs vary every tunable, up to production sizes") {
         if (t.runtime.call_time != first.runtime.call_time) varied.emplace("call-time");
         if (t.preferred_leader != 0) varied.emplace("preferred-leader");
         if (t.rival_leader != 0) varied.emplace("rival-leader");
+        if (t.servers.any())
+            for_each_tunable(t, [&](std::string_view name, const auto& value, auto, auto) {
+                if (text(value) != usual[std::string(name)]) varied.emplace(name);
+            });
         if (t.unstamped_disks != 0) varied.emplace("unstamped-disks");
         if (t.upgraded_from != first.upgraded_from) varied.emplace("upgraded-from");
     }

@@ -110,12 +110,31 @@ LOCKSTEP_DECL void disk_inode::resize(std::uint64_t size) {
     note(std::move(c));
 }
 
+LOCKSTEP_DECL void disk_inode::set_rights(inode_rights next, std::int64_t now_ns) {
+    const bool has_new_metadata = next.metadata != metadata || metadata != durable_rights.metadata;
+    if (has_new_metadata && rights() != durable_rights) passed_rights_.emplace_back(rights(), ctime_ns);
+    mode = next.mode;
+    metadata = std::move(next.metadata);
+    ctime_ns = now_ns;
+}
+
+LOCKSTEP_DECL void disk_inode::sync_rights() {
+    durable_rights = rights();
+    passed_rights_.clear();
+}
+
+LOCKSTEP_DECL void disk_inode::go_back_to(const inode_rights& former, std::int64_t former_ctime_ns) {
+    mode = former.mode;
+    metadata = former.metadata;
+    if (!is_directory()) ctime_ns = former_ctime_ns;
+}
+
 LOCKSTEP_DECL void disk_inode::sync(bool attributes) {
     if (durable)
         for (const auto& c : unsynced) detail::redo(*durable, c);
     unsynced.clear();
     if (!attributes) return;
-    durable_mode = mode;
+    sync_rights();
     durable_mtime_ns = mtime_ns;
     durable_ctime_ns = ctime_ns;
     stamped_size = content.size();
@@ -131,8 +150,8 @@ LOCKSTEP_DECL byte_buffer disk_inode::durable_content() {
 LOCKSTEP_DECL void disk_inode::drop_unsynced() {
     if (!unsynced.empty()) durable = durable_content();
     unsynced.clear();
-    if (mode != durable_mode && !is_directory()) ctime_ns = durable_ctime_ns;
-    mode = durable_mode;
+    if (rights() != durable_rights) go_back_to(durable_rights, durable_ctime_ns);
+    passed_rights_.clear();
     if (!is_directory()) mtime_ns = durable_mtime_ns;
 }
 
@@ -163,10 +182,11 @@ LOCKSTEP_DECL bool disk_inode::lose_power(random_generator& random, unsynced_cou
     const bool loses_mtime = random.one_in(2) && !is_directory();
     if (loses_mtime) mtime_ns = durable_mtime_ns;
     // The ctime reaches the disk with any other field of the inode. Overwritten bytes can reach it without them.
-    // A file's mode is never older than the ctime, since one block holds both.
+    // A file's rights are never older than the ctime, since one block holds both. Their changes survive in order.
     if (loses_mode && (is_directory() || (loses_mtime && content.size() == stamped_size))) {
-        mode = durable_mode;
-        if (!is_directory()) ctime_ns = durable_ctime_ns;
+        const std::uint64_t kept = passed_rights_.empty() ? 0 : random.below(passed_rights_.size() + 1);
+        if (kept == 0) go_back_to(durable_rights, durable_ctime_ns);
+        else go_back_to(passed_rights_[kept - 1].first, passed_rights_[kept - 1].second);
     }
     sync(/*attributes=*/true);
     open = writers = 0;

@@ -77,11 +77,20 @@ LOCKSTEP_DECL result<std::string> sim_disk::read_symlink(fd dir, std::string_vie
 }
 
 LOCKSTEP_DECL result<> sim_disk::set_mode(fd f, std::uint32_t mode) {
+    const inode_ptr inode = inode_of(f);
+    if (!inode) return make_error_code(errc::invalid_argument);
+    inode_rights rights = inode->rights();
+    rights.chmod(mode);
+    return set_rights(f, std::move(rights), inode_change::mode);
+}
+
+LOCKSTEP_DECL result<> sim_disk::set_rights(fd f, inode_rights rights, inode_change what) {
     const auto found = descriptors_.find(f);
     if (found == descriptors_.end()) return make_error_code(errc::invalid_argument);
-    found->second.inode->mode = mode & 07777;
-    found->second.inode->ctime_ns = clock_ns(f);
-    tell_changed(*found->second.inode, inode_change::mode);
+    if (accounts.refuses_xattrs && what == inode_change::xattrs) return make_error_code(errc::unsupported);
+    if (accounts.refuses_account && rights.names(refused_account)) return make_error_code(errc::rights_refused);
+    found->second.inode->set_rights(std::move(rights), clock_ns(f));
+    tell_changed(*found->second.inode, what);
     tell_of(found->second, event_kind::attributes);
     return {};
 }

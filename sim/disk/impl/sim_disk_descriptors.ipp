@@ -173,12 +173,20 @@ LOCKSTEP_DECL result<sim_disk::fd> sim_disk::open_file(std::uint64_t owner, fd d
     } else {
         if (directory->links == 0) return make_error_code(errc::not_found);
         if (!may(*directory, may_write)) return make_error_code(errc::permission_denied);
-        inode = make_inode(directory->pool, file_type::regular, mode);
+        inode = make_inode(*directory, file_type::regular, mode);
         commit({{{directory, std::string(name), nullptr, inode}}, false});
         tell(directory, event_kind::created, false, 0, name);
         tell(directory, event_kind::attributes, false, 0, name);  // from the chmod that sets the exact mode
     }
     return add_descriptor({inode, owner, om != open_mode::read, false, directory, stored_name(*directory, name)});
+}
+
+LOCKSTEP_DECL result<sim_disk::fd> sim_disk::open_entry(std::uint64_t owner, fd dir, std::string_view name) {
+    const auto found = name.empty() ? directory_of(dir) : lookup(dir, name);
+    if (!found) return found.error();
+    if ((*found)->is_directory()) return open_directory_at(owner, dir, name);
+    if ((*found)->type != file_type::symlink) return open_file(owner, dir, name, open_mode::read, 0);
+    return add_descriptor({.inode = *found, .owner = owner, .directory = inode_of(dir), .name = std::string(name)});
 }
 
 LOCKSTEP_DECL result<sim_disk::fd> sim_disk::lock_file(std::uint64_t owner, fd dir, std::string_view name) {

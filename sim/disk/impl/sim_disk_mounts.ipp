@@ -8,7 +8,8 @@
 namespace lockstep::sim {
 
 LOCKSTEP_DECL inode_ptr sim_disk::make_root(const std::shared_ptr<volume>& in) {
-    inode_ptr root = make_inode(in, file_type::directory, 0755);
+    inode_ptr root =
+        std::make_shared<disk_inode>(in, ++last_serial_, file_type::directory, inode_rights{0755}, stamp_of(*in));
     root->links = 1;
     root->top = true;
     return root;

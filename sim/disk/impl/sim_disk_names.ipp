@@ -7,8 +7,9 @@
 
 namespace lockstep::sim {
 
-LOCKSTEP_DECL inode_ptr sim_disk::make_inode(const std::shared_ptr<volume>& in, file_type type, std::uint32_t mode) {
-    return std::make_shared<disk_inode>(in, ++last_serial_, type, mode & 07777, stamp_of(*in));
+LOCKSTEP_DECL inode_ptr sim_disk::make_inode(const disk_inode& directory, file_type type, std::uint32_t mode) {
+    return std::make_shared<disk_inode>(directory.pool, ++last_serial_, type,
+                                        directory.rights().of_new_entry(type, mode), stamp_of(*directory.pool));
 }
 
 LOCKSTEP_DECL void sim_disk::apply(const inode_ptr& directory, const std::string& name, const inode_ptr& after) {
@@ -31,7 +32,9 @@ LOCKSTEP_DECL void sim_disk::commit(name_change change) {
         if (edit.before) edit.before->ctime_ns = edit.before->durable_ctime_ns = now;
         if (edit.after) edit.after->ctime_ns = edit.after->durable_ctime_ns = now;
         for (const inode_ptr& file : {edit.before, edit.after})  // see disk_inode::lose_power()
-            if (file && !file->is_directory() && actor() == user) file->durable_mode = file->mode;
+            if (file && !file->is_directory() && actor() == user) file->sync_rights();
+        // No call syncs a link, so its owner goes with its name.
+        if (edit.after && edit.after->type == file_type::symlink) edit.after->sync_rights();
     }
     for (disk_observer* o : observers_) o->names_changed(change.edits);
     unsynced_names_.push_back(std::move(change));
@@ -65,7 +68,7 @@ LOCKSTEP_DECL result<> sim_disk::make_directory(fd dir, std::string_view name, s
     const inode_ptr directory = inode_of(dir);
     if (directory->links == 0) return make_error_code(errc::not_found);
     if (!may(*directory, may_write)) return make_error_code(errc::permission_denied);
-    commit({{{directory, std::string(name), nullptr, make_inode(directory->pool, file_type::directory, mode)}}, false});
+    commit({{{directory, std::string(name), nullptr, make_inode(*directory, file_type::directory, mode)}}, false});
     tell(directory, event_kind::created, true, 0, name);
     tell(directory, event_kind::attributes, true, 0, name);
     return {};
@@ -107,7 +110,7 @@ LOCKSTEP_DECL result<> sim_disk::make_symlink(fd dir, std::string_view name, std
     const inode_ptr directory = inode_of(dir);
     if (directory->links == 0) return make_error_code(errc::not_found);
     if (!may(*directory, may_write)) return make_error_code(errc::permission_denied);
-    inode_ptr link = make_inode(directory->pool, file_type::symlink, 0777);
+    inode_ptr link = make_inode(*directory, file_type::symlink, 0777);
     link->write(0, as_bytes(target));
     link->sync(true);  // a symlink's target is durable as soon as its name is
     commit({{{directory, std::string(name), nullptr, link}}, false});

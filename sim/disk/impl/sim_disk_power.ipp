@@ -63,6 +63,7 @@ LOCKSTEP_DECL result<> sim_disk::sync_directory(fd dir) {
         if (!everything && std::none_of(it->edits.begin(), it->edits.end(), touches)) continue;
         for (const auto& e : it->edits) {
             e.directory->mark = wanted;
+            if (e.after && e.after->type == file_type::symlink) e.after->sync_rights();
             if (e.before && e.before->is_directory()) e.before->mark = wanted;
             if (it->moves && e.after && e.after->is_directory()) everything = true;
             if (it->moves)
@@ -135,9 +136,11 @@ LOCKSTEP_DECL void sim_disk::drop_names(const inode_ptr& directory) {
 LOCKSTEP_DECL void sim_disk::lose_contents(const inode_ptr& inode) {
     if (inode->mark == last_mark_) return;
     inode->mark = last_mark_;
+    const inode_rights rights = inode->rights();
     if (is_doomed_) inode->drop_unsynced();
     const bool is_torn = inode->lose_power(random_, unsynced_, inode == being_synced_);
     if (is_torn) tell_changed(*inode, inode_change::torn);
+    if (inode->rights() != rights) tell_changed(*inode, inode_change::lost_rights);
     // Nobody reads a node's `.keep` files. Drawing their fate would change that of all later files in a scenario.
     for (const auto& [name, child] : inode->entries)
         if (name != ".keep") lose_contents(child);

@@ -4,6 +4,7 @@
 #include <sim/workload/log_writer.hpp>
 #include <sim/workload/mount_points.hpp>
 #include <sim/workload/private_names.hpp>
+#include <sim/workload/rights_edits.hpp>
 #include <sim/workload/saver.hpp>
 #include <sim/workload/sim_user.hpp>
 
@@ -50,6 +51,12 @@ LOCKSTEP_DECL shared_bytes sim_user::new_content() {
     return shared_bytes::copy_of(text);
 }
 
+LOCKSTEP_DECL void sim_user::choose_rights(const std::string& path) {
+    const inode_ptr there = disk_.find(options_.root + "/" + path);
+    for (auto left = random_.between(1, 3); left != 0; --left)
+        change_rights(draw_rights_edit(random_, path, there && there->is_directory(), *options_.changed_parts));
+}
+
 LOCKSTEP_DECL void sim_user::choose() {
     ++edits_;
     const bool synced = random_.one_in(options_.synced_one_in);
@@ -57,6 +64,10 @@ LOCKSTEP_DECL void sim_user::choose() {
     const std::string file = some_path(false);
     std::string directory = some_path(true);
     if (is_mount_point(directory)) directory.clear();  // users do not move or remove mount points
+    if (options_.changed_parts && random_.one_in(3)) {
+        const std::string& path = random_.one_in(2) ? file : directory;
+        return choose_rights(path.empty() || random_.one_in(6) ? new_path() : path);
+    }
     const std::uint64_t what = random_.below(100);
     // Draw random values before each call, because compilers evaluate arguments in different orders.
     if (what < 25 || file.empty()) {
@@ -134,6 +145,9 @@ LOCKSTEP_DECL void sim_user::obey(const planned_edit& edit) {
         case edit_verb::copy: return copy(path, to, synced);
         case edit_verb::read: return read(path);
         case edit_verb::decay: return decay(path);
+        case edit_verb::chown:
+        case edit_verb::setfacl:
+        case edit_verb::setfattr: return change_rights(edit.what);
     }
 }
 
@@ -141,6 +155,7 @@ LOCKSTEP_DECL void sim_user::obey(const planned_edit& edit) {
 LOCKSTEP_DECL void sim_user::choose_race(const std::string& path) {
     ++edits_;
     slow_ = false;
+    if (options_.changed_parts && random_.one_in(3)) return choose_rights(path);
     const bool synced = random_.one_in(options_.synced_one_in);
     const std::uint64_t what = random_.below(100);
     if (what < 25) {

@@ -1,6 +1,7 @@
 // The edits that a simulated user makes: each queues the calls that a program would make for it.
 #pragma once
 
+#include <sim/workload/rights_edits.hpp>
 #include <sim/workload/sim_user.hpp>
 
 #include <algorithm>
@@ -146,11 +147,16 @@ LOCKSTEP_DECL void sim_user::remove_tree(const std::string& path) {
     });
 }
 
+LOCKSTEP_DECL bool sim_user::make_directory_in(fd dir, const std::string& name) {
+    if (!disk_.make_directory(dir, name, 0755)) return false;
+    history_.gave_mode(disk_.inode_at(dir, name)->mode);
+    return true;
+}
+
 LOCKSTEP_DECL void sim_user::make_directory(const std::string& path) {
     tell("make directory " + path);
     queue([=, this] {
-        return in_directory(
-            path, [&](fd dir, const std::string& n) { return !disk_.make_directory(dir, n, 0755).has_error(); });
+        return in_directory(path, [&](fd dir, const std::string& n) { return make_directory_in(dir, n); });
     });
 }
 
@@ -163,7 +169,7 @@ LOCKSTEP_DECL void sim_user::make_tree(const std::string& path) {
         inside.emplace_back(random_.one_in(2) ? path + "/" + name : path + "/d/" + name, shared_bytes::copy_of(line));
     }
     queue([=, this] {
-        const auto make = [&](fd dir, const std::string& n) { return !disk_.make_directory(dir, n, 0755).has_error(); };
+        const auto make = [&](fd dir, const std::string& n) { return make_directory_in(dir, n); };
         if (!in_directory(path, make) || !in_directory(path + "/d", make)) return false;
         for (const auto& [at, content] : inside) {
             const bool written = in_directory(at, [&](fd dir, const std::string& name) {
@@ -249,10 +255,27 @@ LOCKSTEP_DECL void sim_user::set_directory_mode(const std::string& path, std::ui
     });
     queue_hold();
     queue([=, this] {
-        history_.gave_mode(mode);
         (void)disk_.set_mode(file_, mode);
+        history_.gave_mode(disk_.inode_of(file_)->mode);
         close_file();
         return true;
+    });
+}
+
+LOCKSTEP_DECL void sim_user::change_rights(const edit_order& order) {
+    tell(std::string(edit_grammars[static_cast<std::size_t>(order.verb)].name) + " " + order.path + " " +
+         (order.verb == edit_verb::chmod ? inode_rights{static_cast<std::uint32_t>(order.number)}.text() : order.to));
+    queue([=, this] {
+        return in_directory(order.path, [&](fd dir, const std::string& name) {
+            const inode_ptr inode = standing_in(dir, name);
+            const auto rights = inode ? rights_after(order, inode->type, inode->rights()) : std::nullopt;
+            if (!rights || (disk_.accounts.lacks_account && rights->names(late_account))) return false;
+            file_ = disk_.open_entry(sim_disk::user, dir, name).value();
+            const bool is_set = disk_.set_rights(file_, *rights, change_by(order.verb)).has_value();
+            close_file();
+            if (is_set && inode->is_directory()) history_.gave_mode(inode->mode);
+            return is_set;
+        });
     });
 }
 

@@ -4,6 +4,7 @@
 #include <tests/catch.hpp>
 
 #include <sim/disk/sim_disk.hpp>
+#include <sim/workload/rights_edits.hpp>
 
 #include <cstdint>
 #include <string>
@@ -49,6 +50,15 @@ struct disk_bench {
             const auto opened = directory ? directory : disk.open_file(sim_disk::user, dir, name, open_mode::read, 0);
             REQUIRE(disk.set_mode(opened.value(), mode));
             disk.close(*opened);
+        });
+    }
+    void change(const std::string& in, const edit_order& edit) {
+        in_directory(in, [&](auto dir) {
+            const auto entry = disk.open_entry(sim_disk::user, dir, edit.path).value();
+            const disk_inode& inode = *disk.inode_of(entry);
+            REQUIRE(
+                disk.set_rights(entry, rights_after(edit, inode.type, inode.rights()).value(), change_by(edit.verb)));
+            disk.close(entry);
         });
     }
     template <class F>

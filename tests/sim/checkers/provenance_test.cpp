@@ -17,7 +17,7 @@ using folder::operation;
 /// Node 1 with its disk, and the committed tree. Both begin with the file `a`, whose credits are spent.
 struct audited_node : disk_bench {
     explicit audited_node(std::uint64_t number = 1) : disk_bench(number) {
-        checker.watch(session.node, disk);
+        checker.watch(session.node, disk, all_metadata_parts);
         restart();
         write("/data", "a", "old");
         commit(file(operation::create, "a", "old"));
@@ -220,4 +220,30 @@ TEST_CASE("a directory must not return with a mode that it had long ago", "[prov
         n.commit(n.about(operation::remove, "d"));
         CHECK(n.accepts(edit) == (mode == 0755));
     }
+}
+
+TEST_CASE("a node may propose the owners and attributes that its user sets, and no others", "[provenance]") {
+    const bool by_user = GENERATE(true, false);
+    const auto [edit, changes] = GENERATE(table<edit_order, folder::metadata_changes>(
+        {{{edit_verb::chown, "a", "ann:root"}, {.sets = owner_part}},
+         {{edit_verb::setfacl, "a", "m::r--"}, {.sets = acls_part}},
+         {{edit_verb::setfattr, "a", "user.a=1"}, {.xattrs = {"user.a"}}}}));
+    audited_node n;
+    const auto acting = n.disk.act_as(by_user ? sim_disk::user : 7);
+    n.change("/data", edit);
+    const inode_metadata& on_disk = n.disk.find("/data/a")->metadata;
+    folder::command c = n.mode("a", 0644);
+    c.sets_mode = false;
+    c.metadata = file_metadata{file_owner{{on_disk.user}}, file_acls{on_disk.access}, on_disk.xattrs};
+    c.changes = changes;
+    CHECK(n.accepts(c) == by_user);
+}
+
+TEST_CASE("a new file has an owner that it had on its author's disk", "[provenance]") {
+    const std::uint32_t user = GENERATE(0u, nameless_account);
+    audited_node n;
+    n.write("/data", "b", "new");
+    folder::command c = n.file(operation::create, "b", "new");
+    c.metadata = file_metadata{file_owner{{user}}};
+    CHECK(n.accepts(c) == (user == 0));
 }

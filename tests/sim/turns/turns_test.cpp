@@ -22,6 +22,7 @@ parsed_scenario story_from(const std::string& steps) {
 TEST_CASE("a wrong step of a story is refused") {
     CHECK(story_from("then barrier 4").wrong == "line 5: there is no such node");
     CHECK(story_from("then edit 1 decay a").wrong == "line 5: this edit is not available in a story");
+    CHECK(story_from("then edit 1 chown a eve:ann").wrong == "line 5: chown: want a value such as ann:bob");
     CHECK(story_from("then race 1 remove a | 1 remove a").wrong == "line 5: race: want |, another node and its edit");
     CHECK(story_from("then crash 1 power sync 0").wrong == "line 5: crash: call and sync want a number from 1 on");
     CHECK(story_from("at 1s reset").wrong == "line 5: at: not available with \"workload turns\"");

@@ -1,0 +1,29 @@
+// Translates the rights in a command or a committed entry into those of a simulated inode.
+#pragma once
+
+#include <sim/disk/accounts.hpp>
+#include <sim/disk/inode_rights.hpp>
+
+namespace lockstep::sim {
+
+/// An unknown part is that of a plain file of root.
+inline inode_rights committed_rights(std::uint32_t mode, file_metadata value) {
+    value.change_accounts([](account_kind, system_account& a) { a = {account_called(a.name).value_or(a.number)}; });
+    const file_owner owner = value.owner.value_or(file_owner());
+    const file_acls acls = value.acls.value_or(file_acls());
+    return {mode | (acls.setgid ? setgid_mode : 0),
+            {owner.user.number, owner.group.number, acls.access, acls.defaults, value.xattrs.value_or(file_xattrs())}};
+}
+
+/// The rights without the other parts.
+inline inode_rights only_parts(metadata_parts parts, inode_rights rights) {
+    if ((parts & owner_part) == 0) rights.metadata.user = rights.metadata.group = 0;
+    if ((parts & xattrs_part) == 0) rights.metadata.xattrs.clear();
+    if ((parts & acls_part) != 0) return rights;
+    rights.mode &= ~setgid_mode;
+    rights.metadata.access.clear();
+    rights.metadata.defaults.clear();
+    return rights;
+}
+
+}  // namespace lockstep::sim
