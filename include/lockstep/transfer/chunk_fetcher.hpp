@@ -168,7 +168,8 @@ public:
     void turn() {
         let_pass(holding_log_);
         let_pass(excused_);
-        if (rests()) return;
+        const bool is_idle = plan_.chunks() == 0 && plan_.deadline() == never;
+        if (is_idle || rests()) return;
         for (const node_id peer : plan_.peers())
             plan_.measured(peer, member_.links().round_trip(peer), member_.links().arriving_at(peer, channel::bulk));
         for (auto& query : plan_.take_queries(rt_.now()))
