@@ -117,10 +117,16 @@ private:
         });
     }
 
+    static folder::entry without_xattrs(folder::entry e) {
+        e.metadata = e.metadata->only(~xattrs_part);
+        return e;
+    }
+
     void check(node_id node, history::reader& reader, log_index index, const folder::tree& tree) {
         world_.judged(checker_id::past_states);
         ++trees_checked_;
         diff(trees_.at(index), tree, [&](entry_id, const folder::entry* committed, const folder::entry* told) {
+            if (committed && told && index < purged_before_ && *told == without_xattrs(*committed)) return;
             wrong(node, "differs from the committed tree in " + (committed ? committed : told)->where.name, index);
         });
         std::vector<folder::entry> files;
