@@ -184,6 +184,9 @@ private:
     void restrict_directory(const local_entry& there, const entry& wanted) {
         local_entry result = there;
         result.mode = wanted.mode ^ (wider_bits(wanted.mode, there.mode) & ~0700u);
+        // Linux ignores an ACL whose mask is empty, so an account that it shuts out would get the others' rights.
+        const bool has_acl = scope_.has_owners() && wanted.metadata->acls && !wanted.metadata->acls->access.empty();
+        if (has_acl && (result.mode & 070) == 0 && (wanted.mode & 070) != 0) result.mode &= ~007u;
         result.metadata = edited(wanted.metadata, result.mode);
         if (!has_rights_of(there, result)) emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
     }
