@@ -9,6 +9,13 @@ namespace lockstep::sync {
 
 namespace detail {
 
+/// With owners, change_metadata() has set the mode. A needless call could undo a chmod that a user has just made.
+template <file_system FileSystem, class Journal, class Handle>
+result<> set_plain_mode(disk_batch<FileSystem, Journal>& batch, typename FileSystem::directory& parent, Handle& opened,
+                        std::uint32_t mode) {
+    return batch.request.scope.has_owners() ? result<>() : set_mode_in(batch.fs, parent, opened, mode);
+}
+
 template <file_system FileSystem, class Journal>
 void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     FileSystem& fs = batch.fs;
@@ -24,13 +31,13 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     const auto next_mode = change_metadata(batch, step, *file, *before, file_mode(action.record.mode, before->mode));
     if (!next_mode) return;
     const std::uint32_t mode = *next_mode;
-    if (auto set = set_mode_in(fs, **parent, *file, mode); !set) {
+    if (auto set = set_plain_mode(batch, **parent, *file, mode); !set) {
         undo_metadata(batch, step, *file);
         return step.fail(set.error());
     }
     // A scan would take half a step for a user's edit.
     const auto undo = [&](error_code why) {
-        if (!batch.request.scope.has_owners()) (void)set_mode_in(fs, **parent, *file, before->mode);
+        (void)set_plain_mode(batch, **parent, *file, before->mode);
         undo_metadata(batch, step, *file);
         if (auto synced = fs.sync_file(*file); !synced) batch.stop(synced.error(), action.path);
         step.fail(why);
@@ -82,7 +89,7 @@ void set_directory_mode(disk_batch<FileSystem, Journal>& batch, disk_step& step)
         const bool opens = (now->mode & 0700) != 0700;
         if (opens && !batch.rights.journal_old_mode(action.path, *now)) return step.fail(batch.rights.unrecorded());
         // A directory has inherited the default ACL of its parent.
-        if (auto set = set_mode_in(batch.fs, **opened, **opened, mode); !set) {
+        if (auto set = set_plain_mode(batch, **opened, **opened, mode); !set) {
             undo_metadata(batch, step, **opened);
             return step.fail(set.error());
         }
