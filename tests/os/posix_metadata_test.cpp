@@ -35,6 +35,16 @@ struct failing_disk : os::posix_file_system {
     result<> set_xattr(file& f, const std::string& name, const std::string* value) {
         return passes() ? real::set_xattr(f, name, value) : refused;
     }
+    template <class Handle>
+    result<> set_mode(Handle& opened, std::uint32_t mode) {
+        ++modes_set;
+        return real::set_mode(opened, mode);
+    }
+    template <class Handle>
+    result<> set_mode_in(const directory& parent, Handle& opened, std::uint32_t mode) {
+        ++modes_set;
+        return real::set_mode_in(parent, opened, mode);
+    }
     bool passes() {
         if (--changes_left == 0 && kind == fault::kill) throw process_killed{};
         return changes_left != 0;
@@ -42,6 +52,7 @@ struct failing_disk : os::posix_file_system {
     const error_code refused = errc::rights_refused;
     fault kind = fault::kill;
     int changes_left = 0;
+    int modes_set = 0;
 };
 
 constexpr folder::metadata_scope scope{owner_matching::numbers, true};
@@ -149,6 +160,18 @@ bool can_run() {
 }
 
 }  // namespace
+
+TEST_CASE("a step makes no needless chmod, which could undo that of a user") {
+    if (!can_run()) return;
+    one_entry file(/*is_directory=*/false);
+    file.write(1);
+    file.fs.modes_set = 0;
+    for (const int number : {1, 2}) {
+        file.restart();
+        CHECK(file.write(number).what == mirror::disk_outcome::status::done);
+        CHECK(file.fs.modes_set == 0);
+    }
+}
 
 TEST_CASE("a change of metadata that stops at any call grants nothing new, and is never proposed") {
     if (!can_run()) return;

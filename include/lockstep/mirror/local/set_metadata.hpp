@@ -58,7 +58,9 @@ result<> set_rights(FileSystem& fs, typename FileSystem::file& file, const disk_
     if (old.defaults != next.defaults) LOCKSTEP_TRY(fs.set_acl(file, acl_kind::defaults, next.defaults));
     if (uses_acl && (narrows || old.access != next.access || from.mode != to.mode))
         LOCKSTEP_TRY(fs.set_acl(file, acl_kind::access, whole_access_acl(to)));
-    return between == to.mode ? result<>() : fs.set_mode(file, to.mode);
+    // The ACL has set the permissions. A needless call could mix with a chmod that a user has just made.
+    const bool has_mode = uses_acl ? (between ^ to.mode) <= 0777 : between == to.mode;
+    return has_mode ? result<>() : fs.set_mode(file, to.mode);
 }
 
 /// Returns the attributes that the file has afterwards. One that the disk refuses stays as it was.
