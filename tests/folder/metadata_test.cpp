@@ -78,6 +78,13 @@ TEST_CASE("a user does not get another's directory by making one of the same nam
     CHECK(make({ben.user, ann.group}, 0770) == outcome_kind::merged);
 }
 
+TEST_CASE("a merge of two users' files leaves no part to the second one's disk") {
+    two_authors h;
+    h.create("g", {ben});
+    REQUIRE(h.create("g", whole).kind == outcome_kind::merged);
+    CHECK(*h.at("g").metadata == file_metadata{ben, file_acls{}, whole.xattrs});
+}
+
 TEST_CASE("a chmod without ACLs sets the mask only if the group's bits change") {
     two_authors h;
     for (const auto& [mode, mask] : {std::pair(0640u, 6), {0600u, 0}, {0650u, 5}}) {

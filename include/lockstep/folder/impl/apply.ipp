@@ -419,9 +419,14 @@ private:
             // bytes may be inline in one command and chunked in another.
             occupant.content_version = index_;
             occupant.manifest = e.manifest;
-            if (!have_two_users(occupant, e)) {  // otherwise the first one keeps the entry as it is
+            if (!have_two_users(occupant, e)) {
                 occupant.metadata = occupant.metadata->with(e.metadata->known(), *e.metadata);
                 set_attributes_of(occupant);
+            } else {
+                // The first user keeps the entry. An unknown part would keep the second one's value on that disk only.
+                const metadata_parts unknown = e.metadata->known() & ~occupant.metadata->known();
+                occupant.metadata =
+                    occupant.metadata->with(unknown, {.acls = file_acls{}, .xattrs = e.metadata->xattrs});
             }
             put(occupant);
             return outcome_kind::merged;
