@@ -49,7 +49,11 @@ inline void add_metadata(folder::command& command, local_record& record, const l
     record.seen = source.seen;
     take_as_seen(record, found);
     record.metadata = folder::edited(record.metadata, command.mode, changes, *found.named);
-    if (moved) changes = {.sets = record.metadata->known()};
+    if (moved) {
+        // For a part that the cluster does not know, the file would otherwise get the value of the replaced one.
+        record.metadata = record.metadata->with(old.metadata->known() & ~record.metadata->known(), *found.named);
+        changes = {.sets = record.metadata->known()};
+    }
 
     if (!changes.empty()) command.sets_mode = has_new_mode || (changes.sets & acls_part) != 0;
     if (!changes.empty() || command.what == folder::operation::write) command.metadata = record.metadata;
