@@ -179,9 +179,9 @@ private:
     }
 
     void inode_changed(const disk_inode& inode, inode_change how) override {
-        if (how == inode_change::lost_rights) return;
         ++calls_;
         note_rights(inode);
+        if (how == inode_change::lost_rights) return;
         if (how == inode_change::torn) return tore(inode);
         // The attributes that a node gives to one of a user's hard links are a change of the others.
         const bool is_shared = how != inode_change::content && inode.links > 1 && account_of(inode.serial).is_linked;

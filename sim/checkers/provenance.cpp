@@ -121,7 +121,9 @@ private:
             command_.what == folder::operation::set_attributes ||
             (command_.what == folder::operation::write && before_.find(command_.entry) && !after_.find(own_id()));
         if (!edits || (changes.offers & piece.part) != 0) {
-            if (!claimed_.empty()) claim_along(aspect_of(piece), value);
+            // The credit of a chmod must stay, since its mode may follow.
+            const auto found = credits_.find(command_.path, aspect_of(piece), value);
+            if (found && found->at != known_paths::place{} && !claimed_.empty()) claim_along(aspect_of(piece), value);
             return !credits_.stores(piece) || credits_.had(command_.path, piece, value);
         }
         const bool is_named = std::ranges::count(changes.xattrs, piece.name) != 0;
