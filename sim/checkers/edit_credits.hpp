@@ -149,7 +149,7 @@ private:
         std::set<std::uint64_t> closed;  ///< the contents with which users have closed the file, or a node placed it
         bool may_tear = false;           ///< a node must sync its own files before users see them
         bool is_torn = false;
-        std::optional<time_point> departed_at;
+        std::optional<time_point> departed_at, acls_set_at;
         bool is_linked = false;  ///< a user has given it a second name
         std::optional<std::uint32_t> mode;
         std::map<std::uint32_t, std::uint64_t> modes_until;  ///< for each former mode, the call that ended it
@@ -188,8 +188,11 @@ private:
         // They also follow a file that a user renames while the node has it open.
         const bool follows = how != inode_change::content && !inode.is_directory() &&
                              account_of(inode.serial).departed_at == world_.now();
-        if (disk_.actor() != sim_disk::user && !is_shared && !follows) return;
+        // A user's setfacl between two calls of a step mixes with the step's mode.
+        const bool mixes = how == inode_change::mode && account_of(inode.serial).acls_set_at == world_.now();
+        if (disk_.actor() != sim_disk::user && !is_shared && !follows && !mixes) return;
         account& a = accounts_[inode.serial];
+        if (how == inode_change::mode && (parts_ & acls_part) != 0) a.acls_set_at = world_.now();
         if (how == inode_change::content) a.may_tear = true;
         // A node cannot tell a user who touches a torn file from one who has written it.
         if (how == inode_change::content || a.is_torn) add(inode, aspect::content, edit_history::key(inode.content));
