@@ -29,9 +29,11 @@ concept refers_elsewhere =
     typename T::iterator_category;
 };
 template <class T>
-concept hashed_items = is_hashed<T> && std::ranges::forward_range<const T> &&
-    (std::same_as<typename T::key_type, typename T::value_type> ||
-     is_a<typename T::value_type, std::pair>)&&requires(const T& items, const typename T::key_type& key) {
+concept set_or_map = std::same_as<typename T::value_type, typename T::key_type> ||
+    std::same_as<typename T::value_type::second_type, typename T::mapped_type>;
+template <class T>
+concept hashed_items = is_hashed<T> && set_or_map<T> && std::ranges::forward_range<const T> &&
+    requires(const T& items, const typename T::key_type& key) {
     items.equal_range(key);
 };
 template <class T>

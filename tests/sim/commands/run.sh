@@ -200,6 +200,11 @@ refused ".: cannot be written" demo -o .
 refused "--page: is empty" demo -o ""
 refused "seed x: want a number of at most 64 bits" demo x
 
+# The built-in state machine does not stand in for the user's.
+printf 'scenario 1\nworkload machine\nstate-machine bank\n' >bank.scenario
+refused 'bank.scenario: the scenario is for the state machine "bank", which lockstep-sim does not have. Pass it to check_machine(test, scenario) in your own test' \
+    --scenario bank.scenario
+
 # Failing to write a requested file is an error, but the exit code of a failed run takes precedence.
 exits 1 --scenario small.scenario --trace /dev/full
 says "lockstep-sim: /dev/full: cannot be written"
