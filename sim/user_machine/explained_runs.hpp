@@ -52,7 +52,7 @@ public:
         if (!failed.is_of_node) {
             // This passes if serialize() loses a field of a command, since a scenario holds only bytes.
             const scenario scripted = scenario_of(steps, what.seed);
-            if (const failure again = run(scripted).outcome; again.kind == failed.kind)
+            if (const failure again = run(scripted).outcome; again.what == exit_class::correctness)
                 return report_of(scripted, again);
         }
         script_run last(subject_, what.seed, evidence_);

@@ -22,6 +22,8 @@ struct copy_past {
 
 /// A failure of the user's machine.
 struct accusation {
+    static constexpr const char* other_answer = "answer differs";
+    static constexpr const char* other_state = "state differs";
     /// The kind of a failure that ends the process.
     static constexpr const char* crash = "crash";
     /// The kind of an exception of a test framework, which prints a failure for each repetition.

@@ -88,7 +88,7 @@ public:
                           "the machine of " + copy.name + " cannot be saved and loaded: " + *thrown,
                           "serialize() throws, or does not read the same fields as it, or snapshot(), writes.");
         if (!how.empty())
-            differs(copy, "state differs",
+            differs(copy, detail::accusation::other_state,
                     "has another state than the reference machine after " + command_text(copy.commands) + ": " + how);
     }
 
@@ -104,7 +104,7 @@ private:
         const std::uint32_t version = version_of(copy);
         world_.judged(checker_id::same_machine);
         if (!history_.is_right(step, given, version))
-            return differs(copy, "answer differs",
+            return differs(copy, detail::accusation::other_answer,
                            "answers " + command_text(copy.commands) + " with " +
                                detail::answer_text(subject_, given, version) + ", but the reference machine answers " +
                                detail::answer_text(subject_, step.answer, subject_.kind.version));

@@ -26,6 +26,9 @@ public:
     /// Empty if no script fails in the same way.
     machine_script run() {
         if (!reproduce()) return {};
+        remove_ranges();
+        // A state may differ many commands before an answer shows it.
+        takes_state_ = failed_.kind == accusation::other_answer && smallest_.size() > short_steps_max;
         do {
             remove_ranges();
         } while (remove_with_repairs());
@@ -38,8 +41,9 @@ private:
     static constexpr std::size_t passes_min = 6;    ///< over a long history
     static constexpr std::size_t work_of_load = 8;  ///< also of the new machines of a run
     static constexpr std::size_t loads_max = 256;
-    static constexpr std::size_t repair_rounds = 6, repairs_per_round = 8;
-    static constexpr std::size_t draws_for_kind_max = 32;
+    static constexpr std::size_t repair_rounds = 3, repairs_per_round = 8;
+    static constexpr std::size_t few_draws = 8, many_draws = 256, draws_per_step = 8;
+    static constexpr std::size_t short_steps_max = 12;
 
     struct trial {
         bool is_taken = false;
@@ -91,14 +95,15 @@ private:
         for (std::size_t i = 0; i < repairs_per_round && !last.is_taken && gap < steps.size(); ++i) {
             const std::size_t guess =
                 i < repairs_per_round / 2 ? steps.size() - 1 : random_.between(gap, steps.size() - 1);
-            last = play(steps, last.changed.value_or(guess));
+            last = play(steps, std::max(gap, last.changed.value_or(guess)));
         }
         return last.is_taken;
     }
 
     bool take(machine_script steps) { return play(steps, {}).is_taken; }
 
-    /// Replaces the command at `redrawn` on the way. Keeps the played steps if they fail alike, and are fewer.
+    /// Keeps the played steps if they fail alike, and are fewer. Replaces the command at `redrawn` on the way; `steps`
+    /// must then lack one earlier step of the smallest script.
     trial play(machine_script& steps, std::optional<std::size_t> redrawn) {
         trial result;
         run_evidence evidence{.wants_cause = false};
@@ -109,7 +114,7 @@ private:
                 script_step& step = steps[at];
                 const bool is_command = step.verb == script_verb::apply;
                 work_ += script_line{step.verb}.has_time() ? 1 : work_of_load;
-                if (is_command && at == redrawn) redraw(run, step.given.command);
+                if (is_command && at == redrawn) redraw(run, smallest_[at + 1].given.command, step.given.command);
                 run.play(step);
                 if (is_command && !run.failed() && !result.changed &&
                     run.history().last().answer_kind != step.given.answer_kind)
@@ -126,15 +131,27 @@ private:
     bool fails_alike(const script_run& run, const std::function<void()>& job) const {
         if (failed_.kind == accusation::crash) return crash_report::crashes(job) && run.is_in_machine();
         job();
-        return run.failed() && run.failed()->kind == failed_.kind;
+        return run.failed() &&
+               (run.failed()->kind == failed_.kind || (takes_state_ && run.failed()->kind == accusation::other_state));
     }
-    void redraw(script_run& run, drawn_command& command) {
-        for (std::size_t i = 0; i < draws_for_kind_max; ++i) {
+    /// Takes the most similar of some new commands. Among many, one may differ only in its id.
+    void redraw(script_run& run, const drawn_command& old, drawn_command& command) {
+        const std::size_t draws = random_.one_in(4) ? few_draws : many_draws;
+        work_ += draws / draws_per_step;
+        std::optional<std::size_t> least;
+        for (std::size_t i = 0; i < draws; ++i) {
             drawn_command other = run.draw(random_);
-            if (other.kind != command.kind) continue;
+            const std::size_t distance = differing_bytes(other.encoded.bytes.view(), old.encoded.bytes.view());
+            if (other.kind != old.kind || distance == 0 || (least && distance >= *least)) continue;
+            least = distance;
             command = std::move(other);
-            return;
         }
+    }
+    static std::size_t differing_bytes(byte_view a, byte_view b) {
+        std::size_t count = std::max(a.size(), b.size());
+        for (std::size_t i = 0; i < std::min(a.size(), b.size()); ++i)
+            if (a[i] == b[i]) --count;
+        return count;
     }
 
     machine_script without(std::size_t at, std::size_t length) const {
@@ -153,6 +170,7 @@ private:
     random_generator random_;
     std::size_t work_max_, work_ = 0;
     machine_script smallest_;
+    bool takes_state_ = false;
 };
 
 }  // namespace lockstep::sim::detail
