@@ -15,7 +15,8 @@ namespace lockstep::sim::detail {
 
 /// The trace has no scenario, since lockstep-sim could not run it. For `commit` and `command`, see trace_head.
 inline std::string trace_of(std::uint64_t seed, const std::function<failure(const run_hooks&)>& run,
-                            std::string commit = {}, std::string command = {}) {
+                            std::string commit = "your test",
+                            std::string command = "pass report.scenario to the test") {
     constexpr std::size_t events_max = 50'000;  // the last ones are kept
     trace_log log(events_max);
     trace_recorder recorder(traced_kinds::usual(), [&log](const trace_event& e) { log.add(e); });
