@@ -24,7 +24,8 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lockstep_sim_so
 file(STRINGS ${lockstep_sim_source} bodies REGEX "^#include <sim/")
 set(machine_body "#include <sim/user_machine/impl/machine_runs.ipp>")
 set(tapped_body "#include <sim/service/impl/tapped_node.ipp>")
-list(REMOVE_ITEM bodies "${machine_body}" "${tapped_body}")
+set(service_body "#include <sim/service/impl/service_runs.ipp>")
+list(REMOVE_ITEM bodies "${machine_body}" "${tapped_body}" "${service_body}")
 list(JOIN bodies "\n" bodies)
 file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/sim.cpp @ONLY CONTENT "${bodies}\n")
 file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/machine_runs.cpp @ONLY CONTENT "${machine_body}\n${tapped_body}\n")
@@ -48,6 +49,13 @@ list(TRANSFORM node_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 add_library(lockstep_sim_nodes STATIC ${node_sources} ${CMAKE_CURRENT_BINARY_DIR}/machine_runs.cpp)
 target_link_libraries(lockstep_sim_nodes PUBLIC lockstep_sim_turns PRIVATE lockstep_warnings lockstep_quick_build)
 set_target_properties(lockstep_sim_compiled lockstep_sim_nodes PROPERTIES ${lockstep_joined})
+
+# The part of check_service() that needs Asio. lockstep-sim does without it.
+file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/service_runs.cpp @ONLY CONTENT "${service_body}\n")
+add_library(lockstep_sim_service STATIC ${CMAKE_CURRENT_BINARY_DIR}/service_runs.cpp)
+target_compile_definitions(lockstep_sim_service INTERFACE LOCKSTEP_COMPILED)   # cluster.hpp then reads no real node
+target_link_libraries(lockstep_sim_service
+    PUBLIC lockstep_sim_nodes lockstep_compiled PRIVATE lockstep_warnings lockstep_quick_build)
 
 set(main_source ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 # Only the program replaces operator new.

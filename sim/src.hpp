@@ -23,6 +23,7 @@
 #include <sim/impl/scenario_parser.ipp>
 #include <sim/network/impl/sim_network.ipp>
 #include <sim/network/impl/sim_transport.ipp>
+#include <sim/service/impl/service_runs.ipp>
 #include <sim/service/impl/tapped_node.ipp>
 #include <sim/trace/impl/messages.ipp>
 #include <sim/trace/impl/trace_file.ipp>

@@ -22,17 +22,18 @@ set(libraries_of_node lockstep_real_node lockstep_standard_cluster)
 set(libraries_of_os lockstep_tls_compiled)
 set(libraries_of_policies lockstep_real_node)
 set(libraries_of_program lockstep_program)
+set(libraries_of_service lockstep_sim_service)
 set(libraries_of_sim lockstep_sim_program)
 
 # Areas and entries that take long to build or to run. All others are everyday tests. Among those, the simulator and the
 # real nodes run the code of member, mirror, snapshot and transfer.
-set(long_tests embed explore groups manual member mirror policies sim snapshot transfer traps
+set(long_tests embed explore groups manual member mirror policies service sim snapshot transfer traps
     content_chunker codec_tree_snapshot raft_cluster raft_changing_cluster
     cluster_preferred_leader program_rendezvous
     program_file_systems program_full_disk program_hosts program_mounts program_publish program_restored_state program_subvolumes)
 set(thorough_tests program_embed)
 # The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.
-set(address_tests codec history http machine os storage transport watch)
+set(address_tests codec history http machine os service storage transport watch)
 # The thread sanitizer also finds uses of freed memory in the real node.
 set(threads_tests cluster groups node os)
 

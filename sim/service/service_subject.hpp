@@ -1,0 +1,35 @@
+// The user's service as the simulator sees it: behind a few functions, so that the simulated cluster is no template.
+#pragma once
+
+#include <sim/service/process.hpp>
+#include <sim/user_machine/judgement.hpp>
+
+#include <lockstep/embed/node_host.hpp>
+#include <lockstep/machine/any_machine.hpp>
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace lockstep::sim::detail {
+
+struct service_subject {
+    using printer = std::string (*)(const shared_bytes&, std::uint32_t version);
+    using check = std::function<judgement(const void* machine, const void* outside)>;
+
+    machine_kind kind;
+    printer command_text = nullptr;
+    printer answer_text = nullptr;
+    std::shared_ptr<void> (*make_outside)() = nullptr;
+    /// Makes the `cluster` that `run` gets.
+    std::shared_ptr<void> (*make_handle)(std::shared_ptr<embed::node_host>, boost::asio::any_io_executor) = nullptr;
+    std::function<boost::asio::awaitable<void>(void* handle, void* outside, process&)> run{};
+    check holds{};
+    check eventually{};
+};
+
+}  // namespace lockstep::sim::detail

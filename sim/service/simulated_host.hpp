@@ -1,0 +1,60 @@
+// The node_host of a simulated process. Its event loop is the sim_runtime of that process.
+#pragma once
+
+#include <sim/service/process_loop.hpp>
+#include <sim/service/tapped_node.hpp>
+
+#include <lockstep/embed/node_host.hpp>
+
+#include <memory>
+#include <mutex>
+#include <utility>
+
+namespace lockstep::sim::detail {
+
+/// It ends in two steps, once its process has died: kill_node() while the runtime exists, and close() afterwards.
+class simulated_host final : public embed::node_host {
+public:
+    using node_maker = unique_function<std::unique_ptr<tapped_node>(const report_handler&)>;
+
+    simulated_host(sim_runtime& runtime, std::shared_ptr<process_loop> loop, node_maker make, report_handler reports)
+        : node_host(std::move(reports)), runtime_(runtime), loop_(std::move(loop)), make_(std::move(make)) {}
+
+    /// The taps of the node get the result.
+    void start_node() { start(std::make_shared<unheard_call>()); }
+    /// Precondition: between start_node() and kill_node().
+    const raft::core* core() const { return static_cast<const tapped_node*>(any_node())->core(); }
+    /// True once, after the node has stopped. The caller must then end the process.
+    bool take_stop() noexcept { return std::exchange(has_stopped_, false); }
+
+    void kill_node() {
+        end();
+        destroy_node();
+    }
+    void close() override { finish(); }
+
+private:
+    class unheard_call final : public embed::completion<> {
+        void deliver(error_code) override {}
+    };
+
+    void wake(std::unique_lock<std::mutex>& inbox) override {
+        inbox.unlock();
+        run_soon([this] { run_inbox(); });
+    }
+    void run_soon(task_type work) override {
+        if (loop_->admits_caller()) runtime_.post(std::move(work));
+    }
+    void run_after(duration delay, task_type work) override {
+        runtime_.schedule(runtime_.now() + delay, std::move(work));
+    }
+    embed::made_node make_node(report_handler reports) override { return {make_(reports)}; }
+    void wind_down() override { has_stopped_ = true; }
+
+    sim_runtime& runtime_;
+    const std::shared_ptr<process_loop> loop_;
+    node_maker make_;
+    bool has_stopped_ = false;
+};
+
+}  // namespace lockstep::sim::detail
