@@ -42,6 +42,27 @@ add_test(NAME example_kv_simulate COMMAND lockstep-kv-simulate 2000)
 set_tests_properties(example_kv_simulate PROPERTIES TIMEOUT 900 LABELS sim)
 add_to_suites(thorough example_kv_simulate NEEDS lockstep-kv-simulate)
 
+# One service, on real nodes and in the simulator. g++ warns about each coroutine in a header that holds a lambda.
+add_executable(lockstep-job-queue job_queue/main.cpp)
+target_link_libraries(lockstep-job-queue PRIVATE lockstep_standard_cluster)
+add_executable(lockstep-job-queue-simulate job_queue/simulate.cpp)
+target_link_libraries(lockstep-job-queue-simulate PRIVATE lockstep_sim_service)
+foreach(program lockstep-job-queue lockstep-job-queue-simulate)
+    target_link_libraries(${program} PRIVATE lockstep_warnings lockstep_quickest_build)
+    target_compile_options(${program} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+endforeach()
+add_test(NAME example_job_queue COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/job_queue/demo.sh $<TARGET_FILE:lockstep-job-queue>)
+add_test(NAME example_job_queue_seeds COMMAND lockstep-job-queue-simulate 1000)
+add_test(NAME example_job_queue_retry COMMAND lockstep-job-queue-simulate --retry-without-session 50)
+add_test(NAME example_job_queue_fence COMMAND lockstep-job-queue-simulate --work-without-fence 50)
+set_tests_properties(example_job_queue_retry PROPERTIES PASS_REGULAR_EXPRESSION "queued twice.*async_apply")
+set_tests_properties(example_job_queue_fence PROPERTIES PASS_REGULAR_EXPRESSION "went back.*async_lead.*publishes")
+set_tests_properties(example_job_queue example_job_queue_seeds example_job_queue_retry example_job_queue_fence
+    PROPERTIES TIMEOUT 900 LABELS service)
+add_to_suites(long example_job_queue_retry example_job_queue_fence NEEDS lockstep-job-queue-simulate)
+add_to_suites(thorough example_job_queue_seeds NEEDS lockstep-job-queue-simulate)
+add_to_suites(thorough example_job_queue NEEDS lockstep-job-queue)
+
 # The program `lockstep`. Everything but its main() is in libraries, so that tests and benchmarks use the one
 # instantiation of the real node.
 
