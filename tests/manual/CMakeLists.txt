@@ -21,6 +21,23 @@ set_tests_properties(manual_changed_bank PROPERTIES LABELS manual
     PASS_REGULAR_EXPRESSION "^seed [0-9]+: .*leaves out a field of the machine")
 add_to_suites(long manual_changed_bank NEEDS manual_changed_bank)
 
+# The simulated service, as it is shown and with the change that its page asks for.
+file(READ ${PROJECT_SOURCE_DIR}/docs/simulating_a_service.md page)
+file(READ ${manual_dir}/shop.hpp shop)
+string(REGEX MATCH "Now replace `([^`]+)` by `([^`]+)`" request "${page}")
+string(REPLACE "${CMAKE_MATCH_1}" "${CMAKE_MATCH_2}" shop "${shop}")
+file(CONFIGURE OUTPUT ${manual_dir}/changed/shop.hpp CONTENT "@shop@" @ONLY)
+file(COPY_FILE ${manual_dir}/simulate_shop.cpp ${manual_dir}/changed/simulate_shop.cpp ONLY_IF_DIFFERENT)
+add_executable(manual_shop ${manual_dir}/simulate_shop.cpp)
+add_executable(manual_changed_shop ${manual_dir}/changed/simulate_shop.cpp)
+foreach(program manual_shop manual_changed_shop)
+    target_link_libraries(${program} PRIVATE lockstep_sim_service lockstep_quickest_build)
+    add_test(NAME ${program} COMMAND ${program})
+    set_tests_properties(${program} PROPERTIES LABELS manual)
+    add_to_suites(thorough ${program} NEEDS ${program})
+endforeach()
+set_tests_properties(manual_changed_shop PROPERTIES PASS_REGULAR_EXPRESSION "^seed [0-9]+: `holds` is false")
+
 target_include_directories(test_manual PRIVATE ${PROJECT_BINARY_DIR}/generated)
 target_compile_definitions(test_manual PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep-kv>" LOCKSTEP_BANK="$<TARGET_FILE:manual_bank>"
