@@ -48,6 +48,8 @@ inline void add_metadata(folder::command& command, local_record& record, const l
     record.metadata = source.metadata;
     record.seen = source.seen;
     take_as_seen(record, found);
+    const bool is_link = old.type == folder::entry_type::symlink;
+    if (is_link && !record.metadata) record.metadata = found.named;
     record.metadata = folder::edited(record.metadata, command.mode, changes, *found.named);
     if (moved) {
         // For a part that the cluster does not know, the file would otherwise get the value of the replaced one.
@@ -57,6 +59,8 @@ inline void add_metadata(folder::command& command, local_record& record, const l
 
     if (!changes.empty()) command.sets_mode = has_new_mode || (changes.sets & acls_part) != 0;
     if (!changes.empty() || command.what == folder::operation::write) command.metadata = record.metadata;
+    // No call syncs the owner of a link. With an unknown owner in its record, the writer makes the link anew.
+    if (is_link && changes.sets != 0 && same_inode(old.disk, record.disk)) record.metadata = {};
     command.changes = std::move(changes);
 }
 
