@@ -165,7 +165,8 @@ private:
             now.ctime_ns < record.disk.ctime_ns || (now.ctime_ns == record.disk.ctime_ns && was_cut);
         const bool is_new = !states.front() || !same_inode(states.front()->disk, now);
         const bool had_mode = any_state(states, [&](const local_record& s) { return s.disk.mode == now.mode; });
-        const bool may_be_old_mode = is_untouched || had_mode || (is_new && is_wider(now, record));
+        const bool has_lost_bytes = now.ctime_ns == record.disk.ctime_ns && now.size < record.size;
+        const bool may_be_old_mode = is_untouched || has_lost_bytes || had_mode || (is_new && is_wider(now, record));
         if (now.mode != record.disk.mode && may_be_old_mode && !was_narrowed(now, record) &&
             !has_newer_inode(now, record, states)) {
             record.mode = recorded_mode(record, now.mode);
