@@ -2,6 +2,7 @@
 // the record. No scan then proposes it, and the writer sets the committed one. Blocking.
 #pragma once
 
+#include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/local/set_metadata.hpp>
 #include <lockstep/mirror/recovery/disk.hpp>
 
@@ -64,6 +65,7 @@ void take_half_change(recovering_disk<FileSystem>& disk, const std::string& path
         to.metadata.owner && (permissions == between || (!from.metadata.acls && permissions == (between & 0700)));
     const bool is_opened = from.metadata.xattrs != to.metadata.xattrs && now.mode == (from.mode | owner_writes);
     if (!is_narrowed && !is_opened && permissions != (to.mode & 0777)) return;
+    sometimes(probe::attributes_set_unrecorded, record.disk.mode != now.mode);
     record.mode = recorded_mode(record, now.mode);
     record.disk.mode = now.mode;
 }
