@@ -30,6 +30,7 @@ public:
         for (const auto& [id, states] : edited)
             if (states.back()) claim(*states.back());
         std::erase_if(edited, [this](const auto& each) { return is_away(each.second); });
+        for (const auto& [id, states] : edited) note_whole(states);
         if (disk_.out.state.rebooted) return find_remains(edited);
         for (const auto& [id, states] : edited) request_syncs(states);
     }
@@ -57,6 +58,15 @@ private:
         if (!has_lost_name(record)) disk_.put(record);
     }
 
+    /// A file that has left its name may have another one by now. The run after a power failure may not have found it.
+    void note_whole(const entry_states& states) {
+        const known_record& old = states.front();
+        if (!old || (states.back() && same_inode(old->disk, states.back()->disk))) return;
+        if (!disk_.out.state.rebooted && (!old->doubted || old->content_version == log_index{})) return;
+        disk_.out.state.read.try_emplace(old->id,
+                                         whole_record{old->id, old->disk.inode, old->hash, old->disk.mtime_ns});
+    }
+
     void request_syncs(const entry_states& states) {
         for (const known_record& state : states)
             if (const auto path = state ? finder_.path_of(state->where) : std::nullopt)
@@ -68,10 +78,6 @@ private:
     void find_remains(const std::map<entry_id, entry_states>& edited) {
         for (const auto& [id, states] : edited) records_.erase(id);
         for (const auto& [id, states] : edited) {
-            // A file that has left its name may have another one by now.
-            if (const known_record& old = states.front();
-                old && !(states.back() && same_inode(old->disk, states.back()->disk)))
-                disk_.out.state.read.try_emplace(id, whole_record{id, old->disk.inode, old->hash, old->disk.mtime_ns});
             // A removal was durable before it was proposed.
             if (const known_record found = states.back() ? under_known_name(states) : std::nullopt) claim(*found);
         }
