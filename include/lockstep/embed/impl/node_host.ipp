@@ -93,10 +93,9 @@ LOCKSTEP_DECL void node_host::await_end(call_ptr<> ended) {
 }
 
 LOCKSTEP_DECL void node_host::change_members(hosted_node& member, const member_change& change, call_ptr<> changed) {
-    call& pending = *changed;
-    pending.has_effect = [] { return true; };
+    changed->has_effect = [] { return true; };
     const bool is_transfer = change.kind == member_change::what::transfer;
-    auto ended = [this, is_transfer, changed = std::move(changed)](const change_result& r) {
+    auto ended = [this, is_transfer, changed](const change_result& r) {
         if (r.outcome != change_result::what::done) {
             observe({report::level::warning, "a change of members is refused: " + r.text});
             return changed->fail(errc::refused);
@@ -105,7 +104,7 @@ LOCKSTEP_DECL void node_host::change_members(hosted_node& member, const member_c
         changed->complete({});
     };
     const auto number = member.change_members(change, std::move(ended));
-    pending.on_cancel = [&member, number] { member.give_up_change(number); };
+    changed->on_cancel = [&member, number] { member.give_up_change(number); };
 }
 
 LOCKSTEP_DECL void node_host::invite(hosted_node& member, node_id replaces, newcomer_role role,
