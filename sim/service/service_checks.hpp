@@ -76,6 +76,7 @@ public:
             return static_cast<bool>(last);
         };
         if (world_.run_until(is_reached, world_.now() + limit)) return;
+        if (!world_.failed()) steps_.focus_on(last.reason());
         world_.fail(exit_class::liveness,
                     "`eventually` is still false " + sim::to_text(limit) + " after the faults" + reason_of(last),
                     "eventually");
@@ -91,7 +92,9 @@ private:
             std::rethrow_exception(thrown);
         } catch (const boost::asio::multiple_exceptions& both) {
             const storage_error left = run_guarded([&] { rethrow_first(both.first_exception()); });
-            throw std::runtime_error("both sides of && or || have failed, the left one with: " + left.detail);
+            throw std::runtime_error(
+                "both sides of && or || have failed, and Asio has dropped the right one's exception. The left one: " +
+                left.detail);
         }
     }
 
@@ -108,6 +111,7 @@ private:
         if (world_.failed()) return;
         const judgement verdict = ask("`holds`", subject_.holds);
         if (verdict) return;
+        steps_.focus_on(verdict.reason());
         const std::string cause = node == no_node ? "a step of the state machine" : "a handler of " + name_of(node);
         world_.fail(exit_class::correctness,
                     "`holds` is false at " + in_seconds(world_.now()) + ", after " + cause + reason_of(verdict),

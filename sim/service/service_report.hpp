@@ -26,9 +26,10 @@ inline std::string fault_lines(const scenario& what) {
     if (what.faults.empty())
         return loses_answers ? "\nThe run has no fault but lost answers." : "\nThe run has no fault.";
     std::string lines =
-        "\nThe run has " + counted(what.faults.size(), "fault") + (loses_answers ? ", and lost answers:" : ":");
-    for (std::size_t i = 0; i < what.faults.size() && i < shown_max; ++i) lines += "\n  " + line_of(what.faults[i]);
-    if (what.faults.size() > shown_max) lines += ", and more in report.scenario";
+        "\nThe run has " + counted(what.faults.size(), "fault") + (loses_answers ? ", and lost answers" : "");
+    const std::size_t hidden = what.faults.size() > shown_max ? what.faults.size() - shown_max : 0;
+    lines += hidden == 0 ? ":" : ". All are in report.scenario, and these are the last:";
+    for (std::size_t i = hidden; i < what.faults.size(); ++i) lines += "\n  " + line_of(what.faults[i]);
     return lines;
 }
 

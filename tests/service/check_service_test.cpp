@@ -146,6 +146,27 @@ TEST_CASE("a failure shrinks to its one fault, and its saved scenario gives the 
     CHECK(check_service(test).text == told.text);
 }
 
+TEST_CASE("a report shows the old notes that the reason of a check names") {
+    sums_test test = test_of([](sums_node&, tally& out, sim::process& self) {
+        while (out.answered < 200) self.note("refunds order " + std::to_string(++out.answered) + ".");
+    });
+    auto& check = GENERATE(true, false) ? test.holds : test.eventually;
+    check = [](const sums&, const tally& out) { return out.answered == 0 ? "" : "order 8's seat is free"; };
+    const sim::machine_report told = check_service(test, scenario_of("faulty 1s\ncalm 1s\n"));
+    CHECK(says(told, "refunds order 8."));
+    CHECK_FALSE(says(told, "refunds order 89."));
+}
+
+TEST_CASE("a report shows the last of many faults") {
+    sums_test test = test_of([](auto&...) {});
+    test.eventually = [](const sums&, const tally&) { return false; };
+    std::string lines = "faulty 9s\ncalm 1s\n";
+    for (const int second : {1, 3, 5, 7}) lines += "at " + std::to_string(second) + "s pause 1 for 1s\n";
+    const sim::machine_report told = check_service(test, scenario_of(lines));
+    CHECK(says(told, "the last:\n  at 3s pause"));
+    CHECK(says(told, "at 7s pause"));
+}
+
 TEST_CASE("answers are lost only while the faults last") {
     sums_test test{.run = busy_service};
     test.eventually = [](const sums& s, const tally& out) {
@@ -204,6 +225,10 @@ TEST_CASE("an exception of the service, the machine or a check fails the test") 
         return throwing.run(node, out, self) && nap(1h);
     };
     CHECK(says(check_service(joined, scenario_of("")), "no luck"));
+    joined.run = [&](sums_node& node, tally& out, sim::process& self) {
+        return nap(1h) && throwing.run(node, out, self);
+    };
+    CHECK(says(check_service(joined, scenario_of("")), "dropped the right one's exception"));
 
     sums_test test = test_of([](sums_node& node, auto&...) { node.async_apply({-1}, asio::detached); });
     CHECK(says(check_service(test, scenario_of("")), "apply() throws at "));
