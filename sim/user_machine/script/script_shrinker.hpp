@@ -29,6 +29,7 @@ public:
         remove_ranges();
         // A state may differ many commands before an answer shows it.
         takes_state_ = failed_.kind == accusation::other_answer && smallest_.size() > short_steps_max;
+        if (commands_in(smallest_) > short_steps_max) draw_short_history();
         do {
             remove_ranges();
         } while (remove_with_repairs());
@@ -80,6 +81,24 @@ private:
                 else at += length;
             }
             if (length > 1 || !is_shorter) length /= 2;
+        }
+    }
+
+    /// No repair can draw a stale token once its origin is removed. A new history has small ids from the start.
+    void draw_short_history() {
+        const std::size_t work_end = std::min(work_max_, work_ + work_max_ / 8);
+        while (work_ < work_end) {
+            work_ += work_of_load + short_steps_max;
+            run_evidence evidence{.wants_cause = false};
+            script_run run(subject_, seed_, evidence);
+            const bool fails = fails_alike(run, [&] {
+                for (std::size_t i = 0; i < short_steps_max && !run.failed(); ++i) {
+                    script_step step;
+                    step.given.command = run.draw(random_);
+                    run.play(step);
+                }
+            });
+            if (fails && take(run.played())) return;
         }
     }
 
