@@ -22,7 +22,16 @@ namespace machine_reports_test {
 using namespace lockstep;
 using namespace lockstep::sim;
 
-enum class defect { none, forgets_guest, forgets_number, takes_old_key, aborts, keeps_timer, slow_timer };
+enum class defect {
+    none,
+    forgets_guest,
+    forgets_number,
+    takes_old_key,
+    takes_any_key,
+    aborts,
+    keeps_timer,
+    slow_timer
+};
 defect planted = defect::none;
 
 /// A room gets a number when it is booked, and a new key at each renewal. It is free again after a minute.
@@ -53,14 +62,15 @@ struct hotel {
 
     answer apply(const command& c, const apply_context& at) {
         if (const book* const wish = std::get_if<book>(&c)) {
-            if (rooms.size() == 12) return refusal::full;
+            if (rooms.size() == 12 && planted != defect::takes_any_key) return refusal::full;
             rooms[++booked] = {wish->guest.value_or(""), at.index.value, 0, 0, at.now + std::chrono::minutes(1)};
             return renew{booked, at.index.value};
         }
         const auto [number, key] = std::get<renew>(c);
         if (!rooms.contains(number)) return refusal::wrong_key;
         room& r = rooms.at(number);
-        if (key != r.key && (planted != defect::takes_old_key || key != r.old_key)) return refusal::wrong_key;
+        const bool slips = planted == defect::takes_any_key || (planted == defect::takes_old_key && key == r.old_key);
+        if (key != r.key && !slips) return refusal::wrong_key;
         if (planted == defect::aborts && r.renewals == 2) std::abort();
         ++r.renewals;
         r.old_key = std::exchange(r.key, at.index.value);
@@ -198,6 +208,18 @@ TEST_CASE("a failure shrinks to its commands, although their ids change, and its
     CHECK(check_machine(test, saved).text == report.text);
     CHECK(check_machine(hotel_test(defect::none), saved).passed);
     has_parts(commands::why_foreign(saved, to_text(saved)), {R"(for the state machine "hotel")"});
+}
+
+TEST_CASE("a failure shrinks, although it outlives the command that has granted its stale key") {
+    machine_test<hotel> test = hotel_test(defect::takes_any_key);
+    test.first_seed = GENERATE(0U, 1U, 2U);
+    test.draw_from = [draw = test.draw_from](random_generator& r, const hotel& h, const auto& recent) {
+        return r.one_in(8) ? draw(r, h, recent) : hotel::book{"ann"};
+    };
+    const std::string text = check_machine(test).text, lead = "Shrunk to ";
+    INFO(text);
+    REQUIRE(text.find(lead) != std::string::npos);
+    CHECK(std::stoi(text.substr(text.find(lead) + lead.size())) <= 12);
 }
 
 TEST_CASE("a due timer runs before a later command, even if the steps omit it") {
