@@ -146,6 +146,14 @@ class Container:
         return self.process.said() if self.process else ""
 
 
+class ImageTagTest(unittest.TestCase):
+    def test_the_pods_and_the_manual_name_this_version(self) -> None:
+        versions = re.findall(r'LOCKSTEP_VERSION "(.*)"', (TOP / "include/lockstep/version.hpp").read_text())
+        for name in ("statefulset.yaml", "leave.yaml"):
+            self.assertEqual(re.findall(r"image: lockstep:(\S+)", (PACKAGE / name).read_text()), versions, name)
+        self.assertEqual(set(re.findall(r"REGISTRY/lockstep:(\S+)", MANUAL)), set(versions))
+
+
 class ContainersTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:

@@ -50,7 +50,7 @@ spec:
               app: lockstep
       containers:
         - name: lockstep
-          image: lockstep:latest  # put your registry in front
+          image: lockstep:0.5.0  # put your registry in front
           imagePullPolicy: IfNotPresent
           # 0.0.0.0 would miss pods with only IPv6, and [::] fails on a kernel without it. Brackets suit IPv4 too.
           env:
@@ -103,6 +103,7 @@ spec:
           requests:
             storage: 10Gi
 ---
+# The budget limits evictions, but no rolling update. Change the pod template only while all pods are ready.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
