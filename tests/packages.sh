@@ -13,6 +13,9 @@ conda_dependencies=(gxx 'sysroot_linux-64>=2.34' cmake ninja ccache patch libboo
 
 has_command() { command -v "$1" >/dev/null; }
 
+# RHEL 9, its rebuilds and Amazon Linux 2023 have dnf too, but their Boost is too old.
+is_fedora() { grep -Eqsx 'ID="?fedora"?' /etc/os-release; }
+
 # ask_to_run REASON COMMAND...: prints the command so that a shell can read it, and fails.
 ask_to_run() {
     local word line=
@@ -71,19 +74,20 @@ ask_for_conda() {
 
 # Installs all that the build needs on Debian and Ubuntu. Elsewhere, it prints the command and fails.
 install_dependencies() {
-    local environment status=0 sudo=()
+    local environment sudo=() otherwise="If you cannot get the packages that way,"
     [ "$EUID" = 0 ] || sudo=(sudo)
     if environment=$(conda_environment); then
         ask_to_run "Packages are missing." \
             "$(conda_program)" install --prefix "$environment" -c conda-forge "${conda_dependencies[@]}"
     elif has_command apt-get && has_command dpkg-query; then
-        apt_satisfy "${apt_dependencies[@]}" || status=$?
-        [ "$status" = 2 ] || return "$status"
-        ask_for_conda "apt cannot provide the dependencies."
-    elif has_command dnf; then
-        ask_to_run "Packages are missing." "${sudo[@]}" dnf install "${dnf_dependencies[@]}"
+        apt_satisfy "${apt_dependencies[@]}" && return
+        [ $? != 2 ] || otherwise="apt cannot provide the dependencies."
+        ask_for_conda "$otherwise"
+    elif has_command dnf && is_fedora; then
+        ask_to_run "Packages are missing." "${sudo[@]}" dnf install "${dnf_dependencies[@]}" || ask_for_conda "$otherwise"
     elif has_command pacman; then
-        ask_to_run "Packages are missing." "${sudo[@]}" pacman -S --needed "${pacman_dependencies[@]}"
+        ask_to_run "Packages are missing." "${sudo[@]}" pacman -S --needed "${pacman_dependencies[@]}" ||
+            ask_for_conda "$otherwise"
     else
         ask_for_conda "Dependencies are missing; docs/building.md lists them."
     fi

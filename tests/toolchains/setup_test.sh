@@ -13,6 +13,7 @@ system() {
     local name
     rm -rf "${work:?}"/* && mkdir "$work"/{bin,tests}
     cp "$tests"/{build,packages}.sh "$work/tests"
+    sed -i "s|/etc/os-release|$work/os-release|" "$work/tests/packages.sh"
     for name in dirname env grep mkdir readlink rm sed uname; do ln -s "$(command -v "$name")" "$work/bin"; done
     for name; do program "$name"; done
     program sudo '[ "$1" = -n ] || exec "$@"'
@@ -50,11 +51,13 @@ echo "apt removes nothing unasked"
 debian 'echo Remv libboost1.74-dev'
 configure 1
 has said "apt-get satisfy .* 'cmake (>= 3.25)' "
+has said 'conda create'
 lacks calls --yes
 
 echo "a release that is too old is sent to conda"
 debian 'exit 100'
 configure 1
+has said 'apt cannot provide'
 has said 'conda create'
 
 echo "a conda environment comes before apt, unless it is only the shell's default"
@@ -64,15 +67,25 @@ configure 1 CMAKE_PREFIX_PATH="/nowhere:$work"
 has said "conda install --prefix .* libboost-devel"
 configure 0 CONDA_PREFIX="$work" CONDA_DEFAULT_ENV=base
 
-for manager in dnf pacman; do
+for pair in fedora:dnf arch:pacman; do
+    manager=${pair#*:}
     echo "the command of $manager is printed, and not run"
     system "$manager"
+    echo "ID=${pair%:*}" >os-release
     configure 1
     has said " $manager .* boost"
+    has said 'conda create'
     lacks calls "^$manager"
     touch installed
     configure 0
 done
+
+echo "another system with dnf is sent to conda"
+system dnf
+printf '%s\n' 'ID="rhel"' 'ID_LIKE="fedora"' >os-release
+configure 1
+has said 'conda create'
+lacks said 'dnf install'
 
 echo "a typing error installs nothing"
 debian true
