@@ -73,4 +73,11 @@ moved_headers(mirror/local concepts subdirectory)
 
 merged_headers(mirror/folder_mirror mirror/disk_turns mirror/large_files mirror/large/large_files)
 merged_headers(spares/drafts mirror/large/draft_files)
-merged_headers(mirror/write/folder_writer mirror/batch_contents mirror/write/batch_contents)
+merged_headers(mirror/write/folder_writer mirror/batch_contents)
+
+foreach(former IN LISTS lockstep_former_headers)
+    file(RELATIVE_PATH path ${lockstep_former_dir} ${former})
+    if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/${path})
+        message(FATAL_ERROR "${path} is also a former path, whose header would replace it in an installed copy")
+    endif()
+endforeach()
