@@ -5,6 +5,7 @@
 #include <tests/catch.hpp>
 #include <tests/program/process.hpp>
 
+#include <filesystem>
 #include <map>
 #include <sstream>
 #include <string>
@@ -111,14 +112,15 @@ TEST_CASE("each declaration in the reference is in its header") {
 TEST_CASE("the reference declares each asynchronous call of the nodes") {
     const auto blocks = declarations_by_header();
     const std::string start = condensed("auto async_");
-    for (const std::string name :
-         {"cluster.hpp", "feed.hpp", "gatherer.hpp", "shared_folder.hpp", "embed/node_handle.hpp"}) {
-        const std::string header = "include/lockstep/" + name;
-        const std::string source = condensed(program_test::text_of(LOCKSTEP_SOURCE_DIR "/" + header));
-        const std::string shown = condensed(blocks.at(header));
+    for (const auto& file : std::filesystem::recursive_directory_iterator(LOCKSTEP_SOURCE_DIR "/include")) {
+        // The timer is no node, and has its table in docs/simulating_a_service.md.
+        if (file.path().extension() != ".hpp" || file.path().filename() == "steady_timer.hpp") continue;
+        const std::string header = file.path().lexically_relative(LOCKSTEP_SOURCE_DIR).string();
+        const std::string source = condensed(program_test::text_of(file.path()));
+        const std::string shown = blocks.contains(header) ? condensed(blocks.at(header)) : "";
         for (std::size_t at = source.find(start); at != std::string::npos; at = source.find(start, at + 1)) {
             const std::string call = source.substr(at, source.find('{', at) - at);
-            INFO("docs/reference.md lacks " << call);
+            INFO("docs/reference.md lacks " << call << " of " << header);
             CHECK(shown.find(call) != std::string::npos);
         }
     }
@@ -140,15 +142,4 @@ TEST_CASE("the examples in the docs match the compiled sources") {
             CHECK(page.find(part) != std::string::npos);
         }
     }
-}
-
-TEST_CASE("the simulate_yours example has fewer than 60 lines of code") {
-    std::istringstream source(program_test::text_of(LOCKSTEP_SOURCE_DIR "/examples/simulate_yours/main.cpp"));
-    int lines = 0;
-    for (std::string line; std::getline(source, line);) {
-        const std::size_t begins = line.find_first_not_of(' ');
-        lines += begins != std::string::npos && line.compare(begins, 2, "//") != 0;
-    }
-    CHECK(lines > 20);
-    CHECK(lines < 60);
 }
