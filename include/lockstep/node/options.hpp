@@ -30,7 +30,7 @@ struct node_options {
     std::vector<peer_address> peers;  ///< the other founders, at most 8; later it only overrides addresses
     watcher_choice watcher = watcher_choice::automatic;
     raft::options raft;
-    /// The newest log format that the node reads and writes. An older format keeps a downgrade possible.
+    /// The newest log format that the node reads and writes. A lower one does not permit a downgrade.
     std::uint8_t log_format = newest_log_format;
     /// Size in bytes up to which a file's content is stored in the Raft log; at most 256 KiB. Larger files are stored
     /// as chunks.
