@@ -43,6 +43,7 @@
 #include <lockstep/mirror/edits/impl/edit_tracker.ipp>
 #include <lockstep/mirror/edits/impl/journal_notes.ipp>
 #include <lockstep/mirror/edits/impl/missing_entries.ipp>
+#include <lockstep/mirror/edits/impl/moved_entries.ipp>
 #include <lockstep/mirror/edits/impl/tracker_invariants.ipp>
 #include <lockstep/mirror/local/impl/journal_records.ipp>
 #include <lockstep/mirror/local/impl/journal_replay.ipp>

@@ -4,6 +4,7 @@
 #include <sim/checkers/known_paths.hpp>
 #include <sim/checkers/node_changes.hpp>
 #include <sim/workload/edit_history.hpp>
+#include <sim/workload/rights_edits.hpp>
 
 #include <algorithm>
 #include <optional>
@@ -54,6 +55,7 @@ struct granted_rights::versions {
 
     folder::tree tree;
     log_index last;
+    std::vector<inode_rights> of_solo;                        ///< what users have shown under solo_name
     std::map<std::string, std::set<entry_id>> entries_named;  ///< a node that lags may know another path
     std::map<entry_id, std::vector<version>> of_entry;
 };
@@ -99,6 +101,7 @@ private:
             const auto [known, is_new] = inodes_.try_emplace(e.after->serial);
             known->second.names.emplace(lasting_name(e.name));
             known->second.path = path;
+            if (path == solo_path_) judge_solo(*e.after);
             if (is_new && disk_.actor() == sim_disk::user) edited(*e.after, known->second);
             else if (is_new) placed(*e.after, known->second);
         }
@@ -107,6 +110,7 @@ private:
     void inode_changed(const disk_inode& inode, inode_change how) override {
         const auto known = inodes_.find(inode.serial);
         if (known == inodes_.end() || !is_of_rights(how)) return;
+        if (disk_.find(solo_path_).get() == &inode) judge_solo(inode);
         if (how == inode_change::lost_rights) return judge(inode, known->second, "after a power failure");
         // No call changes rights only if they are as the node has just read them. So a user's call may mix with a step.
         if (disk_.actor() == sim_disk::user || known->second.edited_at == world_.now())
@@ -123,6 +127,12 @@ private:
         if (of.edited_at) return;
         const auto is_equal = [&](const version& v) { return only_parts(parts_, v.rights) == of.states.front(); };
         of.since = std::max(of.since, committed_.find(of.names, of.since, is_equal).value_or(of.since));
+    }
+
+    void judge_solo(const disk_inode& inode) {
+        const auto is_wider = [&](const inode_rights& state) { return inode.rights().is_within(state); };
+        if (disk_.actor() == sim_disk::user) committed_.of_solo.push_back(inode.rights());
+        else verdict(std::ranges::any_of(committed_.of_solo, is_wider), inode, inodes_[inode.serial], "around a move");
     }
 
     void edited(const disk_inode& inode, past& of) {
@@ -159,6 +169,7 @@ private:
 
     world& world_;
     const std::string& root_;
+    const std::string solo_path_ = root_ + "/" + solo_name;
     versions& committed_;
     node_id id_;
     const sim_disk& disk_;

@@ -2,6 +2,7 @@
 // failure. A version is a committed state of an entry with that name, or a state that a user gave the inode.
 // - A new file must stay within a version that has its content.
 // - Once a node has synced a version, the versions that had ended before it no longer count.
+// - The path solo_name must stay within what its user has shown there, whatever the entry had at other paths.
 // In the end, each node has the committed owners, ACLs and attributes, as far as its options and its disk go.
 // Source: docs/operating/servers.md, "Rules".
 #pragma once

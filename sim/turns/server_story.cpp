@@ -22,6 +22,7 @@ public:
         out_.what.tuned.node.hide_conflicts = random_.one_in(2);
         for (const story_step& step : steps) retell(step);
         for (int left = closing_episodes; left != 0; --left) interrupt_change();
+        move_with_change();
         return std::move(out_.what);
     }
 
@@ -60,6 +61,31 @@ private:
         if (random_.one_in(2)) out_.edit(author, change_of(path));
         out_.barrier(author);
         out_.add(story_verb::start, receiver);
+        out_.barrier(receiver);
+    }
+
+    /// An entry is closed and leaves a private directory. Later it returns there and is opened.
+    void move_with_change() {
+        const node_id author(random_.between(1, out_.what.nodes));
+        const node_id receiver(author.value % out_.what.nodes + 1);
+        const std::string inside = "vault/x";
+        const auto at_once = [&](const edit_order& first, const edit_order& second) {
+            const auto how = static_cast<outage>(random_.below(std::size(outage_names)));
+            out_.barrier(author);
+            out_.barrier(receiver);
+            out_.crash_at_sync(receiver, how, random_.between(1, moments_max));
+            out_.edit(author, first);
+            out_.edit(author, second);
+            out_.barrier(author);
+            out_.crash(receiver, how);
+            out_.add(story_verb::start, receiver);
+        };
+        out_.edit(author, {edit_verb::mkdir, "vault", {}});
+        out_.edit(author, {edit_verb::chmod, "vault", {}, 0700});
+        if (random_.one_in(2)) out_.edit(author, {edit_verb::mkdir, inside, {}});
+        else out_.edit(author, {edit_verb::write, inside, {}, 100});
+        at_once({edit_verb::chmod, inside, {}, 0700}, {edit_verb::move, inside, solo_name});
+        at_once({edit_verb::move, solo_name, inside}, {edit_verb::chmod, inside, {}, 0755});
         out_.barrier(receiver);
     }
 

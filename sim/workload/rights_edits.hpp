@@ -13,6 +13,9 @@ namespace lockstep::sim {
 /// The attributes that users set.
 inline constexpr const char* xattr_names[] = {"user.a", "user.b"};
 
+/// A name at the top that only one node's users edit, so that no merge of edits can explain its rights.
+inline constexpr const char* solo_name = "solo";
+
 inline bool changes_rights(edit_verb verb) noexcept { return verb == edit_verb::chmod || verb >= edit_verb::chown; }
 inline inode_change change_by(edit_verb verb) noexcept {
     if (verb == edit_verb::chown) return inode_change::owner;

@@ -307,6 +307,42 @@ TEST_CASE("uncommitted edits, and entries that depend on them, are deferred") {
     REQUIRE(p.rest.empty());
 }
 
+TEST_CASE("between a move and a chmod, nobody reaches an entry who could not before or afterwards") {
+    struct example {
+        std::uint32_t from, to, old_mode, new_mode;  // of the two directories, and of the entry
+        kind first;
+    };
+    const example is = GENERATE(
+        example{0700, 0755, 0755, 0700, kind::set_attributes}, example{0755, 0700, 0755, 0700, kind::set_attributes},
+        example{0700, 0755, 0750, 0705, kind::set_attributes}, example{0755, 0700, 0700, 0755, kind::move},
+        example{0700, 0755, 0700, 0755, kind::move}, example{0755, 0700, 0750, 0705, kind::move});
+    const entry_type type = GENERATE(entry_type::file, entry_type::directory);
+    const auto with = [](entry e, std::uint32_t mode) {
+        e.mode = mode;
+        return e;
+    };
+    both b;
+    b.put(with(make(1, root_entry, "from", entry_type::directory), is.from));
+    b.put(with(make(2, root_entry, "to", entry_type::directory), is.to));
+    b.put(with(make(3, id_of(1), "x", type), is.old_mode));
+    b.committed.put(with(make(3, id_of(2), "x", type), is.new_mode));
+
+    plan p = b.settle({id_of(3)});
+    REQUIRE(kinds(p) == std::vector<kind>{is.first});
+    for (int left = 2; left != 0; --left) p = b.settle(p.deferred);
+    REQUIRE_FALSE(difference(b.committed, b.disk));
+}
+
+TEST_CASE("a directory is closed before a new file arrives in it") {
+    both b;
+    entry directory = make(1, root_entry, "d", entry_type::directory);
+    b.put(directory);
+    directory.mode = 0700;
+    b.committed.put(directory);
+    b.committed.put(make(2, id_of(1), "secret", entry_type::file));
+    REQUIRE(kinds(b.settle({id_of(2), id_of(1)})) == std::vector<kind>{kind::set_attributes, kind::write_content});
+}
+
 TEST_CASE("a directory with an uncommitted edit in it is not removed") {
     both b;
     b.put(make(1, root_entry, "d", entry_type::directory));
@@ -363,7 +399,7 @@ TEST_CASE("plans of any size turn any disk into any tree, and every step is poss
                 todo = everything(committed, disk);
             }
             const plan p = make_plan(committed, disk, todo, nothing_busy, limits);
-            REQUIRE(p.deferred.empty());
+            REQUIRE((p.deferred.empty() || !p.actions.empty()));
             for (const action& a : p.actions) {
                 if (a.what == kind::park) ++parks;
                 const auto error = disk.execute(a);
@@ -371,6 +407,7 @@ TEST_CASE("plans of any size turn any disk into any tree, and every step is poss
                 REQUIRE_FALSE(error);
             }
             todo = p.rest;
+            todo.insert(todo.end(), p.deferred.begin(), p.deferred.end());
         }
         const auto wrong = difference(committed, disk);
         INFO(wrong.value_or(""));

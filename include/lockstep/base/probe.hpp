@@ -82,6 +82,7 @@ namespace lockstep {
     X(open_file_taken_as_it_is)                                                                                        \
     X(edit_waited_for_decision)                                                                                        \
     X(moved_file_seen_before_gone)                                                                                     \
+    X(rights_proposed_before_move)                                                                                     \
     X(directory_move_delayed)                                                                                          \
     X(found_in_another_directory)                                                                                      \
     X(temporary_name_replaced)                                                                                         \

@@ -32,7 +32,7 @@ struct action {
 
 struct plan {
     std::vector<action> actions;
-    std::vector<entry_id> deferred;  ///< entries blocked by a local edit; retry once that edit is committed
+    std::vector<entry_id> deferred;  ///< entries that wait for the commit of a local edit, or for this plan
     std::vector<entry_id> rest;      ///< entries left out because of plan_limits; retry after these actions
     friend bool operator==(const plan&, const plan&) = default;
 };

@@ -17,7 +17,8 @@ namespace lockstep::folder {
 /// plans steps for entries that occupy their names, and for the directories above them. All other entries are ignored.
 ///
 /// `is_busy(entry_id)` returns true if the disk has a user's edit of the entry that is not committed yet. Such entries,
-/// and everything below them, are left alone. Only metadata within `scope` needs steps.
+/// and everything below them, are left alone. Only metadata within `scope` needs steps. Of a move to another
+/// directory and a change of rights, a plan has only the first, and defers the entry (move_order.hpp).
 ///
 /// Precondition: the content of every local file that is not busy is committed or stored elsewhere. The plan may
 /// overwrite or remove such files.

@@ -5,6 +5,7 @@
 
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/folder/impl/disk_overlay.hpp>
+#include <lockstep/folder/move_order.hpp>
 #include <lockstep/folder/path.hpp>
 #include <lockstep/folder/plan.hpp>
 #include <lockstep/folder/tree.hpp>
@@ -53,7 +54,7 @@ private:
     enum class verdict : std::uint8_t {
         done,
         waits,    ///< try again later: another entry's steps must come first, or the plan is full
-        blocked,  ///< blocked by a local edit that is not committed yet
+        blocked,  ///< by a local edit that is not committed yet, or by leave_to_next_plan()
     };
     struct state {
         bool working = false;
@@ -121,6 +122,7 @@ private:
     // ---- entries that must exist
 
     verdict place_entry(const entry& wanted) {
+        if (change_before_move(wanted)) return leave_to_next_plan(wanted.id);
         const entry_id parent = wanted.where.parent;
         if (parent != root_entry) {
             // Move the future ancestors to their final places first. One of them may still be inside this directory
@@ -137,8 +139,34 @@ private:
         if (const verdict v = free_place(wanted.where, wanted.id); v != verdict::done) return v;
         there = disk_.find(wanted.id);
         if (!there) return create_entry(wanted);
+        const bool may_give_rights =
+            wider_for_others(wanted.mode, there->mode) != 0 || has_other_accounts(*there, wanted);
+        const bool changes_later = may_give_rights && there->where.parent != parent;
         move_to(*there, wanted.where, wanted.placement_version);
-        return update_entry(wanted);
+        return changes_later ? leave_to_next_plan(wanted.id) : update_entry(wanted);
+    }
+
+    /// A power failure can keep a later step of one plan, and lose an earlier one.
+    verdict leave_to_next_plan(entry_id id) {
+        busy_[id] = true;
+        opened_.erase(id);
+        return verdict::blocked;
+    }
+
+    /// Gives an entry its new rights at its old place, if they must precede its move. Returns whether it needed a step.
+    bool change_before_move(const entry& wanted) {
+        const local_entry* const found = disk_.find(wanted.id);
+        if (!found || found->where == wanted.where || found->type != wanted.type) return false;
+        const local_entry there = *found;
+        if (!disk_.path_of(there.id)) return false;
+        if (!changes_before_move(disk_, there, committed_, wanted, has_other_accounts(there, wanted))) return false;
+
+        const std::size_t steps = plan_.actions.size();
+        entry unmoved = wanted;
+        unmoved.where = there.where;
+        unmoved.placement_version = there.placement_version;
+        update_entry(unmoved);
+        return plan_.actions.size() != steps;
     }
 
     verdict create_entry(const entry& wanted) {
@@ -170,7 +198,8 @@ private:
         } else if (same_attributes) {
             emit(kind::adopt, *disk_.path_of(wanted.id), {}, result);
         } else if (directory) {
-            if (scope_.has_owners()) restrict_directory(there, wanted);
+            if (scope_.has_owners() || wider_for_others(there.mode, wanted.mode) != 0)
+                restrict_directory(there, wanted);
             opened_.insert(wanted.id);
         } else {
             grant_access(wanted.where.parent, /*write=*/false);
@@ -183,7 +212,9 @@ private:
     /// new file arrives under the old rights. set_final_modes() adds the new permissions.
     void restrict_directory(const local_entry& there, const entry& wanted) {
         local_entry result = there;
-        result.mode = wanted.mode ^ (wider_bits(wanted.mode, there.mode) & ~0700u);
+        result.mode = wanted.mode ^ wider_for_others(wanted.mode, there.mode);
+        if (!scope_.has_owners()) result.mode |= 0700u;  // the writer sets any other mode only at the end of its batch
+        grant_access(there.where.parent, /*write=*/false);
         // Linux ignores an ACL whose mask is empty, so an account that it shuts out would get the others' rights.
         const bool has_acl = scope_.has_owners() && wanted.metadata->acls && !wanted.metadata->acls->access.empty();
         if (has_acl && (result.mode & 070) == 0 && (wanted.mode & 070) != 0) result.mode &= ~007u;
@@ -191,6 +222,9 @@ private:
         if (!has_rights_of(there, result)) emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
     }
 
+    bool has_other_accounts(const local_entry& there, const entry& wanted) const {
+        return (scope_.outdated(there.metadata, wanted.metadata) & ~xattrs_part) != 0;
+    }
     bool has_rights_of(const local_entry& there, const local_entry& wanted) const {
         return there.mode == wanted.mode && scope_.outdated(there.metadata, wanted.metadata) == 0;
     }

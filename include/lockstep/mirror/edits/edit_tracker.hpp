@@ -344,6 +344,9 @@ private:
     LOCKSTEP_DECL void find_changed(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void find_replaced(const finding& found, const local_record& old, std::uint64_t generation);
     LOCKSTEP_DECL void find_moved(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL bool changes_before_move(const finding& found, local_record old,
+                                           const folder::placement& where) const;
+    LOCKSTEP_DECL void propose_rights_first(const finding& found, const local_record& old, std::uint64_t generation);
     LOCKSTEP_DECL void find_vanished(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL bool propose_removal(entry_id entry, const std::string& path, std::uint64_t generation);
     LOCKSTEP_DECL void remove_gone_at(const folder::placement& where, std::uint64_t generation);
@@ -505,5 +508,6 @@ private:
 #include <lockstep/mirror/edits/impl/edit_tracker.ipp>
 #include <lockstep/mirror/edits/impl/journal_notes.ipp>
 #include <lockstep/mirror/edits/impl/missing_entries.ipp>
+#include <lockstep/mirror/edits/impl/moved_entries.ipp>
 #include <lockstep/mirror/edits/impl/tracker_invariants.ipp>
 #endif

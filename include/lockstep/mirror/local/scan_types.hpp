@@ -83,7 +83,7 @@ struct found_metadata {
     folder::shared_metadata named{};  ///< as for the cluster
     metadata_parts offers = 0;        ///< the parts that the cluster does not know, and that somebody has chosen here
     bool yields = false;              ///< no difference is an edit, as on a reader
-    bool is_unread = false;           ///< the entry has moved, and needs another scan for its metadata
+    bool needs_scan = false;  ///< the entry has moved, so `offers` is not known, and a failed read is not reported
 };
 
 /// One difference between the disk and the local tree.

@@ -335,11 +335,15 @@ private:
             found.stamps_trusted = known->stamps_trusted;
             found.maybe_open = known->maybe_open;
         }
-        if (found.what == kind::moved) found.metadata.is_unread = true;
-        if (found.what != kind::appeared && found.what != kind::changed && found.what != kind::refreshed &&
-            found.what != kind::large)
+        if (found.what != kind::moved && found.what != kind::appeared && found.what != kind::changed &&
+            found.what != kind::refreshed && found.what != kind::large)
             return;
         const auto read = handles_.checked(metadata_.read(parent, split_path(found.path).name, found, known));
+        if (found.what == kind::moved) {
+            found.metadata.offers = 0;
+            found.metadata.needs_scan = true;
+            return;
+        }
         if (read) {
             if (!is_told && found.metadata.seen && found.metadata.seen != known->seen)
                 out_.findings.push_back(std::move(found));

@@ -307,6 +307,10 @@ private:
     }
 
     static folder::entry as_it_is(folder::entry e, const local_record& here) {
+        if (e.where.parent != here.where.parent) {  // the planner will order the new rights and the move
+            e.mode = here.mode;
+            e.metadata = here.metadata;
+        }
         e.where = here.where;
         e.placement_version = here.placement_version;
         if (e.type == folder::entry_type::directory) return e;

@@ -1,4 +1,4 @@
-// Handles new, changed and moved files that a scan finds, and proposes edits for them.
+// Handles new and changed files that a scan finds, and proposes edits for them.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -251,6 +251,9 @@ LOCKSTEP_DECL edit_tracker::flaw edit_tracker::flaw_of(const finding& found, con
 LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_t generation) {
     const local_record old = *local_.find(found.entry);
     if (old.type != entry_type_of(found.disk.type)) return find_replaced(found, old, generation);
+    const bool leaves_parent = delayed_.contains(old.id) && delayed_.place(old.id).parent != old.where.parent;
+    if (leaves_parent && same_inode(old.disk, found.disk) && !changes_before_move(found, old, old.where))
+        return scan_when_decided(old.id, found.path, generation);
     scan_other_names(old, generation);
     folder::command command = describe(found, found.content_changed ? operation::write : operation::set_attributes);
     command.entry = old.id;
@@ -317,61 +320,6 @@ LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local
     drop(old.id);
     put(record_of(found, fresh, old.where));
     scan_once_trusted(found, generation);
-    propose(std::move(command), generation);
-}
-
-LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t generation) {
-    const local_record old = *local_.find(found.entry);
-    if (old.type != folder::entry_type::directory) {
-        absence& gone = missing_[old.id];
-        gone.elsewhere = true;
-        gone.seen_at = found.path;
-        ++gone.times;
-        if (!has_left_its_path(found, gone))
-            return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
-    }
-    const bool is_directory = old.type == folder::entry_type::directory;
-    const auto where = placement_of(found.path);
-    if (!where) return scan_when_parent_known(found.path, generation);
-    // A directory cannot move into itself. If it seems to, the local tree has missed another move: scan everything.
-    for (entry_id above = where->parent; above != root_entry; above = local_.find(above)->where.parent)
-        if (above == old.id) return scan_again(whole_directory(), options_.settle, generation);
-    const auto leaving = delayed_.leaving(*where);
-    if (leaving && !is_directory) return scan_when_decided(*leaving, found.path, generation);
-    if (!clear_the_place(found, *where, old.id, is_directory, generation)) return;
-    folder::command command = move_to(*where, old);
-    local_record record = old;
-    record.where = *where;
-    record.parked = false;
-    // After `mv a b; mkdir a`, a scan may have mistaken the new a for the moved directory. Scan the old path again.
-    if (const auto before = local_.path_of(old.id); before && is_directory)
-        scan_again({.path = *before, .deep = true}, {}, generation);
-    missing_.erase(old.id);
-    if (is_directory) {
-        record.disk = found.disk;
-    } else {
-        // rename() updates the ctime. If an earlier edit preserved size and mtime, only the hash can reveal that edit.
-        const bool same = same_state_but_ctime(old.disk, found.disk);
-        if (same) record.disk = found.disk;
-        else scan_again({.path = found.path}, {}, generation);  // for note_read(), since the move may wait for long
-        record.stamps_trusted = false;
-        scan_target there{.path = found.path, .grace_over = true};
-        // If the file was moved by link() and unlink(), a program may have it open under its old name.
-        there.by_other_name = true;
-        scan_when_decided(old.id, std::move(there), generation);
-    }
-    if (is_directory && found.metadata.is_unread) scan_when_decided(old.id, found.path, generation);
-    if (is_directory && old.disk.mode != found.disk.mode) {
-        record.disk.mode = old.disk.mode;  // keep the old mode, so that the next scan reports the chmod
-        closed_modes_[old.id] = record_of(found, old.id, *where).mode;
-        scan_when_decided(old.id, found.path, generation);
-    }
-    put(record);
-    // If find_new() created the directory under a temporary name, the files in it are still to be scanned.
-    const bool incomplete = found.incomplete || is_name_of_command(old.where.name, old.id);
-    sometimes(probe::directory_move_delayed, is_directory && incomplete);
-    if (is_directory) return delayed_.add(old.id, old.where, generation, incomplete);
-    delayed_.erase(old.id);  // clear_the_place() may have meant to move the file out of a directory's way
     propose(std::move(command), generation);
 }
 
