@@ -16,6 +16,7 @@
 #include <sim/disk/impl/sim_disk_names.ipp>
 #include <sim/disk/impl/sim_disk_power.ipp>
 #include <sim/disk/impl/sim_file_system.ipp>
+#include <sim/faults/impl/call_faults.ipp>
 #include <sim/history/impl/history_file.ipp>
 #include <sim/impl/determinism.ipp>
 #include <sim/impl/draw_scenario.ipp>

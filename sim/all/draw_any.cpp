@@ -2,6 +2,7 @@
 
 #include <sim/all/everyday_edits.hpp>
 #include <sim/all/fault_mix.hpp>
+#include <sim/all/interruptions.hpp>
 #include <sim/all/offline_work.hpp>
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/slow_links.hpp>
@@ -240,6 +241,7 @@ public:
     scenario take() && {
         prefer_leader();
         report_closes_early();
+        interrupt_work();
         make_legal(s_.tuned);
         std::erase_if(s_.faults, [this](const fault& f) { return f.at >= s_.faulty; });
         std::erase_if(s_.edits, [this](const planned_edit& e) { return e.at >= s_.faulty; });
@@ -273,12 +275,21 @@ private:
         make_quiet(s_.tuned);
     }
 
+    bool is_timed() const {
+        const tunables& t = s_.tuned;
+        return is_only_slow(s_) || t.lock_work != 0s || t.commit_within != 0s || t.arrive_within != 0s;
+    }
+
+    void interrupt_work() {
+        if (s_.workload == workload_kind::turns || s_.workload == workload_kind::rendezvous) return;
+        if (!is_timed() && s_.expected.empty()) add_interruptions(s_, s_.tuned.servers.any() ? options_act_after : 0s);
+    }
+
     /// Leaves out the runs whose checkers need a steady leader, or a sound machine.
     void prefer_leader() {
         tunables& t = s_.tuned;
-        const bool is_timed = is_only_slow(s_) || t.lock_work != 0s || t.commit_within != 0s || t.arrive_within != 0s;
         random_generator random = world_.fork("preferred leader");
-        if (!can_prefer_leader(s_) || is_timed || t.machine_flaw != 0 || !random.one_in(10)) return;
+        if (!can_prefer_leader(s_) || is_timed() || t.machine_flaw != 0 || !random.one_in(10)) return;
         t.preferred_leader = random.between(1, s_.nodes);
         if (random.one_in(4)) t.rival_leader = t.preferred_leader % s_.nodes + 1;
     }

@@ -66,6 +66,17 @@ void draw_arguments(random_generator& random, fault& f) {
     if (f.at_sync) f.call = random.between(1, 10);
 }
 
+/// In some runs, one node loses its state or gets an older one. Restored files could remove a mount point.
+void add_lost_state(scenario& s) {
+    random_generator random = world(s.seed).fork("lost state");
+    if (s.keys || s.tuned.state_apart || s.tuned.mounts != 0 || s.tuned.servers.any() || !random.one_in(6)) return;
+    const fault_kind kind = random.one_in(2) ? fault_kind::wipe : fault_kind::restore;
+    const duration at = draw(random, s.faulty / 8, s.faulty / 2);
+    const node_id node(random.between(1, s.nodes));
+    fault& f = add_fault(s, at, kind, node, draw(random, 10ms, s.faulty / 5));
+    if (kind == fault_kind::restore) f.by = random.one_in(2);
+}
+
 }  // namespace
 
 fault& add_fault(scenario& s, duration at, fault_kind kind, node_id node, duration lasts) {
@@ -126,6 +137,7 @@ void add_few_kinds(scenario& s) {
     }
     std::ranges::copy_if(fault_drawer(w, s.nodes, s.faulty, rates).draw(), std::back_inserter(s.faults),
                          [&](const fault& f) { return kinds.contains(f.kind); });
+    add_lost_state(s);
     // A start must cope with a disk that is still full or hidden.
     for (const fault& lasting : std::vector(s.faults)) {
         if ((lasting.kind != full && lasting.kind != cover) || !random.one_in(2)) continue;

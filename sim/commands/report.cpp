@@ -265,7 +265,7 @@ std::string details_of(const totals& all, double seconds) {
                for_each_chance(s.chances, [&](const char* name, std::uint64_t n) { add(n, name); });
            });
     out += "nodes stopped themselves: " + counts([&](auto add) {
-               add(s.stops.stops_for_room, "for a full disk"), add(s.stops.stops_for_io, "for a failed write or sync");
+               add(s.stops.stops_for_room, "for a full disk"), add(s.stops.stops_for_io, "for a failed call");
                add(s.stops.stops_for_damage, "for damaged state"), add(s.wiped, "were wiped");
                add(s.refused_damage, "faults skipped to keep enough undamaged disks");
            });

@@ -138,6 +138,7 @@ public:
     std::int64_t clock_ns(fd f) const noexcept { return stamp_of(*(inode_of(f) ? inode_of(f) : root_)->pool); }
     /// The number of node calls that failed because the disk was full.
     std::uint64_t refused_for_room() const noexcept { return refused_for_room_; }
+    void count_refusal_for_room() noexcept { ++refused_for_room_; }
     void refuse_leases(std::uint64_t one_in) noexcept { root_->pool->options.leases_refused_one_in = one_in; }
     /// Makes names case-insensitive.
     void fold_case() noexcept { root_->pool->options.tells_case = false; }
@@ -215,6 +216,8 @@ public:
     void remove_observer(disk_observer& o) { std::erase(observers_, &o); }
     /// Returns a descriptor's inode, or null if the descriptor is not open. For observers and checkers.
     LOCKSTEP_DECL inode_ptr inode_of(fd f) const;
+    /// The absolute path that a descriptor's inode has, or last had. Empty for the root, and if `f` is not open.
+    LOCKSTEP_DECL std::string path_of(fd f) const;
     /// Returns the inode of `name` in an open directory, or null if there is no such entry.
     inode_ptr inode_at(fd dir, std::string_view name) const {
         const inode_ptr directory = inode_of(dir);

@@ -3,52 +3,12 @@
 #pragma once
 
 #include <sim/disk/disk_damage.hpp>
+#include <sim/disk/fs_call.hpp>
 #include <sim/disk/sim_disk.hpp>
 
 #include <lockstep/concepts/metadata.hpp>
 
 namespace lockstep::sim {
-
-enum class fs_call : std::uint8_t {
-    open_directory,
-    open_directory_at,
-    list,
-    status,
-    make_directory,
-    remove_directory,
-    remove_file,
-    make_symlink,
-    read_symlink,
-    rename,
-    sync_directory,
-    set_attributes,
-    lock_file,
-    open_file,
-    read,
-    write,
-    resize,
-    sync_file,
-    sync_volume,
-    check_untouched,
-};
-
-inline bool is_any(fs_call) noexcept { return true; }
-inline bool is_write(fs_call c) noexcept { return c == fs_call::write; }
-inline bool is_sync(fs_call c) noexcept {
-    return c == fs_call::sync_directory || c == fs_call::sync_file || c == fs_call::sync_volume;
-}
-inline bool changes(fs_call c) noexcept {
-    switch (c) {
-        case fs_call::open_directory:
-        case fs_call::open_directory_at:
-        case fs_call::list:
-        case fs_call::status:
-        case fs_call::read_symlink:
-        case fs_call::check_untouched:
-        case fs_call::read: return false;
-        default: return true;
-    }
-}
 
 /// Runs before each call. If it returns an error, the call fails with that error instead of being executed.
 using call_hook = unique_function<error_code(fs_call)>;
@@ -105,17 +65,22 @@ public:
 
     /// The directory and name that the node accessed last.
     const std::pair<sim_disk::fd, std::string>& at_hand() const noexcept { return at_hand_; }
+    /// The call for which the hook runs.
+    const pending_call& pending() const noexcept { return pending_; }
 
     result<directory> open_directory(const std::string& path) {
-        return opened<directory>(fs_call::open_directory, path, [&] { return disk_.open_directory(owner(), path); });
+        return opened<directory>({fs_call::open_directory, 0, path},
+                                 [&] { return disk_.open_directory(owner(), path); });
     }
     result<directory> open_directory_at(const directory& d, std::string_view path) {
-        return opened<directory>(fs_call::open_directory_at, path,
+        return opened<directory>({fs_call::open_directory_at, d.fd_, path},
                                  [&] { return disk_.open_directory_at(owner(), d.fd_, path); });
     }
     result<file> open_file(const directory& d, std::string_view name, open_mode om, std::uint32_t mode) {
         at_hand_ = {d.fd_, std::string(name)};
-        return opened<file>(fs_call::open_file, name, [&] { return disk_.open_file(owner(), d.fd_, name, om, mode); });
+        const bool may_create = om == open_mode::create_new || om == open_mode::create_or_open;
+        return opened<file>({fs_call::open_file, d.fd_, name, may_create},
+                            [&] { return disk_.open_file(owner(), d.fd_, name, om, mode); });
     }
     /// Does not count as a call, so that a fault hits the same append with and without it.
     result<file> open_synchronous(const directory& d, std::string_view name) {
@@ -128,7 +93,7 @@ public:
         return made;
     }
     result<lock> lock_file(const directory& d, std::string_view name) {
-        return opened<lock>(fs_call::lock_file, name, [&] { return disk_.lock_file(owner(), d.fd_, name); });
+        return opened<lock>({fs_call::lock_file, d.fd_, name}, [&] { return disk_.lock_file(owner(), d.fd_, name); });
     }
 
     /// Does not count as a file-system call, because it only reads the kernel's mount table.
@@ -151,13 +116,13 @@ public:
     }
 
     result<std::vector<directory_item>> list(const directory& d) {
-        return call(fs_call::list, {}, [&] { return disk_.list(d.fd_); });
+        return call({fs_call::list, d.fd_}, [&] { return disk_.list(d.fd_); });
     }
     result<file_status> status(const directory& d) {
-        return call(fs_call::status, {}, [&] { return disk_.status(d.fd_); });
+        return call({fs_call::status, d.fd_}, [&] { return disk_.status(d.fd_); });
     }
     result<file_status> status(const file& f) {
-        return call(fs_call::status, {}, [&] { return disk_.status(f.fd_); });
+        return call({fs_call::status, f.fd_}, [&] { return disk_.status(f.fd_); });
     }
     result<file_status> status_at(const directory& d, std::string_view name) {
         return call_at(fs_call::status, d, name, [&] { return disk_.status_at(d.fd_, name); });
@@ -185,7 +150,7 @@ public:
         });
     }
     result<> sync_directory(const directory& d) {
-        return call(fs_call::sync_directory, {}, [&] { return disk_.sync_directory(d.fd_); });
+        return call({fs_call::sync_directory, d.fd_}, [&] { return disk_.sync_directory(d.fd_); });
     }
     result<> set_mode(const directory& d, std::uint32_t mode) { return set_mode_of(d, mode); }
     result<> set_mode(const file& f, std::uint32_t mode) { return set_mode_of(f, mode); }
@@ -210,14 +175,14 @@ public:
         return call_at(fs_call::set_attributes, d, name, [&] { return disk_.set_mtime_at(d.fd_, name, ns); });
     }
     result<std::uint64_t> available_bytes(const directory& d) {
-        return call(fs_call::status, {}, [&] { return result<std::uint64_t>(disk_.available_bytes(d.fd_)); });
+        return call({fs_call::status, d.fd_}, [&] { return result<std::uint64_t>(disk_.available_bytes(d.fd_)); });
     }
     std::string boot_id() const { return std::to_string(disk_.power_losses()); }
     std::int64_t boot_ns() const { return disk_.boot_ns(); }
     std::int64_t clock_ns() const { return disk_.clock_ns(); }
 
     result<file> open_entry(const directory& d, std::string_view name) {
-        return opened<file>(fs_call::open_file, name, [&] { return disk_.open_entry(owner(), d.fd_, name); });
+        return opened<file>({fs_call::open_file, d.fd_, name}, [&] { return disk_.open_entry(owner(), d.fd_, name); });
     }
     LOCKSTEP_DECL result<file_metadata> read_metadata(const file& f, metadata_parts parts);
     LOCKSTEP_DECL result<> set_owner(file& f, const file_owner& to);
@@ -232,7 +197,7 @@ public:
     bool may_set_owners() const { return true; }
 
     result<std::size_t> read_at(const file& f, std::uint64_t at, std::span<std::byte> out) {
-        return call(fs_call::read, {}, [&] {
+        return call({fs_call::read, f.fd_}, [&] {
             const auto got = disk_.read_at(f.fd_, at, out);
             if (got && damage_) damage_->was_read(disk_.inode_of(f.fd_), at, out.first(*got));
             return got;
@@ -242,7 +207,7 @@ public:
     /// of the file durable. If there are any, it stays unsynced too, which is stricter than a kernel.
     result<> write_at(file& f, std::uint64_t at, byte_view in) {
         if (world_tracing(in)) world_.trace(trace_kind::fs_call, who_->node, checksum(in, at));
-        const result<> outcome = call(fs_call::write, {}, [&] {
+        const result<> outcome = call({.kind = fs_call::write, .fd = f.fd_, .offset = at, .bytes = in}, [&] {
             const auto stays = damage_ ? damage_->leads_astray(disk_.inode_of(f.fd_), at, in) : std::nullopt;
             const auto written = disk_.write_at(f.fd_, at, in);
             if (written && stays) disk_.inode_of(f.fd_)->alter(at, *stays);
@@ -253,7 +218,7 @@ public:
     }
     /// The clone takes space of its own, and is as durable as a write.
     result<> clone(const file& from, file& to) {
-        return call(fs_call::write, {}, [&]() -> result<> {
+        return call({fs_call::write, to.fd_}, [&]() -> result<> {
             const inode_ptr original = disk_.inode_of(from.fd_);
             if (original->pool != disk_.inode_of(to.fd_)->pool) return make_error_code(errc::cross_device);
             if (!original->pool->options.clones) return make_error_code(errc::unsupported);
@@ -265,15 +230,15 @@ public:
     /// A direct write is no more durable than any other: the device has a cache too.
     result<> write_direct(file& f, std::uint64_t at, byte_view in) { return write_at(f, at, in); }
     result<> resize(file& f, std::uint64_t size) {
-        return call(fs_call::resize, {}, [&] { return disk_.resize(f.fd_, size); });
+        return call({fs_call::resize, f.fd_}, [&] { return disk_.resize(f.fd_, size); });
     }
     result<> sync_data(file& f) { return sync_of(f, false); }
     result<> sync_file(file& f) { return sync_of(f, true); }
     result<bool> has_writers(const file& f) {
-        return call(fs_call::status, {}, [&] { return disk_.has_writers(f.fd_); });
+        return call({fs_call::status, f.fd_}, [&] { return disk_.has_writers(f.fd_); });
     }
     result<bool> is_open_elsewhere(file& f) {
-        return call(fs_call::status, {}, [&] { return disk_.is_open_elsewhere(f.fd_); });
+        return call({fs_call::status, f.fd_}, [&] { return disk_.is_open_elsewhere(f.fd_); });
     }
     result<std::vector<open_inode>> open_files() const { return disk_.open_files(); }
 
@@ -281,7 +246,7 @@ public:
         return !volume_sync_failed_ && are_many(d, files);
     }
     result<> sync_volume(const directory& d) {
-        if (const error_code stop = enter(fs_call::sync_volume, {})) {
+        if (const error_code stop = enter({fs_call::sync_volume, d.fd_})) {
             if (who_->alive) disk_.sync_volume_failing(d.fd_);
             volume_sync_failed_ = true;
             return stop;
@@ -306,7 +271,7 @@ public:
     }
     result<> check_untouched(const files_watch& watch, std::int64_t) {
         if (watch.pool->options.stamp_grain_ns != 1) return make_error_code(errc::unsupported);
-        return call(fs_call::check_untouched, {}, [&]() -> result<> {
+        return call({fs_call::check_untouched}, [&]() -> result<> {
             disk_.wait_for_tick(*watch.pool);
             for (const auto& [inode, times] : watch.times_opened)
                 if (inode.expired() || inode.lock()->times_opened != times) return make_error_code(errc::busy);
@@ -324,16 +289,17 @@ private:
     static bool world_tracing(byte_view in) noexcept { return in.size() <= (std::size_t{1} << 16); }
 
     /// Runs the hook at the start of every call. The call proceeds only if the incarnation is still alive afterwards.
-    error_code enter(fs_call c, std::string_view name) {
+    error_code enter(const pending_call& c) {
         if (!who_->alive) return make_error_code(errc::halted);
-        world_.trace(trace_kind::fs_call, who_->node, checksum(as_bytes(name), static_cast<std::uint64_t>(c)));
-        const error_code instead = hook_ ? hook_(c) : error_code{};
+        world_.trace(trace_kind::fs_call, who_->node, checksum(as_bytes(c.name), static_cast<std::uint64_t>(c.kind)));
+        pending_ = c;
+        const error_code instead = hook_ ? hook_(c.kind) : error_code{};
         return who_->alive ? instead : make_error_code(errc::halted);
     }
 
     template <class F>
-    auto call(fs_call c, std::string_view name, F f) -> std::invoke_result_t<F&> {
-        if (const error_code stop = enter(c, name)) return {boost::system::in_place_error, stop};
+    auto call(const pending_call& c, F f) -> std::invoke_result_t<F&> {
+        if (const error_code stop = enter(c)) return {boost::system::in_place_error, stop};
         const auto acting = disk_.act_as(owner());
         return f();
     }
@@ -342,15 +308,15 @@ private:
     template <class F>
     auto call_at(fs_call c, const directory& d, std::string_view name, F f) -> std::invoke_result_t<F&> {
         at_hand_ = {d.fd_, std::string(name)};
-        return call(c, name, [&]() -> std::invoke_result_t<F&> {
+        return call({c, d.fd_, name}, [&]() -> std::invoke_result_t<F&> {
             if (disk_.denies(d.fd_)) return make_error_code(errc::permission_denied);
             return f();
         });
     }
 
     template <class Handle, class F>
-    result<Handle> opened(fs_call c, std::string_view name, F f) {
-        auto fd = call(c, name, std::move(f));
+    result<Handle> opened(const pending_call& c, F f) {
+        auto fd = call(c, std::move(f));
         if (!fd) return fd.error();
         return Handle(disk_, who_, *fd);
     }
@@ -359,12 +325,12 @@ private:
     result<> change_rights(const handle& h, inode_change what, Change change);
     LOCKSTEP_DECL result<> set_mode_of(const handle& h, std::uint32_t mode);
     result<> set_mtime_of(const handle& h, std::int64_t ns) {
-        return call(fs_call::set_attributes, {}, [&] { return disk_.set_mtime(h.fd_, ns); });
+        return call({fs_call::set_attributes, h.fd_}, [&] { return disk_.set_mtime(h.fd_, ns); });
     }
 
     result<> sync_of(file& f, bool attributes) {
         disk_.set_being_synced(f.fd_);
-        const error_code stop = enter(fs_call::sync_file, {});
+        const error_code stop = enter({fs_call::sync_file, f.fd_});
         disk_.set_being_synced(0);
         if (stop) {
             if (who_->alive && stop == errc::io_error) return disk_.sync_failing(f.fd_);
@@ -378,6 +344,7 @@ private:
     life who_;
     call_hook& hook_;
     std::pair<sim_disk::fd, std::string> at_hand_;
+    pending_call pending_;
     disk_damage* damage_;
     bool volume_sync_failed_ = false;
 };

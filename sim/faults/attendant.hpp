@@ -14,7 +14,7 @@ namespace lockstep::sim {
 
 struct attendant_counts {
     std::uint64_t stops_for_room = 0;    ///< the disk had no space for the node's state
-    std::uint64_t stops_for_io = 0;      ///< a write or sync failed
+    std::uint64_t stops_for_io = 0;      ///< a file-system call failed
     std::uint64_t stops_for_damage = 0;  ///< the node found its state damaged
 };
 
@@ -68,7 +68,7 @@ private:
         if (says(errc::no_space) &&
             std::exchange(refused_for_room_[m.id()], m.disk().refused_for_room()) != m.disk().refused_for_room()) {
             ++counts_.stops_for_room;
-        } else if (says(errc::io_error) && m.counts().failed_calls != explained) {
+        } else if (names_call_error(why) && m.counts().failed_calls != explained) {
             explained = m.counts().failed_calls;
             ++counts_.stops_for_io;
         } else if (damaged && (says(errc::corrupt) || says(errc::truncated) || says(errc::io_error))) {

@@ -21,11 +21,16 @@ inline constexpr std::string_view cue_messages[] = {
     "problem_report",     "chunk_query",     "chunk_answer",   "prepare_query",  "prepare_answer", "snapshot_query",
     "snapshot_answer",    "barrier_verdict", "member_message", "machine_digest", "holdings_query", "holdings_answer"};
 
-enum class cue_verb : std::uint8_t { sends, gets, reaches };
-inline constexpr std::string_view cue_verb_names[] = {"sends", "gets", "reaches"};
+/// What a node `meets`. rare_steps.hpp chooses the rare moments.
+enum class cue_moment : std::uint8_t { rare_call, rare_message, rare_probe, start };
+inline constexpr std::string_view cue_moments[] = {"rare_call", "rare_message", "rare_probe", "start"};
+
+enum class cue_verb : std::uint8_t { sends, gets, reaches, meets };
+inline constexpr std::string_view cue_verb_names[] = {"sends", "gets", "reaches", "meets"};
 
 constexpr std::span<const std::string_view> objects_of(cue_verb verb) noexcept {
     if (verb == cue_verb::reaches) return probe_names;
+    if (verb == cue_verb::meets) return cue_moments;
     return cue_messages;
 }
 
@@ -34,6 +39,8 @@ struct cue {
     std::size_t object = 0;  ///< an index into objects_of(verb)
     friend bool operator==(const cue&, const cue&) = default;
 };
+
+inline cue cue_of(cue_moment moment) noexcept { return {cue_verb::meets, static_cast<std::size_t>(moment)}; }
 
 inline std::optional<cue> cue_named(cue_verb verb, std::string_view object) {
     const auto objects = objects_of(verb);

@@ -17,10 +17,20 @@ class cued_faults final : public onlooker, public checker {
 public:
     /// Takes those of `faults` that have a cue. They are sorted by time.
     cued_faults(world& w, const std::vector<fault>& faults, fault_plan& plan, probe_counter& probes)
-        : onlooker(w), plan_(plan), probes_(probes) {
+        : onlooker(w), plan_(plan), probes_(probes), steps_(w.fork("rare cues")) {
         std::ranges::copy_if(faults, std::back_inserter(waiting_), [](const fault& f) { return f.when.has_value(); });
     }
 
+    /// `node` has sent a message to `peer`, got one from it, or reached a probe.
+    void give(cue moment, node_id node, node_id peer) {
+        if (waiting_.empty()) return;
+        release(moment, node, peer);
+        if (!steps_.chooses(step_of({static_cast<std::uint64_t>(moment.verb), moment.object}), 1)) return;
+        release(cue_of(moment.verb == cue_verb::reaches ? cue_moment::rare_probe : cue_moment::rare_message), node,
+                peer);
+    }
+
+    void started(node_id node, log_position) override { release(cue_of(cue_moment::start), node, no_node); }
     void said(const seen_message& m) override { give({cue_verb::sends, m.what.body.index()}, m.what.from, m.what.to); }
     void heard(const seen_message& m) override { give({cue_verb::gets, m.what.body.index()}, m.what.to, m.what.from); }
     void said_other(node_id from, node_id to, const envelope_body& body) override {
@@ -31,7 +41,10 @@ public:
     }
     void after_event(world& w) override {
         const auto reached = probes_.take_recent();
-        if (reached.none() || waiting_.empty() || w.acting_node() == no_node) return;
+        const bool has_rare_call = plan_.take_rare_call();
+        if (waiting_.empty() || w.acting_node() == no_node) return;
+        if (has_rare_call) release(cue_of(cue_moment::rare_call), w.acting_node(), no_node);
+        if (reached.none()) return;
         for (std::size_t place = 0; place < probe_count; ++place)
             if (reached[place]) give({cue_verb::reaches, place}, w.acting_node(), no_node);
     }
@@ -40,7 +53,7 @@ private:
     static constexpr std::size_t first_other = std::variant_size_v<raft::message_body> - 1;
     static_assert(std::size(cue_messages) == first_other + std::variant_size_v<envelope_body>);
 
-    void give(cue moment, node_id node, node_id peer) {
+    void release(cue moment, node_id node, node_id peer) {
         const auto found = std::ranges::find(waiting_, moment, [](const fault& f) { return *f.when; });
         if (found == waiting_.end() || time_point(found->at) > world_.now()) return;
         plan_.strike_on_cue(std::move(*found), node, peer);
@@ -49,6 +62,7 @@ private:
 
     fault_plan& plan_;
     probe_counter& probes_;
+    rare_steps steps_;
     std::vector<fault> waiting_;
 };
 

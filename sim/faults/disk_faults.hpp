@@ -112,7 +112,7 @@ public:
         add(fault_kind::stop_proposing, m.counts().awaited_crashes);
         add(fault_kind::misdirect, m.damage().counts().astray_writes);
         add(fault_kind::rot_reads, m.damage().counts().rotten_reads);
-        add(fault_kind::fail_write, m.counts().failed_calls - m.counts().failed_syncs);
+        add(fault_kind::fail_write, m.counts().failed_writes);
         add(fault_kind::fail_sync, m.counts().failed_syncs);
     }
 

@@ -54,6 +54,9 @@ enum class fault_kind : std::uint8_t {
     restore,         ///< a node is restored from a backup of age `lasts`; `by` selects the parts (restore_faults.hpp)
     remove_control,  ///< a user removes `.lockstep` from the directory of a node whose state is elsewhere
     start_copy,      ///< a copy of a running node starts beside it; if `by` is 1, it cannot tell that it is one
+    fail_calls,      ///< for `lasts`, some file-system calls fail; `by` selects their kinds (call_faults.hpp)
+    crash_in_calls,  ///< for `lasts`, a machine crashes in some calls that change its disk
+    break_links,     ///< for `lasts`, connections break in some deliveries (link_faults.hpp)
     invite,          ///< the next spare machine is invited, or added to an open cluster
     replace,         ///< the next spare machine replaces a member
     remove,          ///< a member is removed
@@ -93,9 +96,14 @@ inline bool is_of_members(fault_kind kind) noexcept { return kind >= fault_kind:
 inline bool needs_keys(fault_kind kind) noexcept { return kind == fault_kind::intrude; }
 /// Whether this kind of fault needs the shipped transport.
 inline bool needs_connections(fault_kind kind) noexcept {
-    return kind == fault_kind::start_copy || kind == fault_kind::readdress;
+    return kind == fault_kind::start_copy || kind == fault_kind::readdress || kind == fault_kind::break_links;
 }
 inline bool needs_spares(fault_kind kind) noexcept { return kind == fault_kind::invite || kind == fault_kind::replace; }
+
+/// Whether this kind of fault chooses its own moments while it lasts (rare_steps.hpp).
+inline bool hits_rare_steps(fault_kind kind) noexcept {
+    return kind >= fault_kind::fail_calls && kind <= fault_kind::break_links;
+}
 
 inline bool is_of_disks(fault_kind kind) noexcept { return kind >= fault_kind::rot && kind <= fault_kind::older; }
 /// Whether this kind of fault destroys or corrupts a node's state.
@@ -168,6 +176,9 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "restore", .by = true, .lasts = true, .low = 0, .high = 3},
     {.name = "remove-control"},
     {.name = "start-copy", .by = true, .low = 0, .high = 1},
+    {.name = "fail-calls", .by = true, .lasts = true, .anybody = true, .low = 0, .high = 3},
+    {.name = "crash-in-calls", .lasts = true, .anybody = true},
+    {.name = "break-links", .lasts = true, .anybody = true},
     {.name = "invite", .anybody = true},
     {.name = "replace"},
     {.name = "remove"},

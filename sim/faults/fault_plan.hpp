@@ -1,11 +1,13 @@
 // Injects a run's faults on schedule. All faults end at the same time; then nodes are restarted and partitions healed.
 #pragma once
 
+#include <sim/faults/call_faults.hpp>
 #include <sim/faults/change_faults.hpp>
 #include <sim/faults/directory_faults.hpp>
 #include <sim/faults/disk_faults.hpp>
 #include <sim/faults/fault.hpp>
 #include <sim/faults/fault_log.hpp>
+#include <sim/faults/link_faults.hpp>
 #include <sim/faults/mount_faults.hpp>
 #include <sim/faults/restore_faults.hpp>
 #include <sim/machine/machine.hpp>
@@ -84,6 +86,7 @@ public:
     void start(time_point end) {
         end_ = end;
         for (const fault& f : faults_) {
+            watch_steps_for(f);
             const time_point at = world_.now() + f.at;
             if (at < end && !f.when)
                 world_.schedule(at, trace_kind::fault, nullptr, static_cast<std::uint64_t>(f.kind),
@@ -100,8 +103,13 @@ public:
         if (world_.now() < end_) world_.schedule({}, trace_kind::fault, nullptr, node.value, [this, f] { begin(f); });
     }
 
+    bool take_rare_call() noexcept { return calls_.take_rare_call(); }
+
     fault_counts counts() const {
         fault_counts all = counts_;
+        all[static_cast<std::size_t>(fault_kind::fail_calls)] = calls_.failures();
+        all[static_cast<std::size_t>(fault_kind::crash_in_calls)] = calls_.crashes();
+        all[static_cast<std::size_t>(fault_kind::break_links)] = deliveries_.breaks();
         for (const machine* m : machines_) disk_faults::add_to(all, *m);
         return all;
     }
@@ -117,8 +125,24 @@ public:
     time_point end() const noexcept { return end_; }
 
 private:
+    void watch_steps_for(const fault& f) {
+        if (f.kind == fault_kind::break_links)
+            network_.set_link_faults([this](const pending_delivery& d) { return deliveries_.before(d); });
+        if (f.kind == fault_kind::fail_calls || f.kind == fault_kind::crash_in_calls ||
+            f.when == cue_of(cue_moment::rare_call))
+            for (machine* m : machines_) calls_.watch(*m, end_);
+    }
+    /// Only the single hits trouble a node, so they are noted instead of `f`.
+    void begin_hitting_steps(const fault& f) {
+        for (const node_id id : resolve(f.who == some_nodes{} ? some_nodes{.ids = {}, .others = true} : f.who, {})) {
+            if (f.kind == fault_kind::break_links) deliveries_.begin(id, std::min(world_.now() + f.lasts, end_));
+            else calls_.begin(f, id);
+        }
+    }
+
     void begin(const fault& f) {
         tell_begin(f);
+        if (hits_rare_steps(f.kind)) return begin_hitting_steps(f);
         note(f);
         if (f.who.leader || f.from_whom.leader) ++partitions_.at_leader;
         if (f.who.next || f.from_whom.next) ++partitions_.at_next;
@@ -419,6 +443,8 @@ private:
     disk_faults disks_;
     fault_log log_{world_};
     change_faults changes_{world_, [this](const fault& f) { strike(f); }};
+    call_faults calls_{world_, log_, [this](const fault& f) { begin(f); }};
+    link_faults deliveries_{world_, log_};
     fault_counts counts_{};
     partition_counts partitions_;
     time_point partitions_end_{};

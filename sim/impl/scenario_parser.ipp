@@ -270,7 +270,7 @@ private:
         if (what != "when") return named_fault(what, f);
         const auto verb = place_of(next(), cue_verb_names);
         if (verb) f.when = cue_named(static_cast<cue_verb>(*verb), next());
-        if (!f.when) return "when: want sends MESSAGE, gets MESSAGE or reaches PROBE";
+        if (!f.when) return "when: want sends MESSAGE, gets MESSAGE, reaches PROBE or meets MOMENT";
         check_later([this] { return is_rendezvous() ? unavailable("when:") : ""; });
         return named_fault(next(), f);
     }

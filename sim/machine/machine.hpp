@@ -36,7 +36,8 @@ struct machine_counts {
     std::uint64_t slow_disks = 0;
     std::uint64_t wiped = 0;
     std::uint64_t failed_calls = 0;
-    std::uint64_t failed_syncs = 0;  ///< the syncs among `failed_calls`
+    std::uint64_t failed_syncs = 0;   ///< the syncs that fail_at_call() has hit
+    std::uint64_t failed_writes = 0;  ///< the other calls that it has hit
     time_point last_failed_call{};
 };
 
@@ -112,6 +113,8 @@ public:
     void set_power_lost(task f) { power_lost_ = std::move(f); }
     /// Sets a callback that lets users act before each file-system call of the node. It runs before any armed fault.
     void set_before_call(unique_function<void(fs_call)> f) { before_call_ = std::move(f); }
+    /// Sets a callback for each call that no armed fault hits. It may crash the machine, or return the call's error.
+    void set_call_faults(std::function<error_code(const pending_call&)> f) { call_faults_ = std::move(f); }
 
     /// Starts the program. Returns false if the previous incarnation still exists, if starts are held, or if the
     /// machine is out of service.
@@ -296,12 +299,18 @@ private:
         }
         if (disk_is_dead_ && (is_write(c) || is_sync(c))) return make_error_code(errc::io_error);
         if (fail_in_ != 0 && fail_which_(c) && --fail_in_ == 0) {
-            ++counts_.failed_calls;
-            counts_.last_failed_call = world_.now();
-            counts_.failed_syncs += is_sync(c);
-            return make_error_code(fail_with_);
+            ++(is_sync(c) ? counts_.failed_syncs : counts_.failed_writes);
+            return count_failure(fail_with_);
         }
-        return {};
+        const error_code error =
+            call_faults_ && running() ? call_faults_(system_->file_system.pending()) : error_code();
+        return error ? count_failure(error) : error;
+    }
+    error_code count_failure(error_code error) {
+        ++counts_.failed_calls;
+        counts_.last_failed_call = world_.now();
+        if (error == errc::no_space) disk_.count_refusal_for_room();
+        return error;
     }
 
     void tell(traced what, const char* text, trace_values values = {}) {
@@ -358,6 +367,7 @@ private:
     log_ledger* ledger_ = nullptr;
     std::function<void(machine_event)> watch_;
     unique_function<void(fs_call)> before_call_;
+    std::function<error_code(const pending_call&)> call_faults_;
     bool starts_held_ = false;
     bool disk_is_dead_ = false;
     bool in_service_ = true;

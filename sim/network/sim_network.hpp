@@ -18,6 +18,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 
 namespace lockstep::sim {
 
@@ -37,6 +38,7 @@ struct pipe {
     packets_in_flight packets;    ///< on a slow link: the oldest bytes of `sending`
     bool waits_for_room = false;  ///< an event is scheduled that sends the next packet
     time_point stalled_until{};
+    std::uint64_t deliveries = 0;
     bool cut_in_frame = false;  ///< some of the next bytes arrive, and then the connection breaks
 
     std::size_t unsent_bytes() const noexcept { return sending_bytes - packets.bytes(); }
@@ -86,6 +88,24 @@ struct link_write {
     byte_view opening;
 };
 
+/// Bytes that are about to arrive.
+struct pending_delivery {
+    node_id from, to;
+    bool is_from_dialler = false;
+    std::uint64_t earlier = 0;  ///< deliveries in this direction of the connection
+    std::size_t bytes = 0;      ///< all that are under way in this direction
+    bool is_crossed = false;    ///< by bytes in the other direction
+    bool holds_up_writer = false;
+};
+
+/// How a connection breaks in a delivery. If only one end breaks, the other learns of it when it next sends.
+struct link_break {
+    enum class kind : std::uint8_t { in_frame, at_sender, at_receiver, after_hanging };
+    static constexpr std::uint64_t kind_count = 4;
+    kind how{};
+    duration hangs{};
+};
+
 /// Lifetime: outlives all streams and machines.
 class sim_stream;
 class sim_network {
@@ -111,6 +131,10 @@ public:
     LOCKSTEP_DECL bool stall_one(node_id node, duration time);
     /// Calls `f` for each write to a stream, and for each frame that a sim_transport on these streams accepts.
     void watch_writes(std::function<void(const link_write&)> f) { watch_writes_ = std::move(f); }
+    /// Asks `f` before each delivery.
+    void set_link_faults(std::function<std::optional<link_break>(const pending_delivery&)> f) {
+        link_faults_ = std::move(f);
+    }
     /// Ends fault injection.
     void calm() { options_.corrupted_one_in = 0; }
     network_options& options() noexcept { return options_; }
@@ -135,6 +159,7 @@ private:
     LOCKSTEP_DECL void move(const connection_ptr& c, std::size_t from);
     LOCKSTEP_DECL void send_packets(const connection_ptr& c, std::size_t from);
     LOCKSTEP_DECL void deliver(const connection_ptr& c, std::size_t from);
+    LOCKSTEP_DECL bool survives_link_faults(const connection_ptr& c, std::size_t from);
     LOCKSTEP_DECL void deliver_later(const connection_ptr& c, std::size_t from, duration delay);
     LOCKSTEP_DECL std::uint64_t transfer(detail::pipe& out, std::size_t bytes);
     LOCKSTEP_DECL void corrupt(shared_bytes& bytes);
@@ -158,6 +183,7 @@ private:
     random_generator faults_;
     random_generator secrets_;
     std::function<void(const link_write&)> watch_writes_;
+    std::function<std::optional<link_break>(const pending_delivery&)> link_faults_;
     network_counts counts_;
     std::uint64_t last_number_ = 0;
     std::map<std::string, listener> listeners_;

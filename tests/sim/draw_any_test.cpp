@@ -46,7 +46,7 @@ TEST_CASE("a fault strikes at its cue, and only then") {
 
 TEST_CASE("a wrong cue is refused") {
     CHECK(parse_scenario("scenario 1\nat 1s when sends letter reset\n").wrong ==
-          "line 2: when: want sends MESSAGE, gets MESSAGE or reaches PROBE");
+          "line 2: when: want sends MESSAGE, gets MESSAGE, reaches PROBE or meets MOMENT");
     CHECK(parse_scenario("scenario 1\nat 1s reset it\n").wrong == "line 2: \"it\" needs \"when\" before the fault");
 }
 

@@ -56,6 +56,16 @@ LOCKSTEP_DECL inode_ptr sim_disk::inode_of(fd f) const {
     return found == descriptors_.end() ? nullptr : found->second.inode;
 }
 
+LOCKSTEP_DECL std::string sim_disk::path_of(fd f) const {
+    const auto found = descriptors_.find(f);
+    if (found == descriptors_.end()) return {};
+    const descriptor& d = found->second;
+    std::string path = d.directory ? "/" + d.name : "";
+    for (inode_ptr at = d.directory ? d.directory : d.inode; at && at != root_; at = at->parent.lock())
+        path.insert(0, "/" + at->name);
+    return path;
+}
+
 LOCKSTEP_DECL result<inode_ptr> sim_disk::directory_of(fd dir) const {
     inode_ptr inode = inode_of(dir);
     if (!inode) return make_error_code(errc::invalid_argument);

@@ -7,7 +7,7 @@ namespace lockstep::sim {
 
 template <class Change>
 result<> sim_file_system::change_rights(const handle& h, inode_change what, Change change) {
-    return call(fs_call::set_attributes, {}, [&]() -> result<> {
+    return call({fs_call::set_attributes, h.fd_}, [&]() -> result<> {
         const inode_ptr inode = disk_.inode_of(h.fd_);
         if (!inode) return make_error_code(errc::invalid_argument);
         inode_rights rights = inode->rights();
@@ -49,7 +49,7 @@ LOCKSTEP_DECL result<> sim_file_system::set_xattr(file& f, const std::string& na
 }
 
 LOCKSTEP_DECL result<file_metadata> sim_file_system::read_metadata(const file& f, metadata_parts parts) {
-    return call(fs_call::status, {}, [&]() -> result<file_metadata> {
+    return call({fs_call::status, f.fd_}, [&]() -> result<file_metadata> {
         const disk_inode& inode = *disk_.inode_of(f.fd_);
         const inode_metadata& stored = inode.metadata;
         const bool is_setgid = inode.is_directory() && (inode.mode & setgid_mode) != 0;

@@ -2,6 +2,7 @@
 // to its own records, or for a call that its disk has refused while it ran.
 #pragma once
 
+#include <sim/disk/fs_call.hpp>
 #include <sim/groups/group_place.hpp>
 #include <sim/world.hpp>
 
@@ -36,7 +37,7 @@ public:
         if (is_leaving && says(removal_words)) return;
         if (is_damaged && says(error_code(errc::corrupt).message())) return;
         if (now.for_room != before_.for_room && says(error_code(errc::no_space).message())) return;
-        if (now.for_io != before_.for_io && says(error_code(errc::io_error).message())) return;
+        if (now.for_io != before_.for_io && names_call_error(why)) return;
         world_.fail(exit_class::correctness, place_.name() + " stopped: " + why);
     }
 

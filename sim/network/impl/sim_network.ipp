@@ -215,6 +215,8 @@ LOCKSTEP_DECL void sim_network::deliver(const connection_ptr& c, std::size_t fro
         if (links_.is_down(receiver.who->node)) return deliver_later(c, from, links::retry);
         return break_end(c, from, make_error_code(errc::connection_lost));
     }
+    if (link_faults_ && !survives_link_faults(c, from)) return;
+    ++out.deliveries;
     const std::size_t arrived = out.packets.empty() ? out.sending_bytes : out.packets.bytes_arrived(world_.now());
     std::size_t bytes = std::min(arrived, options_.buffer_max);
     if (bytes > 1 && random_.one_in(options_.split_one_in)) bytes = random_.between(1, bytes);
@@ -323,6 +325,32 @@ LOCKSTEP_DECL void sim_network::break_end(const connection_ptr& c, std::size_t e
 }
 
 // --- faults ----------------------------------------------------------------------------------------------------------
+
+/// Returns whether any bytes of the delivery arrive.
+LOCKSTEP_DECL bool sim_network::survives_link_faults(const connection_ptr& c, std::size_t from) {
+    detail::pipe& out = c->ends[from].out;
+    const auto fate = link_faults_({.from = c->ends[from].who->node,
+                                    .to = c->ends[1 - from].who->node,
+                                    .is_from_dialler = from == 0,
+                                    .earlier = out.deliveries,
+                                    .bytes = out.sending_bytes,
+                                    .is_crossed = c->ends[1 - from].out.sending_bytes != 0,
+                                    .holds_up_writer = out.unsent_bytes() > options_.buffer_max});
+    if (!fate) return true;
+    switch (fate->how) {
+        case link_break::kind::in_frame: out.cut_in_frame = true; return true;
+        case link_break::kind::at_sender: break_end(c, from, errc::connection_lost); break;
+        case link_break::kind::at_receiver:
+            break_end(c, 1 - from, errc::connection_lost);
+            deliver_later(c, from, links::retry);
+            break;
+        case link_break::kind::after_hanging:
+            out.stalled_until = world_.now() + fate->hangs;
+            world_.after(fate->hangs, trace_kind::fault, nullptr, c->number, [this, c] { reset(c); });
+            break;
+    }
+    return false;
+}
 
 /// Picks an established connection of `node`, or of any node for no_node. Returns null if there is none.
 LOCKSTEP_DECL sim_network::connection_ptr sim_network::one_of(node_id node, random_generator& random) const {

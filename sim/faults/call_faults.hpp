@@ -1,0 +1,79 @@
+// Makes file-system calls of any kind fail, or crashes the node in them. A step (rare_steps.hpp) is a kind of call, on a
+// class of file, after a certain change in the same job. A crash follows most failures, since only that shows their harm.
+#pragma once
+
+#include <sim/faults/fault_log.hpp>
+#include <sim/faults/rare_steps.hpp>
+#include <sim/machine/machine.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace lockstep::sim {
+
+/// The argument of `fail-calls`.
+enum class failing_calls : std::uint8_t {
+    syncs,        ///< with EIO
+    changes,      ///< all other calls that change the disk, with EIO
+    allocations,  ///< the calls that may need room, with ENOSPC
+    lookups,      ///< opens with EMFILE; reads, listings and stats with ENOMEM, since EIO would mean damage
+};
+
+/// The path without its numbers and hashes. All files of users have the empty class. Without a `state`, there are none.
+LOCKSTEP_DECL std::string class_of_file(std::string_view path, std::string_view state);
+
+/// Lifetime: outlives the events of the world.
+class call_faults {
+public:
+    /// `inject` carries out a crash at once.
+    call_faults(world& w, fault_log& log, std::function<void(const fault&)> inject)
+        : world_(w), log_(log), inject_(std::move(inject)), random_(w.fork("call faults")), steps_(random_.fork()),
+          cues_(random_.fork()) {}
+    call_faults(const call_faults&) = delete;
+    call_faults& operator=(const call_faults&) = delete;
+
+    /// Counts the machine's steps from now until `end`.
+    LOCKSTEP_DECL void watch(machine& m, time_point end);
+    /// Takes fail_calls and crash_in_calls. Precondition: the node is watched.
+    LOCKSTEP_DECL void begin(const fault& f, node_id node);
+
+    /// Whether a node has taken a rare step since the last call.
+    bool take_rare_call() noexcept { return std::exchange(has_rare_call_, false); }
+    std::uint64_t failures() const noexcept { return failures_; }
+    std::uint64_t crashes() const noexcept { return crashes_; }
+
+private:
+    struct target {
+        std::map<failing_calls, time_point> fails_until;
+        time_point crashes_until{};
+        std::uint64_t unsynced = 0;  ///< the power fails before the next sync of the inode with this serial number
+    };
+
+    LOCKSTEP_DECL error_code before(machine& m, const pending_call& call);
+    LOCKSTEP_DECL std::uint64_t note_step(machine& m, const pending_call& call);
+    LOCKSTEP_DECL error_code fail(machine& m, const pending_call& call, failing_calls which);
+    LOCKSTEP_DECL void plan_crash(machine& m, const pending_call& failed);
+    LOCKSTEP_DECL void crash(machine& m, crash_kind how);
+
+    world& world_;
+    fault_log& log_;
+    std::function<void(const fault&)> inject_;
+    random_generator random_;
+    rare_steps steps_, cues_;
+    time_point end_{};
+    std::map<node_id, target> targets_;
+    std::uint64_t event_ = 0;        ///< the number of the event that made the last call
+    std::uint64_t last_change_ = 0;  ///< in that event; a failed call counts as one
+    bool has_rare_call_ = false;
+    std::uint64_t failures_ = 0, crashes_ = 0;
+};
+
+}  // namespace lockstep::sim
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <sim/faults/impl/call_faults.ipp>
+#endif

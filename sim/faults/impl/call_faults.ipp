@@ -1,0 +1,149 @@
+#pragma once
+
+#include <sim/faults/call_faults.hpp>
+#include <sim/trace/recorder.hpp>
+
+#include <algorithm>
+#include <chrono>
+
+namespace lockstep::sim {
+namespace detail {
+
+inline bool is_lookup(const pending_call& call) {
+    return call.kind == fs_call::open_file ? !call.may_create : !changes(call.kind);
+}
+inline bool opens(fs_call c) {
+    return c == fs_call::open_file || c == fs_call::open_directory || c == fs_call::open_directory_at;
+}
+
+inline bool may_need_room(const pending_call& call, const sim_disk& disk) {
+    if (is_write(call.kind))
+        return call.bytes.empty() || call.offset + call.bytes.size() > disk.inode_of(call.fd)->content.size();
+    return call.may_create || call.kind == fs_call::make_directory || call.kind == fs_call::make_symlink ||
+           call.kind == fs_call::rename;
+}
+
+/// The odds that the first visit of a step fails; 0: never. They give a run about twenty failures.
+inline std::uint64_t fails_one_in(failing_calls which, const pending_call& call, const sim_disk& disk) {
+    switch (which) {
+        case failing_calls::syncs: return is_sync(call.kind) ? 4 : 0;
+        case failing_calls::changes: return is_sync(call.kind) || is_lookup(call) ? 0 : 6;
+        case failing_calls::allocations: return may_need_room(call, disk) ? 4 : 0;
+        case failing_calls::lookups: return is_lookup(call) || opens(call.kind) ? 16 : 0;
+    }
+    return 0;
+}
+
+inline error_code error_of(failing_calls which, fs_call c) {
+    if (which == failing_calls::lookups) return opens(c) ? make_error_code(errc::too_many_open_files) : no_memory();
+    return which == failing_calls::allocations ? errc::no_space : errc::io_error;
+}
+
+inline std::string path_of(const pending_call& call, const sim_disk& disk) {
+    std::string path = disk.path_of(call.fd);
+    if (!call.name.empty() && !call.name.starts_with('/')) path += '/';
+    return path.append(call.name);
+}
+
+}  // namespace detail
+
+LOCKSTEP_DECL std::string class_of_file(std::string_view path, std::string_view state) {
+    if (!path.starts_with(state) && path.find("/.lockstep") == path.npos) return {};
+    std::string words;
+    while (!path.empty() && !words.ends_with("aside")) {  // users' names follow that word
+        const std::string_view word = path.substr(0, path.find_first_of("/.-", 1));
+        words += word.find_first_of("0123456789") == word.npos ? word : word.substr(0, 1);
+        path.remove_prefix(word.size());
+    }
+    return words;
+}
+
+LOCKSTEP_DECL void call_faults::watch(machine& m, time_point end) {
+    end_ = end;
+    targets_.try_emplace(m.id());
+    m.set_call_faults(
+        [this, &m](const pending_call& call) { return world_.now() < end_ ? before(m, call) : error_code(); });
+}
+
+LOCKSTEP_DECL void call_faults::begin(const fault& f, node_id node) {
+    target& t = targets_.at(node);
+    time_point& until =
+        f.kind == fault_kind::fail_calls ? t.fails_until[static_cast<failing_calls>(f.by)] : t.crashes_until;
+    until = std::max(until, world_.now() + f.lasts);
+}
+
+LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& call) {
+    constexpr std::uint64_t crash_one_in = 16, cue_one_in = 4;
+    target& t = targets_.at(m.id());
+    if (t.unsynced != 0 && is_sync(call.kind) &&
+        (call.kind == fs_call::sync_volume || m.disk().inode_of(call.fd)->serial == t.unsynced)) {
+        crash(m, crash_kind::power);
+        return {};
+    }
+    const bool is_lookup = detail::is_lookup(call);
+    if (is_lookup && !t.fails_until.contains(failing_calls::lookups)) return {};  // saves most of the time
+    const std::uint64_t step = note_step(m, call);
+    if (!is_lookup && cues_.chooses(step, cue_one_in)) has_rare_call_ = true;
+    for (const auto& [which, until] : t.fails_until)
+        if (const std::uint64_t odds = world_.now() < until ? detail::fails_one_in(which, call, m.disk()) : 0)
+            return steps_.chooses(step, odds) ? fail(m, call, which) : error_code();
+    if (steps_.chooses(step, !is_lookup && world_.now() < t.crashes_until ? crash_one_in : 0)) {
+        ++crashes_;
+        const crash_kind how = random_.one_in(2) ? crash_kind::power : crash_kind::process;
+        crash(m, how);
+        if (how == crash_kind::process) plan_crash(m, call);
+    }
+    return {};
+}
+
+LOCKSTEP_DECL std::uint64_t call_faults::note_step(machine& m, const pending_call& call) {
+    if (event_ != world_.events_executed()) last_change_ = 0;
+    event_ = world_.events_executed();
+    const std::string file = class_of_file(detail::path_of(call, m.disk()), m.options().state);
+    const std::uint64_t own = checksum(as_bytes(file), static_cast<std::uint64_t>(call.kind));
+    const std::uint64_t step = step_of({last_change_, own});
+    if (!detail::is_lookup(call)) last_change_ = own;
+    return step;
+}
+
+LOCKSTEP_DECL error_code call_faults::fail(machine& m, const pending_call& call, failing_calls which) {
+    ++failures_;
+    last_change_ = mix64(last_change_);  // so the calls that handle the failure are steps of their own
+    const error_code error = detail::error_of(which, call.kind);
+    log_.add(m.id(), error == errc::no_space ? fault_kind::full : fault_kind::fail_calls, world_.now());
+    if (trace_recorder* r = world_.recorder())
+        r->record(trace_lane::of(m.id()), traced::report,
+                  "the simulator fails " + std::string(to_string(call.kind)) + " of " +
+                      detail::path_of(call, m.disk()) + ": " + error.message());
+    if (!call.bytes.empty() && random_.one_in(2)) {
+        const auto acting = m.disk().act_as(m.starts());
+        (void)m.disk().write_at(call.fd, call.offset, call.bytes.first(random_.below(call.bytes.size())));
+    }
+    plan_crash(m, call);
+    return error;
+}
+
+/// A later sync of a directory makes up for a failed one. So the power fails just before it, at the latest.
+LOCKSTEP_DECL void call_faults::plan_crash(machine& m, const pending_call& failed) {
+    if (random_.one_in(is_sync(failed.kind) ? 8 : 2)) return;
+    const crash_kind how = is_sync(failed.kind) || random_.one_in(2) ? crash_kind::power : crash_kind::process;
+    if (failed.kind == fs_call::sync_directory && m.running())
+        targets_.at(m.id()).unsynced = m.disk().inode_of(failed.fd)->serial;
+    const duration delay_max = std::chrono::milliseconds(8 << (2 * random_.below(5)));
+    world_.after(draw(random_, {}, delay_max), trace_kind::fault, nullptr, m.id().value,
+                 [this, &m, how] { crash(m, how); });
+}
+
+LOCKSTEP_DECL void call_faults::crash(machine& m, crash_kind how) {
+    targets_.at(m.id()).unsynced = 0;
+    if (!m.running() || world_.now() >= end_) return;
+    if (how == crash_kind::power && random_.one_in(2)) m.disk().doom_unsynced();
+    fault f;
+    f.at = world_.now().time_since_epoch();
+    f.who.ids = {m.id()};
+    f.how = how;
+    f.lasts = draw(random_, std::chrono::milliseconds(1), std::chrono::milliseconds(100));
+    inject_(f);
+}
+
+}  // namespace lockstep::sim

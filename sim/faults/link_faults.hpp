@@ -1,0 +1,51 @@
+// Breaks connections while bytes are under way. A step (rare_steps.hpp) is a delivery of a certain size, or a part of
+// the handshake. So a snapshot or a backlog is hit about as often as a heartbeat.
+#pragma once
+
+#include <sim/faults/fault_log.hpp>
+#include <sim/faults/rare_steps.hpp>
+#include <sim/network/sim_network.hpp>
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+
+namespace lockstep::sim {
+
+class link_faults {
+public:
+    link_faults(world& w, fault_log& log)
+        : world_(w), log_(log), random_(w.fork("link faults")), steps_(random_.fork()) {}
+
+    void begin(node_id node, time_point until) { until_[node] = std::max(until_[node], until); }
+    std::uint64_t breaks() const noexcept { return breaks_; }
+
+    std::optional<link_break> before(const pending_delivery& d) {
+        const std::uint64_t step = step_of({d.is_from_dialler, std::min(d.earlier, opening_deliveries),
+                                            std::bit_floor(d.bytes), d.is_crossed, d.holds_up_writer});
+        const duration left = std::max(until_[d.from], until_[d.to]) - world_.now();
+        if (!steps_.chooses(step, left > duration::zero() ? first_one_in : 0)) return std::nullopt;
+        ++breaks_;
+        link_break fate{static_cast<link_break::kind>(random_.below(link_break::kind_count))};
+        if (fate.how == link_break::kind::after_hanging) fate.hangs = draw(random_, {}, std::min(left, hang_max));
+        for (const node_id end : {d.from, d.to}) log_.add(end, fault_kind::break_links, world_.now() + fate.hangs);
+        return fate;
+    }
+
+private:
+    static constexpr std::uint64_t opening_deliveries = 2;
+    static constexpr std::uint64_t first_one_in = 4;
+    static constexpr duration hang_max = std::chrono::seconds(1);
+
+    world& world_;
+    fault_log& log_;
+    random_generator random_;
+    rare_steps steps_;
+    std::map<node_id, time_point> until_;
+    std::uint64_t breaks_ = 0;
+};
+
+}  // namespace lockstep::sim
