@@ -164,8 +164,10 @@ public:
                            r.content_version,
                            {}});
         });
+        before_recovery();
         return sync::run_recovery(fs(), root_, std::move(state), {committed});
     }
+    std::function<void()> before_recovery = [] {};
 
     sync::disk_result materialise(std::vector<sync::disk_action> actions) {
         return sync::run_batch(fs(), *journal_, {root_, std::move(actions), ++nonce_});

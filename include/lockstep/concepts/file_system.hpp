@@ -119,6 +119,13 @@ concept file_system = requires(F& fs, const std::string& native_path, typename F
     { fs.has_writers(file) } -> std::same_as<result<bool>>;
 };
 
+namespace detail {
+/// Whether a call has failed for lack of descriptors or memory. That says nothing about its file, and may pass.
+inline bool is_shortage(const error_code& why) noexcept {
+    return why == errc::too_many_open_files || why == boost::system::errc::not_enough_memory;
+}
+}  // namespace detail
+
 /// Optional: a `file_system` may save a system call by reusing `known`, an earlier status of the file. An unchanged
 /// ctime implies unchanged permissions. Precondition: when `known` was read, its ctime was so old that any later change
 /// produces a different ctime.

@@ -285,6 +285,25 @@ TEST_CASE("after a crash at any call of a batch, each entry is old or new and th
     }
 }
 
+TEST_CASE("recovery takes no file for missing when descriptors run out") {
+    const auto opens = [](sim::fs_call c) { return c == sim::fs_call::open_directory_at; };
+    const auto renames = [](sim::fs_call c) { return c == sim::fs_call::rename; };
+    bool has_failed = true;
+    for (std::uint64_t n = 1; has_failed; ++n) {
+        INFO("open " << n);
+        batch_world w(1, 0755, /*exchanges=*/true);
+        w.box().crash_at_call(6, crash_kind::process, renames);
+        (void)w.materialise(w.actions);
+        w.before_recovery = [&] { w.box().fail_at_call(n, errc::too_many_open_files, opens); };
+        auto recovered = w.restart();
+        has_failed = w.box().counts().failed_calls != 0;
+        w.box().fail_at_call(0, errc::ok);
+        w.before_recovery = [] {};
+        if (recovered.root_error) recovered = w.restart();
+        check_findings(w, recovered.state.synced);
+    }
+}
+
 TEST_CASE("after an error at any call of a batch, each entry is old or new and the outcomes are accurate") {
     const bool exchanges = GENERATE(true, false);
     batch_world whole(1, 0755, exchanges);

@@ -28,6 +28,22 @@ struct recovered_disk {
     bool has_retired = false;       ///< staging holds a retired file
 };
 
+namespace detail {
+
+/// Thrown inside run_recovery(). It ends the attempt as a crash would, and the next one begins with the same journal.
+struct recovery_interrupted {
+    error_code why;
+};
+
+/// Passes on the result of a lookup, unless it is a shortage. Recovery would take that for a missing file.
+template <class T>
+result<T> conclusive(result<T> outcome) {
+    if (lockstep::detail::is_shortage(outcome.error())) throw recovery_interrupted{outcome.error()};
+    return outcome;
+}
+
+}  // namespace detail
+
 template <file_system FileSystem>
 struct recovering_disk {
     using directory = typename FileSystem::directory;
@@ -55,10 +71,10 @@ struct recovering_disk {
             if (record.disk.mount != mount_point::yes || record.type != folder::entry_type::directory) return;
             const bool is_there = mount_away(fs, opened.root, path, record) == hold::none;
             // The last run may have ended between making `.lockstep` or staging, and syncing its name.
-            if (is_there && open_control_of_volume(fs, opened, path, /*make=*/false))
+            if (is_there && detail::conclusive(open_control_of_volume(fs, opened, path, /*make=*/false)))
                 sync_later(folder::join(path, control_directory), file_type::directory);
-            auto its_staging =
-                is_there ? open_staging(fs, opened, path) : result<directory>(make_error_code(errc::not_found));
+            auto its_staging = is_there ? detail::conclusive(open_staging(fs, opened, path))
+                                        : result<directory>(make_error_code(errc::not_found));
             if (its_staging) volumes[path] = std::make_shared<directory>(std::move(*its_staging));
             else if (!is_there) away.insert(path);
         });
@@ -94,11 +110,16 @@ struct recovering_disk {
         else discard_built(fs, *staging, staged);
     }
 
+    result<directory> open(const std::string& path) { return detail::conclusive(fs.open_directory_at(*root, path)); }
+    result<file_status> status_in_staging(const std::string& name) {
+        return detail::conclusive(fs.status_at(*staging, name));
+    }
+
     std::optional<file_status> status_of(const std::string& path) {
         const split_path at(path);
-        auto parent = at.parent.empty() ? fs.open_directory_at(*root, "") : fs.open_directory_at(*root, at.parent);
+        auto parent = open(at.parent);
         if (!parent) return std::nullopt;
-        auto status = fs.status_at(*parent, at.name);
+        auto status = detail::conclusive(fs.status_at(*parent, at.name));
         if (!status) return std::nullopt;
         // If the file system ignores case, the stat of `a` may have found `A`. Then `a` counts as missing.
         if constexpr (tells_case<FileSystem>)

@@ -52,8 +52,9 @@ public:
         if (in_place(record)) return false;
         const auto path = disk_.out.state.synced.path_of(record.id);
         if (!path) return true;
-        auto parent = disk_.fs.open_directory_at(*disk_.root, split_path(*path).parent);
-        const error_code why = parent ? disk_.fs.status_at(*parent, record.where.name).error() : parent.error();
+        auto parent = disk_.open(split_path(*path).parent);
+        const error_code why =
+            parent ? conclusive(disk_.fs.status_at(*parent, record.where.name)).error() : parent.error();
         return why != errc::permission_denied;
     }
     /// The record's inode under any name.
@@ -128,13 +129,13 @@ private:
 
     /// Notes the inodes in one directory, and adds its subdirectories to `todo`. Leaves unknown mounts alone.
     void list(const std::string& path, std::vector<std::string>& todo) {
-        auto here = disk_.fs.open_directory_at(*disk_.root, path);
+        auto here = disk_.open(path);
         if (!here) return;
-        const auto items = disk_.fs.list(*here);
+        const auto items = conclusive(disk_.fs.list(*here));
         if (!items) return;
         for (const directory_item& item : *items) {
             if (item.type != file_type::directory && !wanted_.contains(item.inode)) continue;
-            const auto now = disk_.fs.status_at(*here, item.name);
+            const auto now = conclusive(disk_.fs.status_at(*here, item.name));
             std::string below = folder::join(path, item.name);
             if (!now || item.name == control_directory || !folder::is_within_limits(below)) continue;
             paths_.emplace(now->inode, below);

@@ -76,8 +76,7 @@ private:
     /// Undoes the first half of a rename, on file systems where that takes a link and an unlink.
     void remove_second_name(const std::string& path) {
         const split_path at(path);
-        if (auto parent = disk_.fs.open_directory_at(*disk_.root, at.parent))
-            (void)disk_.fs.remove_file(*parent, at.name);
+        if (auto parent = disk_.open(at.parent)) (void)disk_.fs.remove_file(*parent, at.name);
         disk_.unsynced.insert(at.parent);
     }
 

@@ -29,7 +29,7 @@ public:
         const std::string announced = intent.path;
         if (auto path = finder_.path_of(intent.record.where); path && !intent.path.empty()) intent.path = *path;
         if (undo_half_replacement(intent) || undo_half_rename(intent)) return;
-        auto in_staging = fs_.status_at(*disk_.staging, intent.staged);
+        auto in_staging = disk_.status_in_staging(intent.staged);
         // The stat failed, so staging may hold a file with a user's edit. Keep the intent, or that file would be
         // deleted.
         if (!in_staging && in_staging.error() != errc::not_found) return wait_for_disk(std::move(intent), volume);
@@ -103,10 +103,10 @@ private:
     /// intent.
     bool undo_half_replacement(const intent_record& intent) {
         const std::string old = replaced_name(intent.staged);
-        const auto replaced = fs_.status_at(*disk_.staging, old);
+        const auto replaced = disk_.status_in_staging(old);
         if (!replaced) return false;
         const auto at_path = disk_.status_of(intent.path);
-        const auto built = fs_.status_at(*disk_.staging, intent.staged);
+        const auto built = disk_.status_in_staging(intent.staged);
         if (at_path && same_inode(*at_path, *replaced)) {
             (void)fs_.remove_file(*disk_.staging, old);  // the old file never left its place
             return false;
@@ -129,7 +129,7 @@ private:
     }
     bool put_back(const std::string& staged, const std::string& path) {
         const split_path at(path);
-        auto parent = fs_.open_directory_at(*disk_.root, at.parent);
+        auto parent = disk_.open(at.parent);
         return parent && fs_.rename(*disk_.staging, staged, *parent, at.name, rename_mode::no_replace);
     }
 
@@ -137,7 +137,7 @@ private:
     /// removes the name in staging. Returns true if that undid a removal, which ends the intent.
     bool undo_half_rename(const intent_record& intent) {
         const auto at_path = disk_.status_of(intent.path);
-        const auto staged = fs_.status_at(*disk_.staging, intent.staged);
+        const auto staged = disk_.status_in_staging(intent.staged);
         const bool has_both =
             at_path && staged && staged->type != file_type::directory && same_inode(*at_path, *staged);
         if (has_both) (void)fs_.remove_file(*disk_.staging, intent.staged);
@@ -155,7 +155,7 @@ private:
         const std::uint32_t mode = with_special_bits(intent.record.mode, disk.mode);
         if ((disk.mode & ~set_id_bits) == (intent.built.mode & ~set_id_bits) && disk.mode != mode) {
             disk_.unsynced.insert(found.path);
-            auto opened = fs_.open_directory_at(*disk_.root, found.path);
+            auto opened = disk_.open(found.path);
             // On failure, put the actual mode in the local record, so that a later batch tries again.
             if (!opened || !fs_.set_mode(*opened, mode)) intent.record.mode = disk.mode & ~set_id_bits;
         }
@@ -191,7 +191,7 @@ private:
     /// Resumes tracking an old file that an earlier run left in staging. If its stat result is unchanged, the file
     /// needs no immediate check. Returns false if the file is not in the selected staging directory.
     bool resume_displaced(const intent_record& intent) {
-        const auto now = fs_.status_at(*disk_.staging, intent.staged);
+        const auto now = disk_.status_in_staging(intent.staged);
         if (!now && now.error() == errc::not_found) return false;
         displaced_item item{intent.staged, intent.path, *intent.expected};
         item.parent_modes = intent.parent_modes;

@@ -40,9 +40,9 @@ void forget_remains(recovering_disk<FileSystem>& disk, const std::string& path, 
                     const std::vector<file_metadata>& versions) {
     if constexpr (stores_metadata<FileSystem>) {
         const split_path at(path);
-        auto parent = disk.fs.open_directory_at(*disk.root, at.parent);
-        auto file = parent ? disk.fs.open_entry(*parent, at.name) : parent.error();
-        const auto now = file ? disk.fs.read_metadata(*file, record.seen->known()) : file.error();
+        auto parent = disk.open(at.parent);
+        auto file = parent ? conclusive(disk.fs.open_entry(*parent, at.name)) : parent.error();
+        const auto now = file ? conclusive(disk.fs.read_metadata(*file, record.seen->known())) : file.error();
         record.seen = record.seen->only(now ? ~(now->differences(*record.seen) & parts_made_of(*now, versions)) : 0);
     }
 }

@@ -137,7 +137,7 @@ private:
         const auto failed = [this](const result<>& synced) {
             if (synced) return false;
             disk_.out.root_error = synced.error();
-            disk_.out.final = synced.error() != errc::too_many_open_files;  // then no fsync was tried
+            disk_.out.final = !lockstep::detail::is_shortage(synced.error());  // then no fsync was tried
             return true;
         };
         for (const std::string& path : disk_.unsynced_files)
@@ -152,10 +152,9 @@ private:
     /// A file that cannot be opened has been changed by a user again.
     result<> sync_file(const std::string& path) {
         const split_path at(path);
-        auto parent = fs_.open_directory_at(*disk_.root, at.parent);
-        auto file = parent ? fs_.open_file(*parent, at.name, open_mode::read, 0) : parent.error();
-        if (file) return fs_.sync_file(*file);
-        return file.error() == errc::too_many_open_files ? result<>(file.error()) : result<>();
+        auto parent = disk_.open(at.parent);
+        auto file = parent ? detail::conclusive(fs_.open_file(*parent, at.name, open_mode::read, 0)) : parent.error();
+        return file ? fs_.sync_file(*file) : result<>();
     }
 
     /// Restores the mode of a directory that the last run made writable temporarily (temporary_permissions.hpp). Does
@@ -166,7 +165,7 @@ private:
                                                                       : finder.search(loosened.disk);
         if (!found || found->disk.mode != (loosened.disk.mode | loosened_bits)) return;
         sometimes(probe::lent_rights_taken_back);
-        auto opened = fs_.open_directory_at(*disk_.root, found->path);
+        auto opened = disk_.open(found->path);
         const bool is_restored = opened && fs_.set_mode(*opened, loosened.disk.mode) && fs_.sync_directory(*opened);
         // Neither mode is a user's edit. A later batch sets the committed one.
         known_record record =
@@ -191,7 +190,7 @@ private:
     /// Deletes the unfinished files in staging, which are those without an intent. If the journal is damaged, or the
     /// name is a replaced_name(), the file may hold a user's edit instead. It is then preserved for an administrator.
     void clear_staging() {
-        auto items = fs_.list(*disk_.staging);
+        auto items = detail::conclusive(fs_.list(*disk_.staging));
         if (!items) return;
         for (const auto& item : *items) {
             if (item.name.starts_with(retired_prefix)) disk_.out.has_retired = true;
@@ -214,7 +213,13 @@ private:
 
 template <file_system FileSystem>
 recovered_disk run_recovery(FileSystem& fs, root_location where, journal_state state, committed_changes changes) {
-    return disk_recovery<FileSystem>(fs, std::move(where), std::move(state), std::move(changes)).run();
+    try {
+        return disk_recovery<FileSystem>(fs, std::move(where), std::move(state), std::move(changes)).run();
+    } catch (const detail::recovery_interrupted& interrupted) {
+        recovered_disk none;
+        none.root_error = interrupted.why;
+        return none;
+    }
 }
 
 }  // namespace lockstep::sync

@@ -234,10 +234,10 @@ private:
         FileSystem& fs = disk_.fs;
         const file_status& now = found.disk;
         const split_path at(found.path);
-        auto parent = fs.open_directory_at(*disk_.root, at.parent);
+        auto parent = disk_.open(at.parent);
         if (!parent) return;
-        auto file = fs.open_file(*parent, at.name, open_mode::read, 0);
-        const auto hash = hash_of(fs, *parent, at.name, now);
+        auto file = conclusive(fs.open_file(*parent, at.name, open_mode::read, 0));
+        const auto hash = conclusive(hash_of(fs, *parent, at.name, now));
         if (!file || !hash || *hash == record.hash) return;
         const bool is_old = any_state(states, [&](const local_record& s) { return s.hash == *hash; });
         if (is_old && now.ctime_ns > disk_.out.state.boot.boot_ns) {

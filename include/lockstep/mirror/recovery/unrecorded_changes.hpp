@@ -55,13 +55,13 @@ private:
     /// had just been committed, and the user may have written more to it since. It is then checked for such writes. If
     /// the committed tree has no matching file, it moves to the top directory of the volume, where a scan finds it.
     void find_parked() {
-        const auto items = fs_.list(*disk_.staging);
+        const auto items = detail::conclusive(fs_.list(*disk_.staging));
         if (!items) return;
         for (const auto& item : *items) {
             // A file with an intent was already handled by intent_recovery.
             if (disk_.out.state.intents.contains(item.name)) continue;
             const auto id = entry_of_parked(item.name);
-            const auto status = id ? fs_.status_at(*disk_.staging, item.name) : make_error_code(errc::not_found);
+            const auto status = id ? disk_.status_in_staging(item.name) : make_error_code(errc::not_found);
             if (!status) continue;
             const known_record record = records_.find(*id);
             const auto path = record && !record->parked ? records_.path_of(*id) : std::nullopt;
@@ -86,7 +86,7 @@ private:
                                                .path = changes_.now.path_of(*id).value_or(""),
                                                .expected = unseen(*now, *status),
                                                .volume = disk_.staging_volume});
-            else if (auto top = fs_.open_directory_at(*disk_.root, disk_.staging_volume))
+            else if (auto top = disk_.open(disk_.staging_volume))
                 (void)return_to_root(fs_, *disk_.staging, *top, item.name);
         }
     }
