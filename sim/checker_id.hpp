@@ -97,9 +97,11 @@ namespace lockstep::sim {
     X(term_order)                                                                                                      \
     X(timely_edits)                                                                                                    \
     X(trees_equal)                                                                                                     \
+    X(true_readiness)                                                                                                  \
     X(true_reports)                                                                                                    \
     X(turns)                                                                                                           \
     X(users_modes)                                                                                                     \
+    X(verify_answers)                                                                                                  \
     X(visible_files)                                                                                                   \
     X(vote_durability)                                                                                                 \
     X(watched_machine)

@@ -243,12 +243,28 @@ protected:
         idle_.disturbed();
         if (!attendant_->ended(m, why)) unexpected_end(m, why);
     }
+    void set_intact(std::function<bool(node_id)> is_intact) { attendant_->is_intact = std::move(is_intact); }
     void begin_anew(machine& m) { attendant_->begin_anew(m); }
     /// Handles the result of starting a node.
     void started(machine& m, const life& who, const start_result& what) {
         if (!who->alive) return;
         if (!what.code) attendant_->started(m);
         else if (!attendant_->refused(m, what.code, what.text)) unexpected_end(m, what.text);
+    }
+
+    /// Runs until the cluster has settled, or fails the run.
+    virtual void settle(const std::string& when) {
+        const duration allowed = what_.calm + lock_queue_time();
+        const time_point end = w_.now() + allowed;
+        quiet_since_ = w_.now();
+        if (w_.run_until([this] { return is_settled(); }, end)) return;
+        if (are_some_left_out() && needs_left_out()) return;
+        const std::string why = stuck();
+        const std::string kind = std::string("not settled") + (left_out_.empty() ? "" : " without some") + ": " + why;
+        std::string all = standings();
+        if (all.ends_with("; ")) all.resize(all.size() - 2);
+        w_.fail(exit_class::liveness,
+                "not settled " + to_text(allowed) + " " + when + ": " + (why.empty() ? "" : why + ": ") + all, kind);
     }
 
     const scenario what_;
@@ -271,21 +287,6 @@ private:
         constexpr int round_trips_per_commit = 2;  // on a follower
         const int commits = static_cast<int>(what_.tuned.lock_users) * commits_per_user;
         return commits * round_trips_per_commit * what_.tuned.links.round_trip;
-    }
-
-    /// Runs until the cluster has settled, or fails the run.
-    virtual void settle(const std::string& when) {
-        const duration allowed = what_.calm + lock_queue_time();
-        const time_point end = w_.now() + allowed;
-        quiet_since_ = w_.now();
-        if (w_.run_until([this] { return is_settled(); }, end)) return;
-        if (are_some_left_out() && needs_left_out()) return;
-        const std::string why = stuck();
-        const std::string kind = std::string("not settled") + (left_out_.empty() ? "" : " without some") + ": " + why;
-        std::string all = standings();
-        if (all.ends_with("; ")) all.resize(all.size() - 2);
-        w_.fail(exit_class::liveness,
-                "not settled " + to_text(allowed) + " " + when + ": " + (why.empty() ? "" : why + ": ") + all, kind);
     }
 
     /// After the faults, requires a random majority to elect a leader, commit and converge on its own. The other nodes

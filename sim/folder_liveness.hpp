@@ -170,7 +170,7 @@ private:
             // A lone node has no other disk to differ from, and may poll.
             if (of_.users[i]->privately && running(id)->committed().resolve(folder::ignore_file_name))
                 return "ignore rules are still committed";
-            if (!of_.users[i]->asker.idle() && !of_.atlas.is_wiped(id)) return "no barrier passes";
+            if (!of_.users[i]->asker.idle()) return "no barrier passes";
         }
         return {};
     }

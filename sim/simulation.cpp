@@ -33,6 +33,7 @@
 #include <sim/trace/standing_cache.hpp>
 #include <sim/turns/turn_cluster.hpp>
 #include <sim/user_machine/word_lists.hpp>
+#include <sim/workload/inspector.hpp>
 #include <sim/workload/lock_users.hpp>
 #include <sim/workload/lost_state.hpp>
 #include <sim/workload/machine_users.hpp>
@@ -71,6 +72,8 @@ public:
             if (has_files(m->id()) && !is_reader) provenance_.watch(m->id(), m->disk(), parts);
             if (has_files(m->id()) && what.tuned.servers.any()) rights_.watch(m->id(), m->disk(), parts);
             if (has_files(m->id()) && what.tuned.arrive_within != duration::zero()) arrivals_.watch(m->id(), m->disk());
+            watch_losses(*m);
+            if (what.tuned.inspects) inspector_.watch(*m);
             contents_.watch(*m);
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
         }
@@ -90,6 +93,8 @@ public:
         faults_->set_directory(directories_);
         faults_->set_mounts(mounts_);
         faults_->set_restores(restores_);
+        set_intact([this](node_id id) { return !losses_.at(id).is_hit() && !members().is_lost(id); });
+        restores_.on_backup = [this](node_id id) { return consensus().back_up(id); };
         restores_.on_restore = [this](machine& m, restored part) { return restoring(m, part); };
         faults_->set_proposing([this](const machine& m) {
             const node_type* node = node_of(m);
@@ -153,9 +158,36 @@ private:
         if (what_.tuned.state_disk) disk.mount(disk.make_volume(m.options().disk), state_path()).value();
     }
 
+    void watch_losses(machine& m) {
+        losses_.try_emplace(m.id(), m.disk(), what_.tuned.node.cuts);
+        m.damage().on_hit = [this, id = m.id()](const kept_place& bytes) {
+            losses_.at(id).hit(bytes);
+            if (bytes.kind == kept_kind::journal && !site_.node_at(id)) starts_without_records(id);
+        };
+    }
+    void starts_without_records(node_id id) {
+        folders_.lost_records(id);
+        provenance_.lost_records(id);
+    }
+    void note_recovery(node_id id) {
+        if (!losses_.at(id).lacks_records() || !running(id) || !running(id)->status().works()) return;
+        const sim_disk& disk = machines()[id.value - 1]->disk();
+        const auto identity = identity_on(disk, state_path());
+        if (!identity || identity->unmatched || !disk.is_durable_name(*disk.find(state_path()), "identity")) return;
+        if (!restores_.was_rolled_back(id) || !restores_.rolled_back_disks().at(id).contains(identity->disk))
+            losses_.at(id).recovered();
+    }
+    /// A node that has lost its records leaves the files in its staging directories to a person.
+    void excuse_strays(machine& m) {
+        if (!losses_.at(m.id()).has_ever_lost_records()) return;
+        edit_history& history = folders_.reader(m.id()) ? folders_.reader(m.id())->history() : history_;
+        note_kept_for_person(*m.disk().root(), history);
+        note_covered_edits(m.disk(), history);
+    }
+
     void add_private_user(machine& m, machine_users& u) {
         const node_id id = m.id();
-        const auto damaged = [this, id] { return faults_->atlas().is_damaged(id); };
+        const auto damaged = [this, id] { return losses_.at(id).lacks_records(); };
         const auto why = [this, id](const std::string& path, const std::function<void(path_state)>& done) {
             if (history_of(id)) program_of(id)->node.why(path, [done](const path_explanation& e) { done(e.state); });
         };
@@ -166,7 +198,7 @@ private:
     void add_feed_client(node_id home, machine_users& u) {
         const feed_listing listing(w_, home, history_, std::bind_front(&past_states::committed_at, &past_));
         u.feed = std::make_unique<feed_client>(w_, home, what_.nodes, listing, [this](node_id id) {
-            const sim_disk* const disk = faults_->atlas().is_damaged(id) ? nullptr : &machines()[id.value - 1]->disk();
+            const sim_disk* const disk = may_have_old_files(id) ? nullptr : &machines()[id.value - 1]->disk();
             return feed_client::source{history_of(id), disk,
                                        folders_.reader(id) ? &folders_.reader(id)->history() : nullptr};
         });
@@ -193,16 +225,20 @@ private:
         if (!p) return;
         sim_disk& disk = machines()[id.value - 1]->disk();
         disk.finish_closes();
-        p->node.barrier(
-            timeout, [this, id, &disk, asked = promises_.asked(disk), done = std::move(done)](const barrier_result& r) {
-                const bool promises = r.ok && told_of_edits(id, asked.at);
-                if (promises) provenance_.barrier_passed(id, asked.at);
-                if (promises && folders_.reader(id))
-                    folders_.reader(id)->barrier_passed(asked.at, directories_.root_of(id));
-                else if (promises)
-                    promises_.passed(id, asked, disk, reaches_all() ? all_disks() : std::vector<const sim_disk*>{});
-                done(r.ok || (what_.tuned.disks_without_case != 0 && r.why == barrier_failure::unwritable));
-            });
+        p->node.barrier(timeout,
+                        [this, id, asked = promises_.asked(disk), done = std::move(done)](const barrier_result& r) {
+                            if (r.ok && told_of_edits(id, asked.at)) barrier_passed(*machines()[id.value - 1], asked);
+                            done(r.ok || (what_.tuned.disks_without_case != 0 && r.why == barrier_failure::unwritable));
+                        });
+    }
+    void barrier_passed(machine& m, const barrier_promise::question& asked) {
+        const node_id id = m.id();
+        note_recovery(id);
+        losses_.at(id).caught_up(w_.now());
+        excuse_strays(m);
+        provenance_.barrier_passed(id, asked.at);
+        if (folders_.reader(id)) return folders_.reader(id)->barrier_passed(asked.at, directories_.root_of(id));
+        promises_.passed(id, asked, m.disk(), reaches_all() ? all_disks() : std::vector<const sim_disk*>{});
     }
     /// With a birth time in whole seconds, a node knows its directory by the device number, too. Each boot changes that
     /// number if there are several file systems. A start without the marker is then rightly refused.
@@ -222,12 +258,14 @@ private:
         for (const auto& m : machines()) disks.push_back(&m->disk());
         return disks;
     }
-    /// Whether a barrier must cover every file closed on this node. It cannot if kernel events are silently lost or
-    /// reordered, or if the node's records are damaged. Nor does it wait for paths reported as inaccessible.
+    std::uint64_t events_missed_by(node_id id) const {
+        const kernel_event_counts& counts = machines()[id.value - 1]->event_counts();
+        return counts.dropped + counts.halved + counts.apart;
+    }
+    /// Whether a barrier must cover every file closed on this node. It cannot once the kernel has silently lost or
+    /// reordered an event of this process. Nor does it wait for paths reported as inaccessible.
     bool told_of_edits(node_id id, time_point since) const {
-        const kernel_event_options& k = what_.tuned.kernel_events;
-        if (k.dropped_one_in != 0 || k.halved_one_in != 0 || k.apart_one_in != 0 || faults_->atlas().is_damaged(id))
-            return false;
+        if (events_missed_by(id) != events_missed_before_.at(id)) return false;
         return directories_.allowed_all(id, since) && mounts_.all_seen(id, since) &&
                program_of(id)->node.status().skipped.first.empty();
     }
@@ -284,6 +322,7 @@ private:
         for (const auto& m : machines())
             m->disk().accounts = what_.tuned.servers.accounts_of(m->id(), /*with_faults=*/false);
         admin_.calm();
+        inspector_.calm();
         locks_.calm();
         past_.stop();
         for (auto& u : users_) u->asker.stop();
@@ -326,8 +365,11 @@ private:
         past_.started(id);
         for (auto& u : users_)
             if (u->feed) u->feed->started(id);
-        folders_.started(id, faults_->atlas().is_damaged(id));
-        if (faults_->atlas().is_damaged(id)) provenance_.lost_records(id);
+        folders_.started(id);
+        inspector_.started(id);
+        events_missed_before_[id] = events_missed_by(id);
+        losses_.at(id).started();
+        if (losses_.at(id).lacks_records()) starts_without_records(id);
         const auto tell = [this, &m, who = s.who](const report& r) {
             standings_.forget(m.id());
             reported(m, who, r);
@@ -337,6 +379,8 @@ private:
             standings_.forget(id);
             applied(id, e, tree.digest());
             if (!has_files(id)) return;
+            inspector_.applied(e.index);
+            note_recovery(id);
             folders_.applied(id, e, tree);
             if (!history_.allows_sticky_bits(id) &&
                 program_of(id)->core()->committed_configuration().value.log_format >= revival_log_format)
@@ -403,6 +447,7 @@ private:
         if (!may_wipe_state(m.disk(), std::string(root_path) + "/.lockstep", history_)) return false;
         folders_.destroying(m.id(), std::string(root_path) + "/.lockstep");
         folders_.wiped(m.id());
+        losses_.at(m.id()).replaced(std::max(record().log(m.id()).last(), record().committed().index));
         return true;
     }
 
@@ -418,6 +463,7 @@ private:
             return false;
         if (what != restored::files && !wiping(m)) return false;
         mistakes_.restored(m.id());
+        losses_.at(m.id()).lose_records();
         if (what != restored::state) folders_.destroying(m.id(), root_path);
         for (const disk_inode* file : files) {
             // Restoring only the files discards the newer contents on purpose. If the state is restored too, committed
@@ -429,12 +475,17 @@ private:
     }
 
     void before_end() override {
+        if (what_.tuned.inspects && !w_.failed()) {
+            inspector_.verify_at_rest();
+            inspector_.await_readiness();
+            settle("after verify");
+        }
         for (const node_id id : members().present())
             if (members().has_data(id)) locks_.check_counter(id);
         for (auto& m : machines()) {
             if (!members().is_present(m->id())) trees_->leave_out(m->id());
-            if (local_versions* const reader = folders_.reader(m->id()))
-                reader->ended(members().is_present(m->id()) && !faults_->atlas().is_damaged(m->id()));
+            excuse_strays(*m);
+            if (local_versions* const reader = folders_.reader(m->id())) reader->ended(members().is_present(m->id()));
         }
     }
 
@@ -455,10 +506,7 @@ private:
             if (now && now->hash == command.hash) return history_.committed(command.hash, id, command.session.node);
         }
     }
-    /// Such a node may take old versions, or rights that it has lent itself, for edits.
-    bool may_have_old_files(node_id id) const {
-        return faults_->atlas().is_damaged(id) || faults_->log().troubles(id, {}, {fault_kind::restore});
-    }
+    bool may_have_old_files(node_id id) const { return losses_.at(id).may_have_old_files(w_.now()); }
 
     node_type* running(node_id id) const { return program_of(id) ? &program_of(id)->node : nullptr; }
     node_type* node_of(const machine& m) const { return running(m.id()); }
@@ -466,6 +514,18 @@ private:
     history::reader* history_of(node_id id) const {
         folder_program* p = program_of(id);
         return p && has_files(id) && p->core() && !p->node.failed() ? &p->node.history() : nullptr;
+    }
+
+    std::optional<inspected_node> inspected(node_id id) const {
+        node_type* const node = site_.node_at(id);
+        if (!node) return std::nullopt;
+        return inspected_node{*node->core(),
+                              node->committed(),
+                              node->sync() ? &node->sync()->tracker().local() : nullptr,
+                              restores_.was_rolled_back(id),
+                              [node] { return node->status(); },
+                              [node] { node->ask_peers(); },
+                              [node](const std::string& path) { return node->verify(path); }};
     }
 
     contained_damage::node_view view_of(node_id id) const {
@@ -520,6 +580,8 @@ private:
 
     upgrade_plan upgrades_{w_, what_};
     edit_history history_;
+    state_losses losses_;
+    std::map<node_id, std::uint64_t> events_missed_before_;  ///< by the earlier processes of each node
     provenance provenance_{w_, root_path};
     granted_rights rights_{w_, root_path};
     contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};
@@ -532,14 +594,9 @@ private:
     mount_faults mounts_{w_, root_path};
     absent_files absent_{w_, history_};
     past_states past_{w_, past_states::settings_of(what_), [this](node_id id) { return history_of(id); }};
-    stored_contents<node_type> contents_{w_,
-                                         what_,
-                                         history_,
-                                         members(),
-                                         faults_->atlas(),
-                                         faults_->log(),
-                                         past_,
-                                         std::bind_front(&folder_cluster::running, this)};
+    stored_contents<node_type> contents_{
+        w_,      what_,          history_, members(),
+        losses_, faults_->log(), past_,    std::bind_front(&folder_cluster::running, this)};
     restore_faults restores_{w_, root_path};
     wrong_options mistakes_;
     std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine
@@ -548,7 +605,7 @@ private:
                       {[this](node_id id) { return history_of(id) ? &program_of(id)->node.locks() : nullptr; },
                        [this](node_id id, time_point since) { return told_of_edits(id, since); },
                        [this](node_id id) { return may_have_old_files(id); }}};
-    final_tree final_{machines(), users_, members(), faults_->atlas(), root_path, history_};
+    final_tree final_{machines(), users_, members(), losses_, root_path, history_};
     site site_{w_, members(), machines(), [this](node_id id) { return running(id); }};
     lying_readers liars_{site_, [this](const shared_bytes& frame) { overlook(frame); }};
     member_roles roles_{w_, members(), [this](node_id id) {
@@ -563,6 +620,8 @@ private:
     administrator admin_{site_, *faults_, what_};
     rollback_guard rollbacks_{site_, faults_->atlas(), restores_};
     started_copies copies_{site_, network_};
+    inspector inspector_{
+        {w_, root_path, what_.tuned, members(), losses_, history_, std::bind_front(&folder_cluster::inspected, this)}};
     std::optional<detail::folder_liveness> liveness_;
     standing_cache standings_;
     std::list<files_trace> traced_files_;

@@ -68,6 +68,7 @@ struct tunables {
     std::uint64_t history_bytes_max = 0;  ///< 0: the node's default
     bool erases = false;                  ///< users purge and trim the history
     bool ignores = false;                 ///< users switch an ignore rule on and off, and write files that match it
+    bool inspects = false;                ///< an operator probes `/readyz`, and runs `verify`
     bool feed = false;               ///< a client on each machine follows the feed of changes, or its node's events
     std::uint64_t machine_flaw = 0;  ///< a sim::machine_flaw, for the built-in machine
     bool machine_has_time = false;   ///< the built-in machine has timers
@@ -305,6 +306,7 @@ void for_each_tunable(T& t, F f) {
     flag("erases", t.erases);
     flag("ignores", t.ignores);
     flag("feed", t.feed);
+    flag("inspects", t.inspects);
     flag("on-loop", t.runtime.lends_loop);
     number("machine-flaw", t.machine_flaw, 0, static_cast<std::uint64_t>(machine_flaw::last));
     flag("machine-has-time", t.machine_has_time);

@@ -242,6 +242,7 @@ public:
         prefer_leader();
         report_closes_early();
         interrupt_work();
+        inspect();
         make_legal(s_.tuned);
         std::erase_if(s_.faults, [this](const fault& f) { return f.at >= s_.faulty; });
         std::erase_if(s_.edits, [this](const planned_edit& e) { return e.at >= s_.faulty; });
@@ -300,6 +301,12 @@ private:
         if (s_.workload != workload_kind::folder || t.lock_users != 0 || t.close_time_max != 0s) return;
         random_generator random = world_.fork("early closes");
         if (random.one_in(3)) t.close_time_max = draw(random, 100us, 50ms);
+    }
+
+    /// Leaves out the runs that compare the disks at fixed times.
+    void inspect() {
+        if (s_.workload == workload_kind::folder && s_.tuned.arrive_within == 0s)
+            s_.tuned.inspects = world_.fork("inspects").one_in(2);
     }
 
     void invite_with_roles() {

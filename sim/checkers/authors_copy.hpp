@@ -16,8 +16,8 @@ namespace lockstep::sim {
 
 class authors_copy final : public checker {
 public:
-    /// Returns null for a node that is damaged, or no data member.
-    using find_disk = std::function<disk_chunks*(node_id)>;
+    /// Returns null for a node that is no data member, or whose state was replaced after that index.
+    using find_disk = std::function<disk_chunks*(node_id, log_index)>;
 
     authors_copy(const chunked_contents& contents, const std::vector<node_id>& founders, find_disk disk)
         : contents_(contents), disk_(std::move(disk)) {
@@ -42,10 +42,11 @@ public:
     }
     void at_end(world& w) override {
         contents_.for_each_current([&](const folder::entry& e, const chunked_content& c) {
-            disk_chunks* const author = disk_(c.author);
+            disk_chunks* const author = disk_(c.author, c.first);
             if (!author || e.content_version != c.first || !authored_.contains(c.first)) return;
             for (const content_hash& chunk : c.new_data)
-                if (!author->has(chunk, disk_chunks::reach::private_copies)) check_voters(w, c, chunk);
+                if (!author->has(chunk, disk_chunks::reach::private_copies) && !author->was_hit(chunk))
+                    check_voters(w, c, chunk);
         });
     }
 
@@ -55,7 +56,7 @@ private:
     void check_voters(world& w, const chunked_content& c, const content_hash& chunk) {
         w.judged(checker_id::authors_copy);
         for (const auto& [id, since] : voter_since_) {
-            disk_chunks* const voter = disk_(id);
+            disk_chunks* const voter = disk_(id, c.first);
             if (!voter || id == c.author || since > c.first || voter->has_or_is_excused(chunk)) continue;
             w.fail(exit_class::correctness, "node " + std::to_string(c.author.value) + " has no private copy of its " +
                                                 c.path + ", committed at index " + std::to_string(c.first.value) +

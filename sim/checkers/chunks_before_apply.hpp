@@ -22,13 +22,11 @@ namespace lockstep::sim {
 
 class chunks_before_apply {
 public:
-    /// `holds` tells whether a node's store has a chunk. `damaged` tells whether a node may have lost stored data.
+    /// `holds` tells whether a node's store has a chunk, or has lost it to a fault.
     /// `is_excused` tells whether a node may go without the committed content of this index and size.
-    chunks_before_apply(world& w, std::function<bool(node_id, const content_hash&)> holds,
-                        std::function<bool(node_id)> damaged, needed_chunks needed = {},
+    chunks_before_apply(world& w, std::function<bool(node_id, const content_hash&)> holds, needed_chunks needed = {},
                         std::function<bool(node_id, log_index, std::uint64_t)> is_excused = {})
-        : world_(w), holds_(std::move(holds)), damaged_(std::move(damaged)), needed_(needed),
-          is_excused_(std::move(is_excused)) {}
+        : world_(w), holds_(std::move(holds)), needed_(needed), is_excused_(std::move(is_excused)) {}
     chunks_before_apply(const chunks_before_apply&) = delete;
     chunks_before_apply& operator=(const chunks_before_apply&) = delete;
 
@@ -44,7 +42,7 @@ public:
 
     void applied(node_id node, const raft::entry& e) {
         const bool was_undecided = undecided_[node].erase(e.index) != 0;
-        if (e.kind != raft::entry_kind::command || !is_chunked_command(e.data.view()) || damaged_(node)) return;
+        if (e.kind != raft::entry_kind::command || !is_chunked_command(e.data.view())) return;
         const auto command = decode_command(e.data);
         const auto names = command ? needed_.of(*command) : std::vector<content_hash>();
         if (names.empty() || (!was_undecided && is_excused_ && is_excused_(node, e.index, command->size))) return;
@@ -65,7 +63,6 @@ public:
 private:
     world& world_;
     std::function<bool(node_id, const content_hash&)> holds_;
-    std::function<bool(node_id)> damaged_;
     needed_chunks needed_;
     std::function<bool(node_id, log_index, std::uint64_t)> is_excused_;
     std::map<node_id, std::set<log_index>> undecided_;  ///< when they were logged; until they are applied

@@ -4,11 +4,11 @@
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>
+#include <sim/checkers/progress_resets.hpp>
 #include <sim/checkers/raft_record.hpp>
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -16,9 +16,10 @@ namespace lockstep::sim {
 
 class commit_order final : public onlooker {
 public:
-    commit_order(world& w, const raft_record& record) : onlooker(w), record_(record) {}
+    commit_order(world& w, const raft_record& record) : onlooker(w), resets_(record) {}
 
     void started(node_id node, log_position snapshot) override {
+        resets_.started(node);
         committed_[node] = snapshot.index;
         for (auto& [way, told] : told_)
             if (way.first == node) told = {};
@@ -26,24 +27,17 @@ public:
     void resumed(node_id node, log_index bookmark) override { committed_[node] = bookmark; }
     void applied(const seen_apply& a) override { known_committed(a.node, a.entry.index); }
     void installed(node_id node, log_position at, std::uint64_t) override { known_committed(node, at.index); }
-    /// Exempts heartbeats to a wiped node, because a leader may reset that node's progress at any time.
-    void wiped(node_id node) override { wiped_.insert(node); }
-
-    /// Likewise for a learner that has rejected an append (match_progress.hpp).
-    void heard(const seen_message& m) override {
-        const auto* reply = m.get<raft::append_reply>();
-        if (reply && reply->rejected && record_.may_be_learner(m.what.from, m.what.term))
-            rejections_.insert({m.what.from, m.what.term});
-    }
+    void wiped(node_id node) override { resets_.wiped(node); }
+    void heard(const seen_message& m) override { resets_.seen(m); }
 
     void said(const seen_message& m) override {
+        resets_.seen(m);
         if (const auto* append = m.get<raft::append_request>()) {
             const log_index known = committed_[m.what.from];
             world_.judged(checker_id::commit_order);
             if (append->commit < known) return fell(m.what.from, append->commit, known, "");
             committed_[m.what.from] = append->commit;
-        } else if (const auto* beat = m.get<raft::heartbeat>(); beat && !wiped_.contains(m.what.to)) {
-            if (rejections_.contains({m.what.to, m.what.term})) return;
+        } else if (const auto* beat = m.get<raft::heartbeat>(); beat && !resets_.allow(m.what.to, m.what.term)) {
             told_so_far& told = told_[{m.what.from, m.what.to}];
             if (told.term == m.what.term && beat->commit < told.index)
                 return fell(m.what.from, beat->commit, told.index, " to node " + std::to_string(m.what.to.value));
@@ -63,11 +57,9 @@ private:
               "sends commit index " + std::to_string(now.value) + to + ", down from " + std::to_string(before.value));
     }
 
-    const raft_record& record_;
+    progress_resets resets_;
     std::map<node_id, log_index> committed_;                   ///< commit index of each running process
     std::map<std::pair<node_id, node_id>, told_so_far> told_;  ///< by (sender, receiver)
-    std::set<node_id> wiped_;
-    std::set<std::pair<node_id, lockstep::term>> rejections_;
 };
 
 }  // namespace lockstep::sim

@@ -76,6 +76,10 @@ public:
         seen_.blanks().add_witness(id);
         state_machine_safety_.leave_out(id);
     }
+    /// Call when a node's state is backed up. Call the result between the wipe and the start that restore it.
+    std::function<void()> back_up(node_id id) {
+        return [this, id, known = follower_commit_.known_to(id)] { follower_commit_.restored(id, known); };
+    }
     void runs_rolled_back(node_id id) { vote_durability_.runs_rolled_back(id); }
 
     /// Call before the machine first starts. `state` is the directory that holds the node's log and snapshot, if any.

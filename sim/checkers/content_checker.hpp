@@ -1,5 +1,5 @@
 // Checks that every content in the committed tree is always on a majority of disks, in the log or
-// as chunks in packs and plain files. A damaged disk counts as a holder, since it may have lost the content. So does a
+// as chunks in packs and plain files. A disk counts as a holder if a fault has taken that content. So does a
 // disk whose own user has changed the file.
 // The rest of the majority must still have it. After a change of the voters, a majority of the earlier voters is
 // enough for their entries, until a member is dropped: a demoted member still serves its chunks.
@@ -27,7 +27,7 @@ namespace lockstep::sim {
 struct content_view {
     node_id node;
     bool known = false;                               ///< the node runs, and its log and store are open
-    bool damaged = false;                             ///< its disk has lost data
+    log_index lost_up_to;                             ///< its disk may have lost the contents up to this index
     log_index base, durable;                          ///< log range; the last one seen if the node is down
     std::function<bool(const content_hash&)> stored;  ///< whether its disk has a chunk, or is excused
     log_index applied{};
@@ -105,7 +105,7 @@ private:
                 if (!set.empty() && !set.contains(v.node)) continue;
                 ++voters;
                 const bool is_witness = witnesses_.contains(v.node);
-                const bool counts = is_witness ? on_witness_.contains(e.content_version) : v.damaged || holds(v, e);
+                const bool counts = is_witness ? on_witness_.contains(e.content_version) : holds(v, e);
                 holders += counts;
                 settled += counts && !is_witness && v.applied >= e.content_version;
             }
@@ -121,6 +121,7 @@ private:
 
     /// A node that is down is assumed to hold the inline contents of its log and snapshot as last seen.
     bool holds(const content_view& v, const folder::entry& e) const {
+        if (e.content_version <= v.lost_up_to) return true;
         if (!v.known && e.manifest.empty()) return v.durable >= e.content_version;
         if (e.manifest == content_hash{})
             return (e.content_version > v.base && e.content_version <= v.durable) || v.stored(e.hash);

@@ -55,6 +55,8 @@ public:
     }
     /// Optional. Tells whether the node must know by now of a user's change at that time.
     std::function<bool(time_point)> has_noticed;
+    /// Tells whether damage has hit a copy of the chunk.
+    std::function<bool(const content_hash&)> was_hit = [](const content_hash&) { return false; };
     /// Whether the disk may lack the chunk. That begins when its own user changes a file with the chunk. It ends once
     /// the disk has the chunk outside the writer's builds, and the node must have noticed the change.
     bool is_excused(const content_hash& chunk) {
@@ -65,7 +67,7 @@ public:
         changed_at_.erase(found);
         return false;
     }
-    bool has_or_is_excused(const content_hash& chunk) { return is_excused(chunk) || has(chunk); }
+    bool has_or_is_excused(const content_hash& chunk) { return is_excused(chunk) || has(chunk) || was_hit(chunk); }
     /// By the serial numbers of their inodes.
     const std::map<std::uint64_t, known_file>& files() {
         survey();

@@ -10,6 +10,7 @@
 #include <sim/checkers/node_sizes.hpp>
 #include <sim/checkers/pull_window.hpp>
 #include <sim/checkers/stands_since.hpp>
+#include <sim/checkers/state_files.hpp>
 #include <sim/checkers/visible_files.hpp>
 #include <sim/machine/machine.hpp>
 #include <sim/tunables.hpp>
@@ -62,6 +63,7 @@ public:
         auto& versions = machines_[m.id()].versions;
         versions = std::make_unique<local_versions>(world_, m.disk(), m.id(), root_,
                                                     [this](std::uint64_t key) { return is_committed(key); });
+        versions->has_failed_call = [this, &m] { return m.counts().last_failed_call == world_.now(); };
         return versions->history();
     }
     /// Null unless the machine is a reader.
@@ -96,23 +98,28 @@ public:
         sessions_.applied(id, {e.index, command->session, command->sequence, opens}, {kept.number, kept.last}, before,
                           digest);
         if (!opens || command->session.node != id) return;
-        if (wiped_.contains(id)) return;  // a wiped node replays sessions that it opened with its previous disk
+        if (command->session.number <= lost_sessions_[id])
+            return;  // a wiped node replays sessions that it opened with its previous disk
         if (const auto durable = durable_session(*machines_.at(id).box))
             sessions_.opened(id, command->session.number, *durable);
     }
-    /// The node has lost all its stored state.
-    void wiped(node_id id) { wiped_.insert(id); }
+    /// Call before the node loses all its stored state.
+    void wiped(node_id id) {
+        machine& m = *machines_.at(id).box;
+        if (const auto identity = identity_on(m.disk(), m.options().state))
+            lost_sessions_[id] = std::max(lost_sessions_[id], identity->session);
+    }
     void installed(node_id id, const folder::tree& tree) {
         machines_.at(id).state = tree.digest();
         tree.for_each([this](const folder::entry& e) { committed_[edit_history::key(e.hash)].insert(e.id); });
     }
-    /// Call when a node's process starts from its log and snapshot. `damaged` means that its file records may be wrong
-    /// or may have been reset.
-    void started(node_id id, bool damaged) {
+    /// Call when a node's process starts from its log and snapshot.
+    void started(node_id id) {
         machines_.at(id).state = 0;
-        if (damaged) machines_.at(id).visible->forgotten();
-        else machines_.at(id).visible->restarted();
+        machines_.at(id).visible->restarted();
     }
+    /// Call when the records of a node's files may be wrong or missing.
+    void lost_records(node_id id) { machines_.at(id).visible->forgotten(); }
 
     /// Must see the cluster's messages.
     onlooker& pulls() noexcept { return pulls_; }
@@ -232,7 +239,7 @@ private:
     find_node node_;
     exactly_once sessions_;
     pull_window pulls_;
-    std::set<node_id> wiped_;
+    std::map<node_id, std::uint64_t> lost_sessions_;  ///< the highest number in any state that was wiped
     bounds bounds_;
     node_invariants invariants_;
     std::map<node_id, watched> machines_;

@@ -1,8 +1,8 @@
 // Checks that a follower's commit index exceeds neither its leader's nor the verified part of its own log. A
 // heartbeat's commit index must not exceed the follower's acknowledgements in that term. A follower may apply an entry
 // only if it is on its disk, and a leader whose messages reached that index reported it committed.
-// After a restart, it may also apply what an earlier process was allowed to. After a wipe, that covers only the
-// entries of a restored backup.
+// After a restart, it may also apply what an earlier process was allowed to. After a restore, that covers only the
+// entries that it knew as committed at the time of the backup.
 // Source: Ongaro 3.5; docs/traps.md 18 (etcd-io/raft #139).
 #pragma once
 
@@ -11,7 +11,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
 
 namespace lockstep::sim {
@@ -22,15 +21,18 @@ public:
 
     void started(node_id node, log_position snapshot) override {
         log_index told = nodes_[node].told;
-        log_index& ever = ever_told_[node];
-        ever = std::max(ever, told);
-        if (wiped_.erase(node) != 0) told = std::min(ever, record_.log(node).last());
+        if (const auto backup = backups_.extract(node)) told = std::min(backup.mapped(), record_.log(node).last());
         nodes_[node] = {std::max({snapshot.index, applied_[node], told}), false, {}, {}};
     }
+    /// Unless restored() follows, the files that come back may be of any earlier moments.
     void wiped(node_id node) override {
+        backups_[node] = ever_known_[node] = std::max(ever_known_[node], known_to(node));
         applied_.erase(node);
-        wiped_.insert(node);
     }
+    /// The commit index that the node's state may record now.
+    log_index known_to(node_id node) { return std::max(nodes_[node].told, applied_[node]); }
+    /// `known` is the value of known_to() at the time of the backup.
+    void restored(node_id node, log_index known) { backups_[node] = known; }
 
     void said(const seen_message& m) override {
         const node_id node = m.what.from;
@@ -97,9 +99,9 @@ private:
     };
     const raft_record& record_;
     std::map<node_id, seen> nodes_;
-    std::map<node_id, log_index> ever_told_;  ///< a newer backup may follow an older one
-    std::set<node_id> wiped_;                 ///< since their last start
-    std::map<node_id, log_index> applied_;    ///< the highest index that any process of the node has applied
+    std::map<node_id, log_index> ever_known_;  ///< before any wipe
+    std::map<node_id, log_index> backups_;     ///< what the state of a wiped node may record, until its next start
+    std::map<node_id, log_index> applied_;     ///< the highest index that any process of the node has applied
     std::map<std::pair<node_id, node_id>, acknowledged> acks_;  ///< by (leader, follower)
 };
 

@@ -2,7 +2,8 @@
 // `.lockstep/aside`. After a barrier on the reader, it must have left its path. The exceptions are:
 // - A user replaced, changed or removed the content, or it equals a committed one.
 // - The power failed before the user or the node had synced it.
-// - The node deleted it while five newer versions of its path were aside, or after its disk was nearly full.
+// - The node deleted it while five newer versions of its path were aside.
+// - The node deleted it while its disk was nearly full, and no older file was aside.
 // trees_equal checks that the edits are set back. provenance checks that none is committed.
 // Source: docs/operating/readers.md.
 #pragma once
@@ -27,6 +28,9 @@ public:
                    std::function<bool(std::uint64_t content_key)> is_committed)
         : node_changes(disk), world_(w), node_(node), root_(std::move(root)), is_committed_(std::move(is_committed)) {}
 
+    /// Tells whether a call of the node has just failed. It may then pass over a file, or take the disk for full.
+    std::function<bool()> has_failed_call = [] { return false; };
+
     /// For the users of this machine.
     edit_history& history() noexcept { return history_; }
 
@@ -41,18 +45,22 @@ public:
         require_in(current_root + "/.lockstep", asked, "a barrier passed without setting back");
     }
 
-    /// A machine that has left the cluster, or has lost its records, may have a local version anywhere.
-    void ended(bool is_sound_member) {
-        require_in(is_sound_member ? root_ + "/.lockstep/aside" : root_, never, "lost:");
-    }
+    /// A machine that has left the cluster may have a local version anywhere.
+    void ended(bool is_member) { require_in(is_member ? root_ + "/.lockstep/aside" : root_, never, "lost:"); }
 
 private:
     static constexpr std::ptrdiff_t versions_kept = 5;
     static constexpr std::uint64_t little_room_bytes = 32 << 20;
 
+    void altering(const disk_inode& file, alteration how) override {
+        if (disk_.actor() == sim_disk::user || how != alteration::unlink) return;
+        // Deleting one hard link changes the ctime of the others.
+        std::int64_t& moved = moved_ns_.try_emplace(file.serial, file.ctime_ns).first->second;
+        moved = std::min(moved, file.ctime_ns);
+    }
+
     void node_changed(const disk_inode& directory, event_kind kind, bool is_directory, std::string_view name) override {
-        had_little_room_ = had_little_room_ || disk_.available_bytes() < little_room_bytes;
-        if (is_directory || !is_aside(directory)) return;
+        if (is_directory || !aside_above(directory)) return;
         const std::pair place(directory.serial, std::string(name));
         if (kind == event_kind::moved_to || kind == event_kind::created) {
             const inode_ptr& file = aside_[place] = directory.entries.at(place.second);
@@ -62,26 +70,35 @@ private:
             if (closed && closed->at < world_.now() && !file->durable && !disk_.denies(*file))
                 history_.synced(file->content);
         } else if (kind == event_kind::removed) {
-            if (!had_little_room_ && disk_.refused_for_room() == 0) check_deletion(directory, place.second);
-            if (const auto gone = aside_.extract(place)) excuse(*gone.mapped());
+            const auto gone = aside_.extract(place);
+            check_deletion(directory, place.second, gone ? gone.mapped()->serial : 0);
+            if (gone) excuse(*gone.mapped());
         }
     }
 
-    static bool is_aside(const disk_inode& directory) {
+    /// The `.lockstep/aside` at or above this directory, or null.
+    static const disk_inode* aside_above(const disk_inode& directory) {
         const inode_ptr above = directory.parent.lock();
-        return above && (above->name == ".lockstep" ? directory.name == "aside" : is_aside(*above));
+        if (!above) return nullptr;
+        return above->name == ".lockstep" && directory.name == "aside" ? &directory : aside_above(*above);
     }
 
-    void check_deletion(const disk_inode& directory, const std::string& name) {
+    void check_deletion(const disk_inode& directory, const std::string& name, std::uint64_t serial) {
         const std::string stem = name.substr(0, name.rfind(".~") + 2);
         const auto is_newer = [&](const auto& other) {
             return other.first.starts_with(stem) &&
                    std::pair(other.first.size(), other.first) > std::pair(name.size(), name);
         };
-        if (std::ranges::count_if(directory.entries, is_newer) >= versions_kept) return;
-        world_.fail(exit_class::correctness,
-                    "reader " + std::to_string(node_.value) + " deleted " + name + ", one of the five newest versions",
-                    "a reader deleted one of the newest versions");
+        if (std::ranges::count_if(directory.entries, is_newer) >= versions_kept || has_failed_call()) return;
+        const auto wrong = [&](const std::string& how) {
+            world_.fail(exit_class::correctness, "reader " + std::to_string(node_.value) + " deleted " + name + how,
+                        "a reader deleted a file" + how);
+        };
+        if (directory.pool->available_bytes() >= little_room_bytes) return wrong(" although it has room");
+        if (!moved_ns_.contains(serial)) return;  // a symlink
+        for_each_file(*aside_above(directory), [&](const disk_inode& other) {
+            if (other.serial != serial && other.ctime_ns < moved_ns_.at(serial)) wrong(" before an older one");
+        });
     }
 
     void excuse(const disk_inode& file) {
@@ -111,7 +128,7 @@ private:
     std::string root_;
     std::function<bool(std::uint64_t)> is_committed_;
     edit_history history_;
-    bool had_little_room_ = false;
+    std::map<std::uint64_t, std::int64_t> moved_ns_;  ///< by serial: the ctime of each file before the node deleted it
     std::map<std::pair<std::uint64_t, std::string>, inode_ptr> aside_;  ///< by the directory's serial, and the name
 };
 

@@ -1,15 +1,14 @@
 // Checks that a leader's match index for a follower never decreases within a term. Even after stale rejections, the
-// leader must not resend acknowledged entries, unless the follower's disk was replaced. A learner's rejection is
-// believed even if it is stale, since its match index commits nothing.
+// leader must not resend acknowledged entries, except as progress_resets.hpp allows.
 // Source: Ongaro 3.5; docs/traps.md 17 (etcd #1207).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>
+#include <sim/checkers/progress_resets.hpp>
 #include <sim/checkers/raft_record.hpp>
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
 
 namespace lockstep::sim {
@@ -18,13 +17,12 @@ class match_progress final : public onlooker {
 public:
     match_progress(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
-    /// Exempts a wiped node, voter or not: a leader may resend the whole log to it at any time.
-    void wiped(node_id node) override { wiped_.insert(node); }
+    void wiped(node_id node) override { resets_.wiped(node); }
+    void started(node_id node, log_position) override { resets_.started(node); }
 
     void heard(const seen_message& m) override {
         const auto* reply = m.get<raft::append_reply>();
-        if (reply && reply->rejected && record_.may_be_learner(m.what.from, m.what.term))
-            rejections_.insert({m.what.from, m.what.term});
+        resets_.seen(m);
         if (!reply || reply->rejected || !record_.won(m.what.to, m.what.term)) return;
         acknowledged& known = acks_[{m.what.to, m.what.from}];
         if (m.what.term < known.term) return;  // a late reply from an earlier term
@@ -33,7 +31,8 @@ public:
     }
     void said(const seen_message& m) override {
         const auto* append = m.get<raft::append_request>();
-        if (!append || wiped_.contains(m.what.to) || rejections_.contains({m.what.to, m.what.term})) return;
+        resets_.seen(m);
+        if (!append || resets_.allow(m.what.to, m.what.term)) return;
         const acknowledged& known = acks_[{m.what.from, m.what.to}];
         if (known.term == m.what.term) world_.judged(checker_id::match_progress);
         if (known.term == m.what.term && append->prev_index < known.index)
@@ -48,8 +47,7 @@ private:
         log_index index;
     };
     const raft_record& record_;
-    std::set<node_id> wiped_;
-    std::set<std::pair<node_id, lockstep::term>> rejections_;   ///< by learners
+    progress_resets resets_{record_};
     std::map<std::pair<node_id, node_id>, acknowledged> acks_;  ///< by (leader, follower)
 };
 

@@ -53,7 +53,9 @@ public:
                         lasting_name(old.second.where.name) == lasting_name(path.substr(path.rfind('/') + 1)));
             };
             const bool is_new = e->type == folder::entry_type::directory && !before_.find(e->id);
-            if (is_new && !credits_.had_mode(path, e->mode, first_call()) && std::ranges::none_of(former, is_same))
+            const bool is_default = has_old_format_ && e->mode == 0755;
+            if (is_new && !is_default && !credits_.had_mode(path, e->mode, first_call()) &&
+                std::ranges::none_of(former, is_same))
                 return std::string(path);
             path = path.substr(0, path.rfind('/'));
         }
@@ -216,7 +218,7 @@ void provenance::applied(log_index index, const folder::command& command, const 
     audit books(*credits_.at(id), command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) return fail(change, command.path);
     if (const std::string change = books.unfounded_metadata(); !change.empty()) return fail(change, command.path);
-    if (const std::string path = books.directory_with_other_mode(directories_); !has_old_formats_ && !path.empty())
+    if (const std::string path = books.directory_with_other_mode(directories_); !path.empty())
         return fail("a change of a returning directory's mode", path);
     books.spend();
     if (const folder::entry* const old = before.find(command.entry); old && old->type == folder::entry_type::directory)

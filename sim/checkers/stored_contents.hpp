@@ -14,6 +14,7 @@
 #include <sim/checkers/recorded_commits.hpp>
 #include <sim/checkers/spare_budget.hpp>
 #include <sim/faults/fault_log.hpp>
+#include <sim/faults/state_loss.hpp>
 #include <sim/members/census.hpp>
 
 #include <functional>
@@ -31,11 +32,11 @@ public:
     using find_node = std::function<Node*(node_id)>;
 
     stored_contents(world& w, const scenario& what, const edit_history& history, const census& members,
-                    const fault_atlas& atlas, const fault_log& faults, const past_states& past, find_node node)
-        : onlooker(w), tuned_(what.tuned), members_(members), atlas_(atlas), faults_(faults), past_(past),
+                    const state_losses& losses, const fault_log& faults, const past_states& past, find_node node)
+        : onlooker(w), tuned_(what.tuned), members_(members), losses_(losses), faults_(faults), past_(past),
           node_(std::move(node)), needed_(history, tuned_.node.cuts),
           on_majority_([this] { return views(); }, founders_of(what), needed_),
-          authors_(contents_, founders_of(what), [this](node_id id) { return sound_member(id); }) {
+          authors_(contents_, founders_of(what), std::bind_front(&stored_contents::keeper_since, this)) {
         before_apply_.is_destroyed = [this](const content_hash& chunk, node_id author) {
             return is_destroyed(chunk, author, sound_members());
         };
@@ -47,6 +48,7 @@ public:
         w.box = &m;
         w.chunks.emplace(world_, m.disk(), contents_, thin_bytes_min());
         w.chunks->has_noticed = std::bind_front(&stored_contents::has_noticed, this, id);
+        w.chunks->was_hit = std::bind_front(&state_loss::is_damaged, &losses_.at(id));
         if (!is_thin_run_) return;
         w.flow.emplace(world_, id, thin_bytes_min(), disk_time_max());
         w.answers.emplace(world_, id, *w.chunks);
@@ -95,7 +97,7 @@ public:
         machines_.at(id).flow->heard(m.what.term, *append);
     }
     void said_other(node_id from, node_id to, const envelope_body& what) override {
-        if (is_thin_run_ && sound_member(from)) machines_.at(from).answers->said(to, what);
+        if (is_thin_run_ && is_data_member(from)) machines_.at(from).answers->said(to, what);
     }
     void heard_other(node_id from, node_id to, const envelope_body& what) override {
         if (is_thin_run_ && machines_.contains(to)) machines_.at(to).answers->heard(from, what);
@@ -139,7 +141,7 @@ public:
             return {};
         const bool may_be_thin = c.log_format >= shapes_log_format && c.count(member_kind::data, c.members) > 1;
         for (auto& [id, w] : machines_) {
-            if (!sound_member(id) || !node_(id)) continue;
+            if (!is_data_member(id) || losses_.at(id).has_damaged_chunks() || !node_(id)) continue;
             const spare_budget budget{may_be_thin ? budget_of(tuned_, id) : all_spares, thin_bytes_min(),
                                       first_disk(tuned_, id).clones};
             world_.judged(checker_id::spare_budget);
@@ -262,7 +264,7 @@ private:
     /// Whether appends wait on a sound node with a budget.
     bool is_held_up(node_id id) const {
         if (!node_(id) || node_(id)->gate().waiting_bytes() == 0) return false;
-        if (atlas_.is_damaged(id) || faults_.troubles(id, world_.now() - disk_time_max())) return false;
+        if (members_.is_lost(id) || faults_.troubles(id, world_.now() - disk_time_max())) return false;
         return node_(id)->spares().status().spare_max.has_value();
     }
     /// For the few jobs that let an entry pass, and those before them in their lanes.
@@ -278,8 +280,14 @@ private:
     }
     std::uint64_t thin_bytes_min() const { return tuned_.node.spares.thin_bytes_min; }
     disk_chunks& chunks_on(node_id id) { return *machines_.at(id).chunks; }
+    bool is_data_member(node_id id) const { return members_.is_present(id) && members_.has_data(id); }
+    /// Null unless the node is a data member that has had one state from this index on.
+    disk_chunks* keeper_since(node_id id, log_index index) {
+        return is_data_member(id) && losses_.at(id).replaced_at() < index ? &chunks_on(id) : nullptr;
+    }
+    /// Null unless the node is a data member from which no fault has taken a chunk.
     disk_chunks* sound_member(node_id id) {
-        return members_.is_present(id) && members_.has_data(id) && !atlas_.is_damaged(id) ? &chunks_on(id) : nullptr;
+        return losses_.at(id).has_damaged_chunks() ? nullptr : keeper_since(id, log_index(1));
     }
     /// Whether the node was seen with the chunk after it had applied that index.
     bool has_held(node_id id, const content_hash& chunk, log_index since) {
@@ -291,6 +299,7 @@ private:
         watched& w = machines_.at(id);
         const bool is_there = is_thin_run_ && w.chunks->has(chunk);
         if (is_there) w.held_at[chunk] = w.applied;
+        if (w.chunks->was_hit(chunk)) return true;
         if (has_budgets(tuned_)) return w.chunks->is_excused(chunk) || is_there;
         const Node* const node = node_(id);
         if (node && node->core() && node->chunks().works()) return node->chunks().holds(chunk);
@@ -306,7 +315,8 @@ private:
     }
 
     bool must_keep(node_id id, const content_hash& hash) {
-        if (!sound_member(id)) return false;
+        const chunked_content& content = *contents_.find(hash);
+        if (!keeper_since(id, content.first) || std::ranges::any_of(content.data, chunks_on(id).was_hit)) return false;
         bool is_needed = std::ranges::any_of(contents_.find(hash)->versions,
                                              [&](log_index version) { return past_.must_keep(id, version, version); });
         if (is_needed) world_.judged(checker_id::never_destroys_undo);
@@ -326,7 +336,7 @@ private:
             content_view& v = all.emplace_back();
             v.node = id;
             v.applied = w.applied;
-            v.damaged = atlas_.is_damaged(id);
+            v.lost_up_to = members_.is_lost(id) ? members_.record().committed().index : losses_.at(id).replaced_at();
             v.known = node && node->core() && node->chunks().works();
             v.durable = members_.record().log(id).last();
             if (v.known) v.base = node->core()->base().index;
@@ -337,7 +347,7 @@ private:
 
     const tunables& tuned_;
     const census& members_;
-    const fault_atlas& atlas_;
+    const state_losses& losses_;
     const fault_log& faults_;
     const past_states& past_;
     find_node node_;
@@ -352,8 +362,7 @@ private:
     authors_copy authors_;
     chunks_before_apply before_apply_{world_,
                                       [this](node_id id, const content_hash& chunk) { return holds(id, chunk); },
-                                      [this](node_id id) { return atlas_.is_damaged(id); }, needed_,
-                                      std::bind_front(&stored_contents::may_lack_content, this)};
+                                      needed_, std::bind_front(&stored_contents::may_lack_content, this)};
 };
 
 }  // namespace lockstep::sim

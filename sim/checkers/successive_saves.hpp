@@ -15,9 +15,9 @@ namespace lockstep::sim {
 
 class successive_saves final : public checker {
 public:
-    /// `disk` is any of the disks that must be equal at the end. `excused` tells whether a node's records were damaged,
-    /// restored from a copy, or left incomplete by a full disk.
-    successive_saves(const sim_disk& disk, std::string root, std::function<bool(node_id)> excused)
+    /// `disk` is any of the disks that must be equal at the end. `excused` tells whether a node may have taken this
+    /// save for an old version.
+    successive_saves(const sim_disk& disk, std::string root, std::function<bool(node_id, byte_view)> excused)
         : disk_(disk), root_(std::move(root)), excused_(std::move(excused)) {}
 
     /// `s` must outlive the run.
@@ -27,14 +27,14 @@ public:
         const inode_ptr top = disk_.find(root_);
         if (!top) return;
         for (const saver* s : savers_) {
-            if (s->saves() == 0 || excused_(s->node())) continue;
+            if (s->saves() == 0 || excused_(s->node(), as_bytes(s->last()))) continue;
             w.judged(checker_id::successive_saves);
             const std::string name = s->name();
             // Another node may legitimately make a conflict copy of data that a power failure left in its replica.
             const std::string own = ".conflict-n" + std::to_string(s->node().value) + "-";
             for (const auto& [other, inode] : top->entries)
                 if (other.starts_with(name + ".") && other.find(own) != other.npos &&
-                    !s->was_interrupted(inode->content))
+                    !s->was_interrupted(inode->content) && !excused_(s->node(), inode->content))
                     w.fail(exit_class::correctness,
                            "node " + std::to_string(s->node().value) + " is in conflict with itself: " + other,
                            "in conflict with itself");
@@ -49,7 +49,7 @@ public:
 private:
     const sim_disk& disk_;
     std::string root_;
-    std::function<bool(node_id)> excused_;
+    std::function<bool(node_id, byte_view)> excused_;
     std::vector<const saver*> savers_;
 };
 

@@ -4,6 +4,7 @@
 
 #include <sim/disk/kept_files.hpp>
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -27,6 +28,9 @@ public:
     disk_damage(const disk_damage&) = delete;
     disk_damage& operator=(const disk_damage&) = delete;
 
+    /// Optional. Called with the bytes that each fault has damaged, or has let a read get wrong.
+    std::function<void(const kept_place&)> on_hit;
+
     void set_state(std::string state) { state_ = std::move(state); }
 
     /// Flips a stored bit in a state file. Returns false if no file is eligible.
@@ -34,8 +38,10 @@ public:
         random_generator random(mix64(pick));
         const auto place = pick_place(kept_places(disk_, state_), random);
         if (!place) return false;
-        place->file->altered[random.between(place->from, place->to - 1)] = std::byte{1} << random.below(8);
-        last_ = place->name;
+        const std::byte bit = std::byte{1} << random.below(8);
+        const std::uint64_t at = random.between(place->from, place->to - 1);
+        place->file->altered[at] = bit;
+        hit(*place, at, 1);
         ++counts_.rotten_bits;
         return true;
     }
@@ -54,8 +60,9 @@ public:
                                       ? place->to / sector_bytes
                                       : (place->to + sector_bytes - 1) / sector_bytes;
         if (end == 0) return false;
-        place->file->unreadable.insert(random.below(end));
-        last_ = place->name;
+        const std::uint64_t sector = random.below(end);
+        place->file->unreadable.insert(sector);
+        hit(*place, sector * sector_bytes, sector_bytes);
         ++counts_.spoiled_sectors;
         return true;
     }
@@ -82,7 +89,9 @@ public:
         for (const kept_place& p : kept_places(disk_, state_)) {
             const std::uint64_t from = std::max(at, p.from), to = std::min(at + got.size(), p.to);
             if (p.file != file || from >= to) continue;
-            flip(got[static_cast<std::size_t>(random_.between(from, to - 1) - at)], random_);
+            const std::uint64_t wrong = random_.between(from, to - 1);
+            flip(got[static_cast<std::size_t>(wrong - at)], random_);
+            hit(p, wrong, 1);
             ++counts_.rotten_reads;
             return;
         }
@@ -92,6 +101,7 @@ public:
     /// destination. Otherwise returns nullopt.
     std::optional<byte_buffer> leads_astray(const inode_ptr& file, std::uint64_t at, byte_view in) {
         if (astray_in_ == 0 || in.empty() || !is_chunks(file) || --astray_in_ != 0) return std::nullopt;
+        hit({file, "chunks", kept_kind::chunks}, at, in.size());
         random_generator random(mix64(astray_));
         auto places = kept_places(disk_, state_);
         std::erase_if(places, [&](const kept_place& p) { return p.file == file || p.to - p.from < sector_bytes; });
@@ -102,7 +112,7 @@ public:
                 const std::uint64_t to = (first + random.below(sectors)) * sector_bytes;
                 const std::uint64_t whole = std::min<std::uint64_t>(in.size(), place->to - to);
                 place->file->alter(to, in.first(static_cast<std::size_t>(whole)));
-                last_ = place->name;
+                hit(*place, to, whole);
             }
         }
         byte_buffer old(in.size());
@@ -117,6 +127,10 @@ public:
     }
 
 private:
+    void hit(const kept_place& in, std::uint64_t at, std::uint64_t bytes) {
+        last_ = in.name;
+        if (on_hit) on_hit({in.file, in.name, in.kind, at, at + bytes});
+    }
     static void flip(std::byte& b, random_generator& random) { b ^= std::byte{1} << random.below(8); }
 
     bool is_chunks(const inode_ptr& file) const {

@@ -6,6 +6,7 @@
 
 #include <lockstep/base/errc.hpp>
 
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
@@ -24,6 +25,9 @@ public:
     attendant(world& w, fault_plan& plan) : world_(w), plan_(plan) {}
     attendant(const attendant&) = delete;
     attendant& operator=(const attendant&) = delete;
+
+    /// Optional. Tells that a node has no damage to find, although the atlas would permit some.
+    std::function<bool(node_id)> is_intact;
 
     /// Called when a node has started successfully.
     void started(machine& m) {
@@ -63,7 +67,7 @@ private:
     bool see_to(machine& m, const std::string& why, bool at_start) {
         const auto says = [&](errc e) { return why.find(error_code(e).message()) != why.npos; };
         std::uint64_t& explained = failed_calls_[m.id()];
-        const bool damaged = plan_.atlas().is_damaged(m.id());
+        const bool damaged = plan_.atlas().is_damaged(m.id()) && !(is_intact && is_intact(m.id()));
         bool wipes = false;
         if (says(errc::no_space) &&
             std::exchange(refused_for_room_[m.id()], m.disk().refused_for_room()) != m.disk().refused_for_room()) {

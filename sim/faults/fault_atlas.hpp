@@ -57,7 +57,7 @@ public:
     /// Records that the node's state was wiped. Precondition: take() returned true.
     void wiped(node_id node) { wiped_.insert(node); }
 
-    /// Whether the node may legitimately report damage.
+    /// Whether take() has accepted the node. state_loss.hpp tells what it has lost.
     bool is_damaged(node_id node) const { return damaged_.contains(node); }
     /// Whether the node has lost the disk id with which it became a member.
     bool is_wiped(node_id node) const { return wiped_.contains(node); }

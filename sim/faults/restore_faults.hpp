@@ -29,6 +29,8 @@ public:
     restore_faults(const restore_faults&) = delete;
     restore_faults& operator=(const restore_faults&) = delete;
 
+    /// Optional. Called when a state is backed up. Its result is called before the node starts from that backup.
+    std::function<std::function<void()>(node_id)> on_backup;
     /// Called before files or state are replaced. Returns false to postpone the restore.
     std::function<bool(machine&, restored)> on_restore;
     /// Called after the node has been started on a restored state.
@@ -45,6 +47,7 @@ public:
             copy->identity_birth_ns = identity->birth_ns;
         if (what != restored::state) copy->files = copy_of(*root, control_name);
         if (what != restored::files) copy->state = copy_of(*state);
+        if (what != restored::files && on_backup) copy->on_return = on_backup(m.id());
         // Wait at least two timestamp ticks. A copy with its original's birth time could not be recognised as a copy.
         const duration older = std::max(age, 2 * duration(m.options().disk.clock_grain_ns));
         later(m, older, [this, copy, end, &count](machine& x) { stop(x, copy, end, count); });
@@ -62,6 +65,7 @@ private:
         restored what = restored::everything;
         copied_thing files, state;
         std::optional<std::int64_t> identity_birth_ns;
+        std::function<void()> on_return;
     };
 
     static inode_ptr identity_of(machine& m) { return m.disk().find(m.options().state + "/identity"); }
@@ -92,6 +96,7 @@ private:
         m.disk().set_capacity(capacity);
         if (const auto identity = identity_on(m.disk(), m.options().state); identity && copy->identity_birth_ns)
             rolled_back_[m.id()].insert(identity->disk);
+        if (copy->on_return) copy->on_return();
         ++count;
         m.start();
         if (copy->what != restored::files && on_old_state) on_old_state(m);

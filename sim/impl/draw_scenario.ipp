@@ -121,6 +121,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "erases",
                                           "ignores",
                                           "feed",
+                                          "inspects",
                                           "thin-min",
                                           "no-spares",
                                           "few-spares",

@@ -39,6 +39,7 @@ public:
         add_checker(invariants_);
         plan_upgrades();
         restores_.on_restore = [](machine&, restored) { return true; };
+        restores_.on_backup = [this](node_id id) { return consensus().back_up(id); };
         if (!subject.kind.open) faults_->set_restores(restores_);  // a backup would lack the real files of a store
     }
 

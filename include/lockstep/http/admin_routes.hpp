@@ -208,7 +208,7 @@ private:
     admin_answer readiness() {
         const node_status s = hooks_.status();
         if (!s.works() || (s.leader == no_node && s.kind != member_kind::reader)) return health();
-        if (s.stand_in_waits_for.empty()) return {http_status::ok, R"({"ok":true})"};
+        if (s.can_stand_in()) return {http_status::ok, R"({"ok":true})"};
         return admin_answer::failure(http_status::service_unavailable, "waiting for " + s.stand_in_waits_for);
     }
 

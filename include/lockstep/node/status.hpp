@@ -139,6 +139,8 @@ struct node_status : mirror_status {
     /// Whether the node reads and writes its directory.
     /// Reads the word, because a program that fills in a status for its admin_hooks may set only that.
     bool works() const { return state == to_string(node_state::ready) || state == to_string(node_state::following); }
+    /// The answer of `/readyz`.
+    bool can_stand_in() const { return works() && stand_in_waits_for.empty(); }
 };
 
 }  // namespace lockstep

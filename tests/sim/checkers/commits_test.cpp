@@ -119,6 +119,21 @@ TEST_CASE("a follower may apply entries only up to the commit index that it rece
     CHECK(b.failed_checker() == "follower_commit");
 }
 
+TEST_CASE("a restored follower may apply only what it knew as committed at the time of the backup") {
+    consensus_bench<follower_commit> b;
+    b.replicate({n2}, 1, 3, 1);
+    b.hear(n1, n2, 1, raft::heartbeat{log_index(2), 1});
+    const log_index known = b.checker.known_to(n2);
+    b.hear(n1, n2, 1, raft::heartbeat{log_index(3), 2});
+    b.seen.wiped(n2);
+    b.replicate({n2}, 1, 3, 1);
+    b.checker.restored(n2, known);
+    b.seen.started(n2, {});
+    apply(b, n2, entry_at(2, 1));
+    apply(b, n2, entry_at(3, 1));
+    CHECK(b.verdict() == "node 2 applied beyond its known commit index 2, at index 3");
+}
+
 TEST_CASE("an append commits no further than this term's appends reached") {
     consensus_bench<follower_commit> b;
     b.seen.started(n2, {});
@@ -263,12 +278,15 @@ TEST_CASE("a commit index below the applied index or the initial snapshot is det
     }
 }
 
-TEST_CASE("sending a peer a lower commit index in the same term is detected, unless the peer was wiped") {
+TEST_CASE("sending a peer a lower commit index in the same term is detected, unless it was wiped in that term") {
     for (const bool wiped : {true, false}) {
         consensus_bench<commit_order> b;
         b.say(n1, n2, 1, raft::heartbeat{log_index(3), 1});
         if (wiped) b.seen.wiped(n2);
         b.say(n1, n2, 1, raft::heartbeat{log_index(0), 2});
         CHECK(b.verdict() == (wiped ? "" : "node 1 sends commit index 0 to node 2, down from 3"));
+        b.say(n1, n2, 2, raft::heartbeat{log_index(3), 1});
+        b.say(n1, n2, 2, raft::heartbeat{log_index(0), 2});
+        CHECK(b.failed_checker() == "commit_order");
     }
 }

@@ -317,7 +317,7 @@ TEST_CASE("a file that one program saves must end with the last save, and withou
     saver program(b.w, b.disk, node_id(1), history, "/data");
     program.start();
     bool excused = false;
-    successive_saves checker(b.disk, "/data", [&](node_id) { return excused; });
+    successive_saves checker(b.disk, "/data", [&](node_id, byte_view) { return excused; });
     checker.add(program);
     b.write("/data", "save-1.conflict-n2-7", "of another node");
     checker.at_end(b.w);
@@ -537,7 +537,7 @@ struct content_bench {
         checker.applied(entry_of(2, file));
         for (std::uint64_t n = 1; n <= 3; ++n)
             views.push_back(
-                {node_id(n), true, false, log_index(0), log_index(2), [](const content_hash&) { return true; }});
+                {node_id(n), true, {}, log_index(0), log_index(2), [](const content_hash&) { return true; }});
     }
     std::string verdict() {
         checker.at_end(w);
@@ -620,33 +620,31 @@ TEST_CASE("a node holds an inline content while it is in the log or in the chunk
     CHECK(b.verdict() == "the content of f, committed at index 2, is on 1 of 3 nodes");
 }
 
-TEST_CASE("a node that is down is judged by its disk, and a damaged node counts as a holder") {
+TEST_CASE("a node that is down is judged by its disk, and a wiped one counts for earlier contents") {
     content_bench b(chunked_create());
     b.views[1].stored = b.views[2].stored = [](const content_hash&) { return false; };
     b.views[0].known = false;
-    b.views[1].damaged = true;
+    b.views[1].lost_up_to = log_index(2);
     CHECK(b.verdict().empty());
-    b.views[0].stored = b.views[2].stored;
+    SECTION("the other copy is gone") { b.views[0].stored = b.views[2].stored; }
+    SECTION("the wipe came first") { b.views[1].lost_up_to = log_index(1); }
     CHECK(b.verdict() == "the content of f, committed at index 2, is on 1 of 3 nodes");
 }
 
-TEST_CASE("an undamaged node may apply a chunked command only if it has all chunks") {
+TEST_CASE("a node may apply a chunked command only if it has all chunks") {
     const folder::command c = chunked_create();
     const raft::entry e = entry_of(3, c);
     const content_hash manifest = sha256(c.content.view());
     for (const content_hash& missing : {content_hash{}, manifest, hash_of("a"), hash_of("b")}) {
-        for (const bool damaged : {true, false}) {
-            world w{1};
-            chunks_before_apply checker(
-                w, [&](node_id, const content_hash& h) { return h != missing; }, [&](node_id) { return damaged; });
-            checker.applied(node_id(2), e);
-            CHECK(checker.looks() == (damaged ? 0 : 1));
-            const bool passes = damaged || missing.empty();
-            CHECK((w.failed() ? w.failed()->text : std::string()) ==
-                  (passes ? "" : "node 2 applies index 3 without the chunks of f"));
-            if (passes) continue;
-            CHECK(w.failed().value().checker == "chunks_before_apply");
-        }
+        world w{1};
+        chunks_before_apply checker(w, [&](node_id, const content_hash& h) { return h != missing; });
+        checker.applied(node_id(2), e);
+        CHECK(checker.looks() == 1);
+        const bool passes = missing.empty();
+        CHECK((w.failed() ? w.failed()->text : std::string()) ==
+              (passes ? "" : "node 2 applies index 3 without the chunks of f"));
+        if (passes) continue;
+        CHECK(w.failed().value().checker == "chunks_before_apply");
     }
 }
 
@@ -663,6 +661,30 @@ TEST_CASE("what a user closed on a reader must end up aside") {
     checker.history().closed(node_id(2), "g", as_bytes("not set back"), {}, false);
     checker.ended(true);
     CHECK(b.failed_checker() == "local_versions");
+}
+
+TEST_CASE("a reader deletes the oldest file that is aside, and only while it lacks room") {
+    disk_bench b;
+    const std::string aside = "/data/.lockstep/aside";
+    b.make("/data/.lockstep", "aside");
+    local_versions checker(b.w, b.disk, node_id(2), "/data", [](std::uint64_t) { return false; });
+    for (const char* const name : {"a.~1~", "b.~1~", "c.~1~"}) {
+        b.w.run_until(b.w.now() + std::chrono::seconds(1));
+        b.as_node([&] { b.write(aside, name, name); });
+    }
+    b.disk.set_capacity(0);
+    b.as_node([&] { b.remove(aside, "a.~1~"); });
+    CHECK(b.verdict().empty());
+
+    SECTION("the newest") {
+        b.as_node([&] { b.remove(aside, "c.~1~"); });
+        CHECK(b.verdict() == "reader 2 deleted c.~1~ before an older one");
+    }
+    SECTION("room is back") {
+        b.disk.set_capacity(1 << 30);
+        b.as_node([&] { b.remove(aside, "b.~1~"); });
+        CHECK(b.verdict() == "reader 2 deleted b.~1~ although it has room");
+    }
 }
 
 TEST_CASE("the holders of a lock take turns, with rising fences and all earlier updates") {

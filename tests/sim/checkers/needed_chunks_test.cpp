@@ -46,14 +46,13 @@ TEST_CASE("a content whose list is in pieces needs its manifest, the pieces and 
                                         chunks.front().hash, chunks.back().hash}) {
         const auto stored = [&](const content_hash& hash) { return hash != missing; };
         world applying{1};
-        chunks_before_apply before(
-            applying, [&](node_id, const content_hash& hash) { return stored(hash); }, [](node_id) { return false; },
-            {written, cuts});
+        chunks_before_apply before(applying, [&](node_id, const content_hash& hash) { return stored(hash); },
+                                   {written, cuts});
         before.applied(node_id(1), logged(2, file));
         CHECK(applying.failed().value_or(failure{}).checker == (missing.empty() ? "" : "chunks_before_apply"));
 
         world keeping{1};
-        const content_view view{node_id(1), true, false, log_index(0), log_index(2), stored};
+        const content_view view{node_id(1), true, {}, log_index(0), log_index(2), stored};
         content_checker majority([&] { return std::vector{view}; }, {}, {written, cuts});
         majority.applied(logged(1, open));
         majority.applied(logged(2, file));

@@ -150,7 +150,7 @@ TEST_CASE("a file is destroyed when it becomes a twin, and not when the twin goe
 TEST_CASE("an author needs a private copy of each content that a voter lacks") {
     thin_bench b, voter;
     authors_copy checker(b.contents, {node_id(1), node_id(2)},
-                         [&](node_id id) { return id.value == 1 ? &b.chunks : &voter.chunks; });
+                         [&](node_id id, log_index) { return id.value == 1 ? &b.chunks : &voter.chunks; });
     const bool has_spare = GENERATE(false, true);
     voter.write("/", "f", "old");
     b.write("/", "g", "new");
@@ -203,7 +203,7 @@ TEST_CASE("a purged version must not remain as a content file") {
 TEST_CASE("only an entry that was committed before it was logged may come without its chunks") {
     thin_bench b;
     chunks_before_apply checker(
-        b.w, [](node_id, const content_hash&) { return false; }, [](node_id) { return false; }, {},
+        b.w, [](node_id, const content_hash&) { return false; }, {},
         [](node_id, log_index, std::uint64_t) { return true; });
     checker.logged(node_id(2), log_index(2), log_index(3), /*committed=*/log_index(2));
     checker.applied(node_id(2), thin_bench::creation(2, "old"));

@@ -1,0 +1,88 @@
+// Checks the decision behind `/readyz`. A ready node has had each file that was committed when it started, or when it
+// was last out of touch. The exceptions are the files that its own users have changed, and those that it may not write.
+// It holds no removal, knows of no damaged file, and has a leader and its vote. In the end, each member is ready.
+// Source: docs/operating/containers.md, "Readiness".
+#pragma once
+
+#include <sim/checkers/shown_contents.hpp>
+
+#include <lockstep/folder/tree.hpp>
+#include <lockstep/node/status.hpp>
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace lockstep::sim {
+
+/// Watches one machine. Must live until the disk's last change.
+class true_readiness final : public disk_observer {
+public:
+    true_readiness(world& w, sim_disk& disk, node_id node) : world_(w), disk_(disk), node_(node), shown_(disk) {
+        disk.add_observer(*this);
+    }
+
+    /// `applied` is the highest index that any node has applied, here and below.
+    void started(log_index applied) {
+        shown_.begin();
+        owed_ = applied;
+        out_of_touch_at_.reset();
+    }
+
+    /// `committed` is the node's own tree.
+    void probed(const node_status& s, const folder::tree& committed, log_index applied, bool lacks_vote) {
+        const bool is_reader = s.kind == member_kind::reader;
+        const bool is_out_of_touch = !is_reader && (s.leader == no_node || s.state_kind == node_state::disk_full);
+        // A node need not notice a gap between two of its turns.
+        if (is_out_of_touch && out_of_touch_at_) owed_ = out_of_touch_at_;
+        out_of_touch_at_ = is_out_of_touch ? std::optional(applied) : std::nullopt;
+        if (!s.can_stand_in()) return;
+        if (is_out_of_touch) wrong("is ready without a leader or without room");
+        if (lacks_vote) wrong("is ready without its vote");
+        if (s.held.count != 0) wrong("is ready although it holds removals");
+        if (s.damaged.count != 0 && !is_reader) wrong("is ready with damaged files");
+        if (const auto owed = std::exchange(owed_, {})) require_files(s, committed, *owed);
+    }
+
+    /// Call for a member that has had time to get ready.
+    void ended(const node_status& s) {
+        if (!s.can_stand_in()) wrong("is not ready in the end", s.state + ", waiting for " + s.stand_in_waits_for);
+    }
+
+private:
+    void require_files(const node_status& s, const folder::tree& committed, log_index owed) {
+        if (s.applied < owed) return wrong("is ready before it has caught up", "index " + std::to_string(owed.value));
+        if (s.unwritable.count != 0 && std::ranges::all_of(s.unwritable.first, waits_for_person)) return;
+        committed.for_each([&](const folder::entry& e) {
+            if (e.type != folder::entry_type::file || std::max(e.content_version, e.placement_version) > owed) return;
+            world_.judged(checker_id::true_readiness);
+            if (!shown_.contains(e.hash) && !given_up_.contains(edit_history::key(e.hash)))
+                wrong("is ready without a file", committed.path_of(e.id).value());
+        });
+    }
+    static bool waits_for_person(const skipped_path& p) {
+        return p.why != error_code(errc::no_content).message() && p.why != error_code(errc::no_space).message();
+    }
+
+    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
+    void altering(const disk_inode& file, alteration) override {
+        if (disk_.actor() == sim_disk::user) given_up_.insert(edit_history::key(file.content));
+    }
+
+    void wrong(const std::string& what, const std::string& detail = {}) {
+        world_.fail(exit_class::correctness,
+                    "node " + std::to_string(node_.value) + " " + what + (detail.empty() ? "" : ": " + detail), what);
+    }
+
+    world& world_;
+    const sim_disk& disk_;
+    node_id node_;
+    shown_contents shown_;                      ///< since the start of the process
+    std::set<std::uint64_t> given_up_;          ///< the contents that users have changed or removed here
+    std::optional<log_index> owed_;             ///< until the node is ready
+    std::optional<log_index> out_of_touch_at_;  ///< set if the last probe found the node so
+};
+
+}  // namespace lockstep::sim
