@@ -105,6 +105,35 @@ TEST_CASE("records that find the disk full stay readable, and are written later"
     CHECK((a.read_all() == a.log.records));
 }
 
+TEST_CASE("records that a full disk kept from a sync are synced once they are written") {
+    filled_archive a;
+    a.records->append(a.part(0, 30));
+    a.disk.is_full = true;
+    a.records->append(a.part(30, 31));
+    a.records->sync();
+    a.disk.is_full = false;
+    a.records->append({});
+    a.disk.files = a.disk.synced;
+    a.start(a.index_of(30), a.index_of(30));
+    CHECK((a.read_all() == a.part(0, 31)));
+}
+
+TEST_CASE("one failed call before or after a power failure costs no record") {
+    filled_archive a;
+    int failing = 0;
+    do {
+        a.disk = {};
+        a.start({}, {});
+        a.disk.calls_to_failure = ++failing;
+        a.records->append(a.part(0, 21));
+        a.records->sync();
+        a.disk.files = a.disk.synced;
+        a.start(a.index_of(20), a.index_of(20));
+        CAPTURE(failing);
+        CHECK((a.read_all() == a.part(0, 21)));
+    } while (a.disk.calls_to_failure <= 0);
+}
+
 TEST_CASE("old records can be dropped up to any index") {
     filled_archive a;
     a.records->append(a.log.records);

@@ -7,6 +7,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -43,6 +44,11 @@ struct recorded_log {
 struct memory_disk {
     std::map<std::string, byte_buffer> files;
     bool is_full = false;
+    std::map<std::string, byte_buffer> synced;  ///< what a power failure leaves
+    std::set<std::string> spoiled;              ///< by a failed sync: later syncs write nothing
+    int calls_to_failure = 0;
+
+    bool fails() { return --calls_to_failure == 0; }
 };
 
 class memory_files final : public files {
@@ -50,17 +56,20 @@ public:
     explicit memory_files(memory_disk& disk) : disk_(disk) {}
 
     result<std::vector<std::string>> list() override {
+        if (disk_.fails()) return make_error_code(errc::io_error);
         std::vector<std::string> names;
         for (const auto& [name, bytes] : disk_.files) names.push_back(name);
         return names;
     }
     result<beginning> read(const std::string& name, std::uint64_t bytes_max) override {
+        if (disk_.fails()) return make_error_code(errc::io_error);
         if (!disk_.files.contains(name)) return make_error_code(errc::not_found);
         beginning out{disk_.files[name], disk_.files[name].size()};
         out.bytes.resize(std::min(out.file_bytes, bytes_max));
         return out;
     }
     result<> write_from(const std::string& name, std::uint64_t at, byte_view bytes) override {
+        if (disk_.fails()) return make_error_code(errc::io_error);
         if (at != 0 && !disk_.files.contains(name)) return make_error_code(errc::not_found);
         byte_buffer& file = disk_.files[name];
         if (file.size() < at) return make_error_code(errc::truncated);
@@ -69,13 +78,22 @@ public:
         file.insert(file.end(), bytes.begin(), bytes.end());
         return disk_.is_full ? result<>(make_error_code(errc::no_space)) : result<>();
     }
-    result<> sync(const std::string&) override { return {}; }
+    result<> sync(const std::string& name) override {
+        if (disk_.fails()) {
+            disk_.spoiled.insert(name);
+            return make_error_code(errc::io_error);
+        }
+        if (!disk_.spoiled.contains(name)) disk_.synced[name] = disk_.files.at(name);
+        return {};
+    }
     result<> rename(const std::string& from, const std::string& to) override {
         disk_.files[to] = disk_.files.at(from);
+        disk_.spoiled.erase(to);
         return remove(from);
     }
     result<> remove(const std::string& name) override {
         disk_.files.erase(name);
+        disk_.synced.erase(name);
         return {};
     }
     result<std::uint64_t> free_bytes() override { return 0u; }

@@ -35,6 +35,7 @@ public:
 
     /// Writes without a sync. Records that cannot be written stay in memory for the next call.
     LOCKSTEP_DECL void append(std::vector<stored_record> records);
+    /// Records that are still unwritten are synced as soon as append() can write them.
     LOCKSTEP_DECL void sync();
     /// Stores a gap beside the chain, for a start that finds the gap's snapshot installed. `from` is the chain's end.
     LOCKSTEP_DECL void prepare_gap(const point& from, const stored_record& gap);
@@ -77,11 +78,13 @@ private:
         std::vector<stored_record> records{};
     };
 
+    LOCKSTEP_DECL result<files::beginning> read_file(const std::string& name, std::uint64_t bytes_max);
     LOCKSTEP_DECL log_index find_files();
     LOCKSTEP_DECL void adopt_prepared_gap(log_index snapshot);
     LOCKSTEP_DECL std::optional<opened> continue_from(const point& snapshot, const folder::tree& tree, log_index last);
     LOCKSTEP_DECL result<loaded> load(std::size_t number, log_index last);
     LOCKSTEP_DECL result<std::vector<stored_record>> read_segment(log_index inside);
+    LOCKSTEP_DECL void sync_open_segment();
     LOCKSTEP_DECL result<> write_unwritten();
     LOCKSTEP_DECL result<> begin_segment(const stored_record* first);
     LOCKSTEP_DECL result<> replace_segment(std::size_t number, const segment_head& head,
@@ -102,6 +105,7 @@ private:
     std::string unreadable_;  ///< a segment whose last read failed
     std::string trouble_;
     bool writes_fail_ = false;
+    bool is_sync_due_ = false;
 };
 
 }  // namespace lockstep::history

@@ -83,7 +83,7 @@ LOCKSTEP_DECL archive::opened archive::open(const point& snapshot, const folder:
 /// Reads the heads, and returns the index that note_purged() was given. A file without a head leaves a break in the
 /// chain, which reading finds.
 LOCKSTEP_DECL log_index archive::find_files() {
-    auto names = files_->list();
+    auto names = detail::with_one_retry([this] { return files_->list(); });
     if (!names) return {};
     std::ranges::sort(*names);
     log_index purged;
@@ -93,7 +93,7 @@ LOCKSTEP_DECL log_index archive::find_files() {
             purged_name_ = name;
             purged = detail::index_in(name.substr(detail::purged_prefix.size())).value_or(log_index{});
         } else if (detail::index_in(name) || name == detail::unfinished_name) {
-            const auto read = files_->read(name, segment::head_bytes);
+            const auto read = read_file(name, segment::head_bytes);
             const auto found = read && name != detail::unfinished_name ? segment::open(read->bytes) : std::nullopt;
             if (found) stored_.push_back({name, found->head(), read->file_bytes});
             else (void)files_->remove(name);
@@ -103,7 +103,7 @@ LOCKSTEP_DECL log_index archive::find_files() {
 }
 
 LOCKSTEP_DECL void archive::adopt_prepared_gap(log_index snapshot) {
-    const auto read = files_->read(detail::prepared_name, segment::head_bytes);
+    const auto read = read_file(detail::prepared_name, segment::head_bytes);
     if (!read) return;
     const auto found = segment::open(read->bytes);
     if (!found || found->head().gap_to != snapshot) return forget_prepared_gap();
@@ -111,7 +111,8 @@ LOCKSTEP_DECL void archive::adopt_prepared_gap(log_index snapshot) {
     for (; !stored_.empty() && stored_.back().head.start.index >= from; stored_.pop_back())
         (void)files_->remove(stored_.back().name);
     const std::string name = detail::segment_name(from + 1);
-    if (files_->rename(detail::prepared_name, name)) stored_.push_back({name, found->head(), read->file_bytes});
+    if (detail::with_one_retry([&] { return files_->rename(detail::prepared_name, name); }))
+        stored_.push_back({name, found->head(), read->file_bytes});
 }
 
 LOCKSTEP_DECL std::optional<archive::opened> archive::continue_from(const point& snapshot, const folder::tree& tree,
@@ -160,13 +161,14 @@ LOCKSTEP_DECL void archive::append(std::vector<stored_record> records) {
     for (const stored_record& r : records) tail_weight_ += detail::weight_of(r);
     std::ranges::move(records, std::back_inserter(tail_));
     if (unwritten_ == 0) return;
-    auto written = write_unwritten();
+    auto written = detail::with_one_retry([this] { return write_unwritten(); });
     if (written.error() == errc::not_found || written.error() == errc::truncated) {
         lose_segments(stored_.size());
         written = write_unwritten();
     }
     if (!written && !writes_fail_) trouble_ = "cannot be written: " + written.error().message();
     writes_fail_ = !written;
+    if (written && is_sync_due_) sync();
 
     for (; tail_weight_ > tail_weight_max && tail_.size() > unwritten_; tail_.pop_front())
         tail_weight_ -= detail::weight_of(tail_.front());
@@ -200,7 +202,7 @@ LOCKSTEP_DECL result<> archive::begin_segment(const stored_record* first) {
     segment_head head{written_};
     if (first && first->gap_from) head = {written_, first->gap_from, first->at.index};
     const bool replaces = open_ && open_->is_empty();
-    if (open_ && !replaces) sync();
+    if (open_ && !replaces) sync_open_segment();
     const std::string name = replaces ? stored_.back().name : detail::segment_name(written_.index + 1);
     byte_buffer bytes;
     const segment fresh(head, bytes);
@@ -211,16 +213,30 @@ LOCKSTEP_DECL result<> archive::begin_segment(const stored_record* first) {
     return {};
 }
 
-/// If it fails, the next start or read finds out what is missing.
 LOCKSTEP_DECL void archive::sync() {
-    if (open_) (void)files_->sync(stored_.back().name);
+    is_sync_due_ = unwritten_ != 0;
+    if (open_) sync_open_segment();
+}
+
+/// After a failed sync, later ones succeed without writing the lost pages. The hole would cut off all older records, so
+/// the segment is written anew. If that fails too, the next start or read finds out what is missing.
+LOCKSTEP_DECL void archive::sync_open_segment() {
+    if (files_->sync(stored_.back().name)) return;
+    const std::size_t last = stored_.size() - 1;
+    const auto read = load(last, written_.index);
+    if (!read || read->whole.end() != written_) return;
+    if (replace_segment(last, stored_[last].head, read->records)) (void)files_->sync(stored_[last].name);
 }
 
 LOCKSTEP_DECL void archive::prepare_gap(const point& from, const stored_record& gap) {
     byte_buffer bytes;
     segment({from, gap.gap_from, gap.at.index}, bytes).add(gap, bytes);
     const std::string name = detail::prepared_name;
-    if (!files_->write_from(name, 0, bytes) || !files_->sync(name)) forget_prepared_gap();
+    const auto store = [&]() -> result<> {
+        LOCKSTEP_TRY(files_->write_from(name, 0, bytes));
+        return files_->sync(name);
+    };
+    if (!detail::with_one_retry(store)) forget_prepared_gap();
 }
 
 LOCKSTEP_DECL void archive::forget_prepared_gap() { (void)files_->remove(detail::prepared_name); }
@@ -234,8 +250,12 @@ LOCKSTEP_DECL void archive::note_purged(log_index index) {
 
 // --- reading --------------------------------------------------------------------------------------------------------
 
+LOCKSTEP_DECL result<files::beginning> archive::read_file(const std::string& name, std::uint64_t bytes_max) {
+    return detail::with_one_retry([&] { return files_->read(name, bytes_max); });
+}
+
 LOCKSTEP_DECL result<archive::loaded> archive::load(std::size_t number, log_index last) {
-    const auto read = files_->read(stored_[number].name, stored_[number].bytes);
+    const auto read = read_file(stored_[number].name, stored_[number].bytes);
     if (!read) return read.error();
     const auto found = segment::open(read->bytes);
     if (!found || found->head().start != stored_[number].head.start) return make_error_code(errc::corrupt);
