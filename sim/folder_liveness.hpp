@@ -4,6 +4,7 @@
 
 #include <sim/checkers/contained_damage.hpp>
 #include <sim/checkers/granted_rights.hpp>
+#include <sim/checkers/purged_files.hpp>
 #include <sim/checkers/stored_contents.hpp>
 #include <sim/checkers/taken_names.hpp>
 #include <sim/checkers/trees_equal.hpp>
@@ -40,6 +41,7 @@ public:
         const granted_rights& rights;
         contained_damage& damage;
         stored_contents<node_type>& contents;
+        purged_files& purged;
     };
 
     folder_liveness(const run_type& run, const scenario& what, parts of)
@@ -134,7 +136,7 @@ public:
             if (const auto wanted = state_wanted(m->id()); s.state != wanted) text += ", expected state " + wanted;
             text += "; ";
         }
-        return text + of_.contents.wrong_spares() + difference();
+        return text + of_.contents.wrong_spares() + purged_remains() + difference();
     }
 
     /// The nodes with data that take part.
@@ -187,6 +189,13 @@ private:
             if (!feed->listing().equals(m->disk(), run_type::root_path))
                 return "a listing from the feed differs from the disk";
         }
+        return purged_remains().empty() ? "" : "a purged version remains";
+    }
+
+    std::string purged_remains() {
+        if (run_.are_some_left_out()) return {};
+        for (const node_id id : members().present())
+            if (const std::string what = of_.purged.remains_on(id); !what.empty()) return "a " + what + "; ";
         return {};
     }
 

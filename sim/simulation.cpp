@@ -12,6 +12,7 @@
 #include <sim/checkers/past_states.hpp>
 #include <sim/checkers/prompt_arrival.hpp>
 #include <sim/checkers/provenance.hpp>
+#include <sim/checkers/purged_files.hpp>
 #include <sim/checkers/stored_contents.hpp>
 #include <sim/checkers/timely_edits.hpp>
 #include <sim/checkers/trees_equal.hpp>
@@ -74,6 +75,7 @@ public:
             if (has_files(m->id()) && what.tuned.arrive_within != duration::zero()) arrivals_.watch(m->id(), m->disk());
             watch_losses(*m);
             if (what.tuned.inspects) inspector_.watch(*m);
+            owed_.watch(*m);
             contents_.watch(*m);
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
         }
@@ -87,7 +89,7 @@ public:
         };
         liveness_.emplace(*this, what_,
                           detail::folder_liveness::parts{site_, faults_->atlas(), users_, locks_, admin_, copies_,
-                                                         *trees_, rights_, damage_, contents_});
+                                                         *trees_, rights_, damage_, contents_, purged_});
         for (const auto& u : users_)
             if (u->log) log_files_->add(*u->log);
         faults_->set_directory(directories_);
@@ -123,10 +125,9 @@ public:
         past_.must_serve = [this](node_id id, const auto& file) {
             return contents_.must_serve(id, file, reaches_all());
         };
-        past_.may_forget = std::bind_front(&folder_cluster::may_forget, this);
-        past_.on_purged = [this](node_id id, const content_hash& hash, bool warned) {
-            contents_.purged(id, hash, warned);
-        };
+        if (what.tuned.erases) past_.purge = std::bind_front(&folder_cluster::ask_purge, this);
+        if (what.tuned.node.history.enabled) add_checker(owed_);
+        if (what.tuned.erases) add_checker(purged_);
         add_onlooker(folders_.pulls());
         add_onlooker(roles_);
         if (what.tuned.witnesses != 0) add_onlooker(needless_);
@@ -196,7 +197,7 @@ private:
         add_checker(*u.ignored);
     }
     void add_feed_client(node_id home, machine_users& u) {
-        const feed_listing listing(w_, home, history_, std::bind_front(&past_states::committed_at, &past_));
+        const feed_listing listing(w_, home, history_, std::bind_front(&committed_past::tree_at, &owed_.past()));
         u.feed = std::make_unique<feed_client>(w_, home, what_.nodes, listing, [this](node_id id) {
             const sim_disk* const disk = may_have_old_files(id) ? nullptr : &machines()[id.value - 1]->disk();
             return feed_client::source{history_of(id), disk,
@@ -270,11 +271,16 @@ private:
                program_of(id)->node.status().skipped.first.empty();
     }
 
-    bool may_forget(node_id id, time_point committed) const {
-        const fault_log& log = faults_->log();
-        return faults_->atlas().is_damaged(id) || machines()[id.value - 1]->counts().last_failed_call >= committed ||
-               log.troubles(id, committed - room_noticed_within, {fault_kind::full}) ||
-               log.troubles(id, committed, {fault_kind::step_clock});
+    void ask_purge(node_id id, const std::string& path) {
+        constexpr duration timeout = std::chrono::seconds(20);
+        if (!history_of(id)) return;
+        history_of(id)->purge(path, timeout, [this, id, judge = purged_.asked(path)](const history::purge_result& r) {
+            if (!history_of(id)) return;
+            std::set<node_id> asked = members().present();
+            const auto& known = program_of(id)->core()->committed_configuration().value.members;
+            std::erase_if(asked, [&](node_id n) { return !known.contains(n) || members().is_leaving(n); });
+            judge(r, asked);
+        });
     }
 
     void look_after_held() {
@@ -362,7 +368,7 @@ private:
         node_options o = options_of(id);
         const bool is_mistaken = mistakes_.spoil(m, o);
         standings_.forget(id);
-        past_.started(id);
+        owed_.started(id);
         for (auto& u : users_)
             if (u->feed) u->feed->started(id);
         folders_.started(id);
@@ -385,10 +391,8 @@ private:
             if (!history_.allows_sticky_bits(id) &&
                 program_of(id)->core()->committed_configuration().value.log_format >= revival_log_format)
                 history_.allow_sticky_bits(id);
-            if (what_.tuned.node.history.enabled) {
-                past_.applied(id, e.index, tree);
-                past_.saved(id, program_of(id)->core()->base().index);
-            }
+            if (what_.tuned.node.history.enabled)
+                owed_.applied(id, e.index, tree, program_of(id)->core()->base().index);
             contents_.entry_applied(id, e);
             damage_.applied(e);
             rollbacks_.applied(id, e);
@@ -493,7 +497,7 @@ private:
         if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
         provenance_.applied(index, command, tree);
         rights_.applied(index, tree);
-        if (command.what == folder::operation::purge) past_.purge_applied(index);
+        purged_.applied(index, command);
         if (may_have_old_files(command.session.node)) {
             locks_.edited_without_lock(index, command, history_);
             if (command.type == folder::entry_type::directory) history_.gave_mode(command.mode);
@@ -593,10 +597,12 @@ private:
     directory_faults directories_{w_, root_path};
     mount_faults mounts_{w_, root_path};
     absent_files absent_{w_, history_};
-    past_states past_{w_, past_states::settings_of(what_), [this](node_id id) { return history_of(id); }};
+    owed_history owed_{w_, what_.tuned, faults_->log()};
+    purged_files purged_{w_, owed_, history_, faults_->log()};
+    past_states past_{w_, what_.nodes, owed_, [this](node_id id) { return history_of(id); }};
     stored_contents<node_type> contents_{
         w_,      what_,          history_, members(),
-        losses_, faults_->log(), past_,    std::bind_front(&folder_cluster::running, this)};
+        losses_, faults_->log(), owed_,    std::bind_front(&folder_cluster::running, this)};
     restore_faults restores_{w_, root_path};
     wrong_options mistakes_;
     std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine

@@ -2,6 +2,7 @@
 
 #include <sim/all/everyday_edits.hpp>
 #include <sim/all/fault_mix.hpp>
+#include <sim/all/history_work.hpp>
 #include <sim/all/interruptions.hpp>
 #include <sim/all/offline_work.hpp>
 #include <sim/faults/draw_budgets.hpp>
@@ -81,6 +82,7 @@ public:
 
     void story() { s_ = turns::draw_story(world_.seed()); }
     void offline_work() { s_ = draw_offline_work(world_.seed()); }
+    void history_work() { s_ = draw_history_work(world_.seed()); }
     void server_story() { s_ = turns::on_servers(turns::draw_story(world_.seed())); }
     void edits_at_rest() { s_ = draw_edits_at_rest(world_.seed()); }
     void edits_beside_burst() { s_ = draw_edits_beside_burst(world_.seed()); }
@@ -414,6 +416,7 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 60 == 17) return &themed_run::edits_at_rest;
     if (seed % 60 == 41) return &themed_run::edits_beside_burst;
     if (seed % 20 == 5) return &themed_run::offline_work;
+    if (seed % 12 == 10) return &themed_run::history_work;
     if (seed % 24 == 12) return &themed_run::servers;
     if (seed % 24 == 16) return &themed_run::server_story;
     if (seed % 4 == 3) return &themed_run::story;

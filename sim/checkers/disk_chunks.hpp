@@ -33,7 +33,6 @@ public:
         std::uint64_t rewrites = 0, bytes = 0;  ///< what has been read
         std::size_t faults = 0;                 ///< the damaged bytes and sectors at that time
         std::uint64_t survey = 0;               ///< the last that found it
-        bool is_hidden = false;                 ///< its volume is unmounted or covered
     };
 
     /// Plain files count from `thin_bytes_min` on, and only while they are synced.
@@ -135,9 +134,7 @@ private:
         ++surveys_;
         parts_.clear();
         builds_.clear();
-        walks_hidden_ = false;
         walk(*disk_.root(), reach::everything);
-        walks_hidden_ = true;
         disk_.for_each_hidden([this](const disk_inode& top) { walk(top, reach::everything); });
         for (auto& [serial, file] : files_)
             if (file.survey != surveys_) forget(file);
@@ -175,7 +172,6 @@ private:
         file.rewrites = inode.rewrites;
         file.faults = faults;
         file.survey = surveys_;
-        file.is_hidden = walks_hidden_;
         if (file.bytes == bytes.size()) return;
         if (in == reach::packs) return read_records(file, inode);
         const cut_content& cut = contents_.cut(bytes);
@@ -233,7 +229,6 @@ private:
     std::vector<const disk_inode*> parts_;
     std::uint64_t surveys_ = 0, power_losses_ = 0, user_changes_ = 0;
     bool is_stale_ = true;
-    bool walks_hidden_ = false;
 };
 
 }  // namespace lockstep::sim

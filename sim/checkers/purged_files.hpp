@@ -1,27 +1,63 @@
-// Checks that a finished purge leaves no content file with a purged version.
+// Searches all state files for the bytes of purged versions: on each node that a purge reports as done, and on every
+// node once the faults are over.
 // Source: docs/operating/history.md, "Purge a secret".
 #pragma once
 
-#include <sim/checkers/disk_chunks.hpp>
-#include <sim/world.hpp>
+#include <sim/checkers/owed_history.hpp>
+#include <sim/workload/edit_history.hpp>
 
+#include <lockstep/folder/command.hpp>
+#include <lockstep/history/reader.hpp>
+
+#include <functional>
+#include <map>
+#include <set>
 #include <string>
+#include <vector>
 
 namespace lockstep::sim {
 
-/// `hash` is of a version that had left the tree before the purge. It is exempt if it was committed twice, or if other
-/// contents have all its chunks. If the purge has `warned` of this node, volumes out of its reach are exempt too.
-inline void check_purged(world& w, node_id node, disk_chunks& disk, const chunked_contents& contents,
-                         const content_hash& hash, bool warned = false) {
-    const chunked_content* const c = contents.find(hash);
-    const auto is_shared = [&](const content_hash& chunk) { return contents.with(chunk).size() > 1; };
-    if (!c || c->first != c->last || std::ranges::all_of(c->data, is_shared)) return;
-    w.judged(checker_id::purged_files);
-    for (const auto& [serial, file] : disk.files())
-        if (file.in == disk_chunks::reach::content_files && file.hash == hash && !(warned && file.is_hidden))
-            w.fail(exit_class::correctness, "a purge leaves " + c->path + " of index " +
-                                                std::to_string(c->first.value) + " as a content file on node " +
-                                                std::to_string(node.value));
-}
+/// All arguments must outlive it.
+class purged_files final : public checker {
+public:
+    purged_files(world& w, const owed_history& owed, const edit_history& edits, const fault_log& faults)
+        : world_(w), owed_(owed), edits_(edits), faults_(faults) {}
+
+    /// Call for each command that any node applies.
+    void applied(log_index index, const folder::command& command) { logged_[index] = command.hash; }
+    /// Call when a user asks for a purge. The returned function takes the answer, and the members that the answering
+    /// node knows.
+    std::function<void(const history::purge_result&, const std::set<node_id>&)> asked(std::string path);
+    /// Empty once no disk of the node has a purged version.
+    std::string remains_on(node_id node);
+    void at_end(world&) override;
+
+private:
+    /// Bytes of a purged version in a state file.
+    struct remnant {
+        node_id node;
+        folder::purge purge;
+        std::string bytes;
+        std::string file;
+    };
+    /// The places that the answer to a purge has named.
+    struct exemptions {
+        bool hidden_disks = false;
+        bool staging = false;
+    };
+
+    std::set<content_hash> secrets_of(node_id node, const folder::purge& purge) const;
+    bool is_used_elsewhere(const remnant& found) const;
+    std::vector<remnant> search(node_id node, const folder::purge& purge, exemptions exempt) const;
+    static std::string in_words(const remnant& found);
+
+    world& world_;
+    const owed_history& owed_;
+    const edit_history& edits_;
+    const fault_log& faults_;
+    std::map<log_index, content_hash> logged_;
+    std::vector<remnant> suspects_;         ///< an edit that was still under way may explain these
+    std::map<node_id, log_index> cleared_;  ///< remains_on() has found nothing of the purges up to here
+};
 
 }  // namespace lockstep::sim

@@ -9,13 +9,13 @@
 #include <sim/checkers/honest_answers.hpp>
 #include <sim/checkers/never_destroys.hpp>
 #include <sim/checkers/onlooker.hpp>
-#include <sim/checkers/past_states.hpp>
-#include <sim/checkers/purged_files.hpp>
+#include <sim/checkers/owed_history.hpp>
 #include <sim/checkers/recorded_commits.hpp>
 #include <sim/checkers/spare_budget.hpp>
 #include <sim/faults/fault_log.hpp>
 #include <sim/faults/state_loss.hpp>
 #include <sim/members/census.hpp>
+#include <sim/scenario.hpp>
 
 #include <functional>
 #include <map>
@@ -32,7 +32,7 @@ public:
     using find_node = std::function<Node*(node_id)>;
 
     stored_contents(world& w, const scenario& what, const edit_history& history, const census& members,
-                    const state_losses& losses, const fault_log& faults, const past_states& past, find_node node)
+                    const state_losses& losses, const fault_log& faults, const owed_history& past, find_node node)
         : onlooker(w), tuned_(what.tuned), members_(members), losses_(losses), faults_(faults), past_(past),
           node_(std::move(node)), needed_(history, tuned_.node.cuts),
           on_majority_([this] { return views(); }, founders_of(what), needed_),
@@ -60,7 +60,7 @@ public:
         log_index& applied = machines_.at(id).applied;
         machines_.at(id).replays = e.index <= applied;
         applied = std::max(applied, e.index);
-        if (is_thin_run_) contents_.applied(e);
+        if (is_thin_run_ || tuned_.node.history.enabled) contents_.applied(e);
         if (e.kind == raft::entry_kind::configuration && e.index >= last_configuration_)
             authors_.committed(e.index, raft::decode_configuration(e.data.view()).value());
         if (is_thin_run_ && is_own(id, e)) authors_.applied_by_author(e.index);
@@ -102,10 +102,6 @@ public:
     void heard_other(node_id from, node_id to, const envelope_body& what) override {
         if (is_thin_run_ && machines_.contains(to)) machines_.at(to).answers->heard(from, what);
     }
-    void purged(node_id id, const content_hash& hash, bool warned) {
-        if (warned && faults_.troubles(id, world_.now(), {fault_kind::root_gone, fault_kind::cover})) return;
-        if (disk_chunks* const disk = sound_member(id)) check_purged(world_, id, *disk, contents_, hash, warned);
-    }
 
     void after_event(world& w) override {
         on_majority_.after_event(w);
@@ -123,6 +119,7 @@ public:
 
     /// Whether the node's history must give this version. One of thin size may need peers.
     bool must_serve(node_id id, const folder::entry& file, bool reaches_all) {
+        if (file.content_version <= losses_.at(id).replaced_at() || is_hit(id, file)) return false;
         if (faults_.troubles(id, world_.now() - change_noticed_within, {fault_kind::root_gone})) return false;
         const chunked_content* const c = contents_.find(file.hash);
         if (!c || c->size < thin_bytes_min() || !has_budgets(tuned_)) return true;
@@ -306,6 +303,14 @@ private:
         return chunks_on(id).has(chunk, disk_chunks::reach::packs);
     }
 
+    /// Whether damage has hit a chunk of the file, or of its chunk list.
+    bool is_hit(node_id id, const folder::entry& file) {
+        const auto& was_hit = chunks_on(id).was_hit;
+        const chunked_content* const c = contents_.find(file.hash);
+        if (was_hit(file.hash) || was_hit(file.manifest)) return true;
+        return c && (std::ranges::any_of(c->data, was_hit) || std::ranges::any_of(c->pieces, was_hit));
+    }
+
     /// Whether the node has had the file's manifest and all pieces of its chunk list.
     bool has_had_list(node_id id, const folder::entry& file) {
         const auto has_had = [&](const content_hash& chunk) {
@@ -318,7 +323,7 @@ private:
         const chunked_content& content = *contents_.find(hash);
         if (!keeper_since(id, content.first) || std::ranges::any_of(content.data, chunks_on(id).was_hit)) return false;
         bool is_needed = std::ranges::any_of(contents_.find(hash)->versions,
-                                             [&](log_index version) { return past_.must_keep(id, version, version); });
+                                             [&](log_index version) { return past_.owes_version(id, version); });
         if (is_needed) world_.judged(checker_id::never_destroys_undo);
         contents_.tree().for_each([&, applied = machines_.at(id).applied](const folder::entry& e) {
             if (e.hash != hash || e.manifest.empty() || e.content_version > applied) return;
@@ -349,7 +354,7 @@ private:
     const census& members_;
     const state_losses& losses_;
     const fault_log& faults_;
-    const past_states& past_;
+    const owed_history& past_;
     find_node node_;
     bool is_thin_run_ = has_thin_sizes(tuned_);
     needed_chunks needed_;

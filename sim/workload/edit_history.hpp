@@ -81,6 +81,7 @@ public:
     byte_view bytes_of(const content_hash& hash) const {
         return has_stood(hash) ? byte_view(stood_.at(key(hash))) : byte_view();
     }
+    const std::map<std::uint64_t, byte_buffer>& all_that_stood() const noexcept { return stood_; }
     void decayed(decay what) { decays_.push_back(std::move(what)); }
     const std::vector<decay>& decays() const noexcept { return decays_; }
     bool is_decayed(std::uint64_t content_key) const {

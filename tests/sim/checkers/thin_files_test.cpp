@@ -5,7 +5,6 @@
 #include <sim/checkers/chunks_before_apply.hpp>
 #include <sim/checkers/honest_answers.hpp>
 #include <sim/checkers/never_destroys.hpp>
-#include <sim/checkers/purged_files.hpp>
 #include <sim/checkers/spare_budget.hpp>
 #include <sim/checkers/visible_files.hpp>
 
@@ -189,15 +188,6 @@ TEST_CASE("the spares at rest are the newest that fit") {
     CHECK(difference({5}, 6) == "6 bytes of spares instead of 3");
     CHECK(difference({6}, 6) == "no spare for old of index 2");
     CHECK(difference({.bytes = 0, .clones = true}, 0) == "no spare for old of index 2");
-}
-
-TEST_CASE("a purged version must not remain as a content file") {
-    thin_bench b;
-    b.write("/.lockstep/contents", "f", "new");
-    check_purged(b.w, node_id(1), b.chunks, b.contents, thin_bench::hash("old"));
-    CHECK(b.failed_checker().empty());
-    check_purged(b.w, node_id(1), b.chunks, b.contents, thin_bench::hash("new"));
-    CHECK(b.failed_checker() == "purged_files");
 }
 
 TEST_CASE("only an entry that was committed before it was logged may come without its chunks") {
