@@ -101,6 +101,16 @@ if(LOCKSTEP_DEVELOPER)
     if(NOT CMAKE_JOB_POOL_COMPILE)
         set(CMAKE_JOB_POOL_COMPILE lockstep_compilers)
     endif()
+
+    # The nodes take longest to compile, so they must start first, or the other cores end up idle. Ninja follows the
+    # order in which targets are declared. Since 1.12 it prefers long chains of targets, so no archive waits for another.
+    set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
+    add_library(lockstep_sim_nodes STATIC)   # sim/ adds the sources
+    set_target_properties(lockstep_sim_nodes PROPERTIES ARCHIVE_OUTPUT_DIRECTORY sim)
+    if(NOT LOCKSTEP_PORTABLE)
+        add_library(lockstep_real_node STATIC)   # examples/ adds the sources
+        set_target_properties(lockstep_real_node PROPERTIES ARCHIVE_OUTPUT_DIRECTORY examples)
+    endif()
 endif()
 
 add_subdirectory(sim)

@@ -68,7 +68,7 @@ add_to_suites(thorough example_job_queue NEEDS lockstep-job-queue)
 
 set(node_sources real_node.cpp disk_jobs.cpp describe_entry.cpp process_limits.cpp spare_memory.cpp)
 list(TRANSFORM node_sources PREPEND lockstep/run/)
-add_library(lockstep_real_node STATIC ${node_sources})
+target_sources(lockstep_real_node PRIVATE ${node_sources})
 target_include_directories(lockstep_real_node PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(lockstep_real_node PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings lockstep_quick_build)
 set_target_properties(lockstep_real_node PROPERTIES ${lockstep_joined})

@@ -45,9 +45,10 @@ set_target_properties(lockstep_sim_turns PROPERTIES UNITY_BUILD ON UNITY_BUILD_B
 set(node_sources simulation.cpp replicated/consensus.cpp user_machine/word_lists.cpp user_machine/order_book.cpp
     groups/group_run.cpp checkers/granted_rights.cpp checkers/provenance.cpp workload/inspector.cpp
     checkers/committed_past.cpp checkers/owed_history.cpp checkers/past_states.cpp checkers/purged_files.cpp)
-set_source_files_properties(groups/group_run.cpp workload/inspector.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(groups/group_run.cpp workload/inspector.cpp
+    TARGET_DIRECTORY lockstep_sim_nodes PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 list(TRANSFORM node_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-add_library(lockstep_sim_nodes STATIC ${node_sources} ${CMAKE_CURRENT_BINARY_DIR}/machine_runs.cpp)
+target_sources(lockstep_sim_nodes PRIVATE ${node_sources} ${CMAKE_CURRENT_BINARY_DIR}/machine_runs.cpp)
 target_link_libraries(lockstep_sim_nodes PUBLIC lockstep_sim_turns PRIVATE lockstep_warnings lockstep_quick_build)
 set_target_properties(lockstep_sim_compiled lockstep_sim_nodes PROPERTIES ${lockstep_joined})
 
