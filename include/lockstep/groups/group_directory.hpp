@@ -27,7 +27,7 @@ bool lacks_identity(FileSystem& fs, const std::string& path) {
 
 template <file_system FileSystem>
 result<std::uint64_t> read_stamp(FileSystem& fs, typename FileSystem::directory& state) {
-    const auto bytes = storage::read_file(fs, state, stamp_file_name);
+    const auto bytes = storage::detail::read_file_retrying(fs, state, stamp_file_name);
     if (!bytes) return bytes.error();
     if (bytes->size() != sizeof(std::uint64_t)) return make_error_code(errc::corrupt);
     return load_le<std::uint64_t>(bytes->data());
@@ -65,7 +65,7 @@ stamped_directory check_stamp(FileSystem& fs, const std::string& path, std::uint
     const std::string what = "/stamp: " + stored.error().message();
     if (!state || !is_damage(stored.error())) return {{stored.error(), path + what}};
     const auto identity = read_identity(fs, *state);
-    if (!identity || is_copied_state(fs, *state, *identity)) return refused(what);
+    if (!identity || find_origin(fs, *state, *identity) != file_origin::original) return refused(what);
     return take_stamp(fs, *state, path, stamp, /*is_stored=*/false);
 }
 
@@ -81,6 +81,8 @@ stamped_directory write_stamp(FileSystem& fs, const std::string& path, std::uint
     auto state = storage::make_directories(fs, path);
     if (!state) return {{state.error(), path + ": " + state.error().message()}};
     const auto stored = is_new ? make_error_code(errc::not_found) : read_stamp(fs, *state);
+    if (!stored && stored.error() != errc::not_found && !is_damage(stored.error()))
+        return {{stored.error(), path + "/stamp: " + stored.error().message()}};
     return take_stamp(fs, *state, path, stored ? *stored : fresh, stored.has_value());
 }
 
@@ -90,7 +92,8 @@ template <file_system FileSystem>
 start_result check_joined(FileSystem& fs, const std::string& path) {
     auto state = fs.open_directory(path);
     const auto identity = state ? read_identity(fs, *state) : state.error();
-    if (!identity || identity->founding) return {};  // later checks report a missing or damaged file
+    if (identity ? identity->founding.has_value() : identity.error() == errc::not_found) return {};
+    if (!identity) return unreadable_state(identity.error(), path + "/identity: " + identity.error().message());
     return {errc::wrong_cluster, path + " has not joined its group yet. Start it with the list `founders`"};
 }
 

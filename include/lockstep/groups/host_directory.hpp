@@ -76,9 +76,9 @@ public:
         if (!groups) return groups.error();
         std::map<group_id, node_id> found;
         for (const group_id group : *groups) {
-            auto state = fs_.open_directory(group_path(path_, group));
-            const auto identity = state ? read_identity(fs_, *state) : state.error();
-            if (identity.error() == errc::too_many_open_files) return identity.error();  // says nothing of the group
+            auto identity = identity_of(group);
+            if (identity.error() == errc::io_error) identity = identity_of(group);  // operators erase a damaged member
+            if (storage::detail::is_shortage(identity.error())) return identity.error();
             if (identity.error() != errc::not_found) found[group] = identity ? identity->node : no_node;
         }
         return found;
@@ -128,6 +128,11 @@ private:
     }
     start_result unreadable(const error_code& why, const std::string& file, const char* advice) const {
         return refusal(why, file + ": " + why.message() + (is_damage(why) ? advice : ""));
+    }
+
+    result<node_identity> identity_of(group_id group) const {
+        auto state = fs_.open_directory(group_path(path_, group));
+        return state ? read_identity(fs_, *state) : state.error();
     }
 
     start_result read_host_file(directory& home) {

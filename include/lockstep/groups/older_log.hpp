@@ -29,26 +29,31 @@ std::map<group_id, logged_group> logged_groups(const SharedLog& log) {
     return all;
 }
 
-/// Whether the directory proves a loss that the host has not dealt with yet. A file that cannot be read proves nothing.
+enum class proven_loss : std::uint8_t { none, unhandled };
+
+/// Whether the directory proves a loss that the host has not dealt with yet.
 template <file_system FileSystem>
-bool proves_new_loss(FileSystem& fs, const std::string& path, const logged_group& logged) {
+result<proven_loss> find_loss(FileSystem& fs, const std::string& path, const logged_group& logged) {
     auto state = fs.open_directory(path);
     const auto identity = state ? read_identity(fs, *state) : state.error();
-    if (!identity || !identity->founding) return false;
+    if (!identity) return identity.error();
+    if (!identity->founding) return proven_loss::none;
 
     const auto stored = read_snapshot_record(fs, *state);
-    if (!stored) return false;
-    const log_evidence evidence = read_applied_notes(fs, *state, identity->founding->cluster).evidence(*stored);
+    const auto noted = stored ? read_applied_notes(fs, *state, identity->founding->cluster) : stored.error();
+    if (!noted) return noted.error();
     // Only a member that restores a backup alone may have a cluster before it has a log.
     const bool lacks_log = is_blank(logged.log) && identity->founding->members.size() > 1;
-    if (!lacks_log && !evidence.proves_loss_in(logged.log)) return false;
+    if (!lacks_log && !noted->evidence(*stored).proves_loss_in(logged.log)) return proven_loss::none;
 
     // A directory from elsewhere says nothing about this log.
-    if (is_copied_state(fs, *state, *identity)) return false;
-    if (const auto stamp = read_stamp(fs, *state); stamp && logged.stamp && *stamp != *logged.stamp) return false;
+    if (is_copied_state(fs, *state, *identity)) return proven_loss::none;
+    if (const auto stamp = read_stamp(fs, *state); stamp && logged.stamp && *stamp != *logged.stamp)
+        return proven_loss::none;
     // The proof stays until the member has caught up. Meanwhile, other groups may have got their votes back.
     const auto doubts = read_log_doubts(fs, *state);
-    return identity->copied_from.empty() && !(doubts && doubts->any());
+    if (!doubts) return doubts.error();
+    return identity->copied_from.empty() && !doubts->any() ? proven_loss::unhandled : proven_loss::none;
 }
 
 /// Marks all `stored` groups of the host in `path` if any proves a loss. Returns the groups that do.
@@ -57,8 +62,13 @@ result<std::set<group_id>> doubt_older_log(FileSystem& fs, const std::string& pa
                                            const std::map<group_id, node_id>& stored,
                                            std::map<group_id, logged_group> logged) {
     std::set<group_id> ahead;
-    for (const auto& [group, member] : stored)
-        if (proves_new_loss(fs, group_path(path, group), logged[group])) ahead.insert(group);
+    for (const auto& [group, member] : stored) {
+        auto loss = find_loss(fs, group_path(path, group), logged[group]);
+        // Files that stay unreadable prove nothing, and stop only their own group.
+        if (!loss) loss = find_loss(fs, group_path(path, group), logged[group]);
+        if (storage::detail::is_shortage(loss.error())) return loss.error();
+        if (loss == proven_loss::unhandled) ahead.insert(group);
+    }
     if (ahead.empty()) return ahead;
     for (const auto& [group, member] : stored)
         if (!ahead.contains(group)) LOCKSTEP_TRY(doubt_log(fs, group_path(path, group)));

@@ -26,7 +26,7 @@ public:
         if (!home) return home.error();
         log_summary newest;
         for (const std::string_view name : names) {
-            const auto bytes = storage::read_file(fs_, *home, name);
+            const auto bytes = storage::detail::read_file_retrying(fs_, *home, name);
             auto found = bytes ? storage::detail::decode_summary(*bytes) : bytes.error();
             if (found && found->slots.last > newest.slots.last) newest = std::move(*found);
             const error_code why = found.error();

@@ -46,18 +46,22 @@ struct noted_positions {
 
 }  // namespace detail
 
-/// A note has position 0 unless it is intact and belongs to `cluster`. Blocking.
+/// A note has position 0 unless it is intact and belongs to `cluster`. Fails only for a shortage. Blocking.
 template <file_system FileSystem>
-detail::noted_positions read_applied_notes(FileSystem& fs, typename FileSystem::directory& state,
-                                           const cluster_id& cluster) {
-    const auto read = [&](std::string_view name) {
-        const auto bytes = storage::read_file(fs, state, name);
+result<detail::noted_positions> read_applied_notes(FileSystem& fs, typename FileSystem::directory& state,
+                                                   const cluster_id& cluster) {
+    const auto read = [&](std::string_view name) -> result<log_position> {
+        const auto bytes = storage::detail::read_file_retrying(fs, state, name);
+        if (storage::detail::is_shortage(bytes.error())) return bytes.error();
         if (!bytes) return log_position{};
         byte_reader in(*bytes);
         const log_position at{log_index(in.number<std::uint64_t>()), term(in.number<std::uint64_t>())};
         return equal(*bytes, encode_applied_note(cluster, at)) ? at : log_position{};
     };
-    return {read(applied_file_name), read(shown_file_name)};
+    const auto applied = read(applied_file_name);
+    const auto shown = applied ? read(shown_file_name) : applied;
+    if (!shown) return shown.error();
+    return detail::noted_positions{*applied, *shown};
 }
 
 /// Runs on the event loop of `rt`, which must outlive it.

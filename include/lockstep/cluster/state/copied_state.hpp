@@ -60,32 +60,51 @@ result<> write_identity(FileSystem& fs, typename FileSystem::directory& state, c
                                               });
 }
 
+namespace detail {
+
+enum class file_origin : std::uint8_t { original, copy };
+
 /// Whether the file `name` is a copy. `written_to` is the result of identify_file() for the original, as stored in the
-/// file's content. Compares birth times if possible, since some file systems renumber inodes. Always false on network
+/// file's content. Compares birth times if possible, since some file systems renumber inodes. Finds no copy on network
 /// and FUSE file systems, where birth times may change with each mount. Blocking.
 template <file_system FileSystem>
-bool is_copied_file(FileSystem& fs, typename FileSystem::directory& directory, std::string_view name,
-                    const identity_file& written_to) {
+result<file_origin> find_origin(FileSystem& fs, typename FileSystem::directory& directory, std::string_view name,
+                                const identity_file& written_to) {
+    using enum file_origin;
     if constexpr (tells_sharing<FileSystem>)
-        if (!fs.sharing(directory).empty()) return false;
+        if (!fs.sharing(directory).empty()) return original;
     // A Btrfs snapshot preserves birth times, so only the subvolume number reveals such a copy.
     const std::uint64_t subvolume = subvolume_of(fs, directory);
-    if (written_to.subvolume != 0 && subvolume != 0 && subvolume != written_to.subvolume) return true;
+    if (written_to.subvolume != 0 && subvolume != 0 && subvolume != written_to.subvolume) return copy;
     const auto file = fs.status_at(directory, name);
-    if (!file) return false;
+    if (!file) return file.error();
     std::int64_t birth_ns = file->birth_ns;
     if (written_to.birth_ns < 0) {
         const auto opened = fs.open_file(directory, name, open_mode::read, 0);
-        birth_ns = opened ? birth_substitute(fs, *opened) : 0;
+        if (!opened) return opened.error();
+        birth_ns = birth_substitute(fs, *opened);
     }
-    if (written_to.birth_ns != 0 && birth_ns != 0) return birth_ns != written_to.birth_ns;
-    return written_to.inode != 0 && written_to.inode != file->inode;
+    if (written_to.birth_ns != 0 && birth_ns != 0) return birth_ns != written_to.birth_ns ? copy : original;
+    return written_to.inode != 0 && written_to.inode != file->inode ? copy : original;
 }
 
-/// Whether the state directory is a copy. `identity` is the content of its identity file. Blocking.
+/// The same for a state directory. `identity` is the content of its identity file.
+template <file_system FileSystem>
+result<file_origin> find_origin(FileSystem& fs, typename FileSystem::directory& state, const node_identity& identity) {
+    return find_origin(fs, state, identity_file_name, identity.written_to);
+}
+
+}  // namespace detail
+
+/// Both are false after an error. So they must not decide about a vote.
+template <file_system FileSystem>
+bool is_copied_file(FileSystem& fs, typename FileSystem::directory& directory, std::string_view name,
+                    const identity_file& written_to) {
+    return detail::find_origin(fs, directory, name, written_to) == detail::file_origin::copy;
+}
 template <file_system FileSystem>
 bool is_copied_state(FileSystem& fs, typename FileSystem::directory& state, const node_identity& identity) {
-    return is_copied_file(fs, state, identity_file_name, identity.written_to);
+    return detail::find_origin(fs, state, identity) == detail::file_origin::copy;
 }
 
 enum class copied_state : std::uint8_t {

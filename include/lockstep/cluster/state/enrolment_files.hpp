@@ -48,7 +48,9 @@ public:
         }
         if (rescued.error() != errc::not_found) return unreadable(rescued.error(), "/rescued");
         if (auto identity = read_identity(fs_, *directory_)) {
-            is_copy_ = is_copied_state(fs_, *directory_, *identity);
+            const auto origin = detail::find_origin(fs_, *directory_, *identity);
+            if (!origin) return unreadable(origin.error(), "/identity");
+            is_copy_ = *origin == detail::file_origin::copy;
             identity_ = std::move(*identity);
         } else if (identity.error() != errc::not_found) {
             return unreadable(identity.error(), "/identity");

@@ -53,9 +53,11 @@ public:
         if (!rules.is_forbidden && rules.wait <= duration::zero()) return done({});
         rules_ = std::move(rules);
         done_ = std::move(done);
-        auto job = [&fs = fs_, path = rules_.directory] { return lacks_state(fs, path); };
-        offload(rt_, lane::files, std::move(job), alive_.guard([this](bool is_empty) {
-            if (!is_empty) finish({});
+        auto job = [&fs = fs_, path = rules_.directory] { return look_for_state(fs, path); };
+        offload(rt_, lane::files, std::move(job), alive_.guard([this](error_code error) {
+            if (error == errc::io_error || storage::detail::is_shortage(error))
+                finish({error, rules_.directory + ": " + error.message(), start_option::directory});
+            else if (error != errc::not_found) finish({});  // the start meets a lasting error again, and explains it
             else if (rules_.is_forbidden) finish(refusal("may_found is false"));
             else listen();
         }));
@@ -67,12 +69,13 @@ public:
     }
 
 private:
-    /// False for a directory that cannot be read: the start reports that error. Blocking.
-    static bool lacks_state(typename P::file_system& fs, const std::string& path) {
+    /// Returns not_found only if the directory is certain to hold no state. Blocking.
+    static error_code look_for_state(typename P::file_system& fs, const std::string& path) {
         auto state = fs.open_directory(path);
-        if (!state) return state.error() == errc::not_found;
-        const auto lacks = [&](std::string_view name) { return fs.status_at(*state, name).error() == errc::not_found; };
-        return lacks(identity_file_name) && lacks(members_file_name) && lacks(rescued_directory_name);
+        if (!state) return state.error();
+        for (const std::string_view name : {identity_file_name, members_file_name, rescued_directory_name})
+            if (const error_code error = fs.status_at(*state, name).error(); error != errc::not_found) return error;
+        return errc::not_found;
     }
 
     void listen() {

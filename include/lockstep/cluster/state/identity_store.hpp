@@ -96,7 +96,9 @@ protected:
         is_new_ = !stored;
         if (stored) {
             if (auto why = take_identity(std::move(*stored), request.id); why.code) return why;
-            is_copy_ = is_copied_state(fs_, home(), identity_);
+            const auto origin = detail::find_origin(fs_, home(), identity_);
+            if (!origin) return unreadable(identity_file_name, origin.error());
+            is_copy_ = *origin == detail::file_origin::copy;
             return {};
         }
         if (stored.error() != errc::not_found) return unreadable(identity_file_name, stored.error());

@@ -10,6 +10,7 @@
 #include <lockstep/machine/store_directory.hpp>
 #include <lockstep/storage/make_directories.hpp>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -31,7 +32,11 @@ machine_directory<FileSystem> open_machine_directory(FileSystem& fs, const clust
     };
     auto directory = storage::make_directories(fs, path);
     if (!directory) return failed(directory.error());
-    const auto has = [&](std::string_view name) { return fs.status_at(*directory, name).has_value(); };
+    const auto items = fs.list(*directory);
+    if (!items) return failed(items.error());
+    const auto has = [&](std::string_view name) {
+        return std::ranges::any_of(*items, [name](const directory_item& item) { return item.name == name; });
+    };
     request.check = [&, check = request.check](const node_identity& stored) -> start_result {
         // machine_opening decides whether this is the backup of a machine on disk.
         if (!stored.founding && !options.found_anew.empty() && has(store_directory_name)) return {};
@@ -50,8 +55,11 @@ machine_directory<FileSystem> open_machine_directory(FileSystem& fs, const clust
         if (auto written = storage::replace_file_durably(fs, *directory, machine_file_name, {}); !written)
             return failed(written.error(), machine_file_name);
     if (has(spool_file_name)) (void)fs.remove_file(*directory, spool_file_name);
-    if (const auto& founding = out.state->identity().founding)
-        out.noted = read_applied_notes(fs, *directory, founding->cluster);
+    if (const auto& founding = out.state->identity().founding) {
+        const auto noted = read_applied_notes(fs, *directory, founding->cluster);
+        if (!noted) return failed(noted.error(), applied_file_name);
+        out.noted = *noted;
+    }
     out.failure = out.state->read_snapshot(out.snapshot);
     if (out.failure.code) out.failure.option = start_option::directory;
     return out;
