@@ -192,6 +192,7 @@ protected:
         for (const auto& m : machines_) consensus_.watch(*m, state);
     }
     consensus_checkers& consensus() noexcept { return consensus_; }
+    cued_faults& cues() noexcept { return *cued_; }
     const raft_record& record() const noexcept { return consensus_.record(); }
     bool has_reached(probe place) const { return probes_.counts()[static_cast<std::size_t>(place)] != 0; }
     census& members() noexcept { return census_; }

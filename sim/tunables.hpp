@@ -351,6 +351,7 @@ void for_each_tunable(T& t, F f) {
     time("call-time", t.runtime.call_time, duration::zero(), milliseconds(10));
     time("arrive-within", t.arrive_within, duration::zero(), seconds(60));
     number("lost-answers", t.lost_answers_one_in, 0, 1000);
+    flag("host-keys", t.hosts.has_keys);
 
     number("owners", t.servers.owners, 0, 987'654'321);
     flag("owners-by-number", t.servers.by_number);

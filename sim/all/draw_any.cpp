@@ -9,6 +9,7 @@
 #include <sim/faults/slow_links.hpp>
 #include <sim/turns/draw_story.hpp>
 #include <sim/turns/server_story.hpp>
+#include <sim/user_machine/draw_machine_changes.hpp>
 #include <sim/workload/rotting_files.hpp>
 #include <sim/workload/unattended_node.hpp>
 
@@ -48,6 +49,9 @@ public:
                .swarm = random_.one_in(4),
                .members = random_.one_in(3)});
         vary_faults({part::consensus, part::snapshots, part::members});
+        // A backup may list no other member if some have joined later. A network file system hides a copy.
+        if (s_.founders == 0 && s_.tuned.machine_flaw == 0 && s_.tuned.shared_disks == 0)
+            ranges::push_back(s_.faults, draw_copied_states(world_, s_.nodes, s_.faulty));
     }
     void machine_on_disk() {
         machine();

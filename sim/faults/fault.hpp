@@ -74,7 +74,7 @@ enum class fault_kind : std::uint8_t {
     kill_disk,       ///< the same with a disk whose writes all fail
     readdress,       ///< all nodes of a user's machine end, and start at new addresses within `lasts`
     lose_store,      ///< after `lasts`, a node restarts without its machine on disk; if `by` is 1, with that of now
-    stop_group,      ///< a host stops its member of group `by` for `lasts`
+    stop_group,      ///< a host stops its member of group `by` for `lasts`; 0 is the group that has worked last
     stall_group,     ///< the machine of that member hangs for `lasts`
     fail_group,      ///< that member throws an exception, and is started again
     move_group,      ///< a newcomer on another host replaces that member, which is then erased
@@ -82,9 +82,10 @@ enum class fault_kind : std::uint8_t {
     desert_group,    ///< a host stops its member of group `by`, until all other members have moved
     wipe_host,       ///< a host stops, and starts with an empty directory
     restore_host,    ///< a host is restored from a backup of age `lasts`; if `by` is 1, only its log is
-    copy_host,       ///< a host stops, and goes on with a copy of its directory
+    copy_host,       ///< a host or a node of a machine stops, and goes on with a copy of its directory
     damage_host,     ///< a stored bit of a host's log flips; `by` selects the bit
     fill_host,       ///< a disk has `by` bytes left; after `lasts`, the operator erases groups to make room
+    unlist_host,     ///< a host drops host `by` from its list for `lasts`
 };
 
 /// Whether this kind of fault is aimed at a step of a change of members (change_faults.hpp).
@@ -123,12 +124,15 @@ inline bool is_of_folders(fault_kind kind) noexcept {
 inline bool is_of_machines(fault_kind kind) noexcept {
     return !is_of_folders(kind) || damages(kind) || (kind >= fault_kind::invite && kind <= fault_kind::hand_over) ||
            kind == fault_kind::promote || kind == fault_kind::demote || kind == fault_kind::readdress ||
-           kind == fault_kind::lose_store || kind == fault_kind::restore || waits_for_change(kind);
+           kind == fault_kind::lose_store || kind == fault_kind::restore || kind == fault_kind::copy_host ||
+           waits_for_change(kind);
 }
 
 inline bool is_of_groups(fault_kind kind) noexcept { return kind >= fault_kind::stop_group; }
 /// Whether this kind of fault applies to the workload `groups`.
-inline bool is_of_hosts(fault_kind kind) noexcept { return !is_of_folders(kind) || is_of_groups(kind); }
+inline bool is_of_hosts(fault_kind kind) noexcept {
+    return !is_of_folders(kind) || is_of_groups(kind) || kind == fault_kind::hand_over;
+}
 
 /// The syntax of a fault in a scenario: its keyword, and its arguments other than the target nodes.
 struct fault_grammar {
@@ -196,9 +200,9 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "kill-disk", .by = true, .lasts = true, .low = 0, .high = 1},
     {.name = "readdress", .lasts = true, .anybody = true},
     {.name = "lose-store", .by = true, .lasts = true, .low = 0, .high = 1},
-    {.name = "stop-group", .by = true, .lasts = true, .low = 2, .high = 9},
+    {.name = "stop-group", .by = true, .lasts = true, .low = 0, .high = 9},
     {.name = "stall-group", .by = true, .lasts = true, .low = 2, .high = 9},
-    {.name = "fail-group", .by = true, .low = 2, .high = 9},
+    {.name = "fail-group", .by = true, .low = 0, .high = 9},
     {.name = "move-group", .by = true, .low = 2, .high = 9},
     {.name = "erase-group", .by = true, .lasts = true, .anybody = true, .low = 2, .high = 9},
     {.name = "desert-group", .by = true, .low = 2, .high = 9},
@@ -207,6 +211,7 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "copy-host"},
     {.name = "damage-host", .by = true, .low = 1, .high = any_number},
     {.name = "fill-host", .by = true, .lasts = true, .low = 0, .high = std::int64_t{1} << 32},
+    {.name = "unlist-host", .by = true, .lasts = true, .low = 1, .high = 9},
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 

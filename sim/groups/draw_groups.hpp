@@ -31,6 +31,9 @@ inline void draw_host_limits(const world& w, tunables& t) {
     if (random.one_in(2)) t.runtime.job_time_max = std::chrono::milliseconds(random.between(2, 8));  // fuller batches
     t.policies.log.segment_size = random.between(12, 24) << 10;
     h.workers = random.between(1, 4);
+    h.has_keys = random.one_in(3);
+    t.machine_has_time = random.one_in(3);
+    t.machine_on_disk = random.one_in(3);
     t.messages = false;  // links need connections that lose no frame
     t.runtime.lends_loop = false;
     t.upgraded_max = duration::zero();
@@ -76,6 +79,30 @@ inline std::vector<fault> draw_group_faults(const world& w, std::uint64_t hosts,
     }
     std::erase_if(faults, [end](const fault& f) { return f.at >= end; });
     return faults;
+}
+
+/// In two thirds of the runs, members stop or throw in the middle of their work. In some, hosts drop each other from
+/// their lists.
+inline void add_group_interruptions(const world& w, std::uint64_t hosts, duration end, std::vector<fault>& faults) {
+    using enum cue_moment;
+    using std::chrono::milliseconds;
+    constexpr cue_moment moments[] = {rare_call, rare_call, rare_message, rare_probe};
+    random_generator random = w.fork("group interruptions");
+    const auto add = [&](fault_kind kind, duration lasts_max) -> fault& {
+        fault& f = faults.emplace_back();
+        f.at = draw(random, end / 10, end * 9 / 10);
+        f.kind = kind;
+        if (kind != fault_kind::fail_group) f.lasts = draw(random, milliseconds(1), lasts_max);
+        f.who.it = true;
+        f.when = cue_of(moments[random.below(std::size(moments))]);
+        return f;
+    };
+    for (std::uint64_t left = random.one_in(3) ? 0 : random.between(10, 30); left > 0; --left)
+        add(random.one_in(4) ? fault_kind::fail_group : fault_kind::stop_group, milliseconds(50));
+    for (std::uint64_t left = random.one_in(4) ? random.between(2, 8) : 0; left > 0; --left) {
+        fault& f = add(fault_kind::unlist_host, milliseconds(500));
+        f.by = static_cast<std::int64_t>(random.between(1, hosts));
+    }
 }
 
 /// Half of the runs lose or damage stored data, mostly on one host. Three quarters of the others fill a disk.

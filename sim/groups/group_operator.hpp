@@ -36,12 +36,14 @@ public:
 
     /// Returns whether the fault has an effect.
     bool carry_out(const fault& f, node_id host) {
-        const group_place place{host, group_id(static_cast<std::uint64_t>(f.by))};
+        host_program* const p = host == no_node ? nullptr : site_.open(host);
+        const group_place place{host,
+                                f.by == 0 && p ? p->watch.group_at_work : group_id(static_cast<std::uint64_t>(f.by))};
         if (!planner_.all().contains(place.group)) return false;
         if (f.kind == fault_kind::erase_group) return dissolve(place.group, f.lasts);
         if (f.kind == fault_kind::move_group) return planner_.move(place);
         if (f.kind == fault_kind::desert_group) return planner_.desert(place);
-        hosted_member* const m = site_.serving(place);
+        hosted_member* const m = p ? p->find(place.group) : nullptr;
         if (!m || !planner_.of(place.group).seats.contains(host)) return false;
         if (f.kind == fault_kind::fail_group) {
             m->watch.throws_at = static_cast<throw_site>(random_.below(throw_site_count));
@@ -93,10 +95,10 @@ private:
         const group_place place{p.id(), group};
         planner_.advance(group);
         const planned_group& plan = planner_.of(group);
-        if (!suffers(place, fault_kind::stall_group)) p.workers.resume(group);
+        if (p.is_stopping || !suffers(place, fault_kind::stall_group)) p.workers.resume(group);
         else if (site_.serving(place)) p.workers.stall(group);
 
-        const bool should_run = plan.seats.contains(p.id()) && plan.absent != p.id() &&
+        const bool should_run = !p.is_stopping && plan.seats.contains(p.id()) && plan.absent != p.id() &&
                                 !suffers(place, fault_kind::stop_group) &&
                                 !p.watch.room().is(full_hosts::phase::clearing);
         if (hosted_member* const m = p.find(group)) {
@@ -133,7 +135,7 @@ private:
         cluster_options options = options_of(place);
         const bool omits_founders = !options.may_found && omissions_.one_in(4);
         if (omits_founders) options.founders.clear();
-        p.members.try_emplace(group, p.host, p.system.file_system, watch, options, machine_tuning_of(what_.tuned.node));
+        p.members.try_emplace(group, p.host, p.system.file_system, watch, options, what_.tuned);
         hosted_member& m = p.members.at(group);
         m.observer.tell = [this, &p, &m](const report& r) { hear(p, m, r); };
         made_(m);
@@ -154,10 +156,9 @@ private:
         if (!p.system.who->alive || p.is_ending) return;
         const group_place place = m.watch.place;
         reported_(place, r);
-        if (r.severity != report::level::fatal) return;
+        if (r.severity != report::level::fatal) return m.watch.failures.warned(r.text);
         group_plan& plan = planner_.of(place.group);
-        m.watch.failures.stopped(r.text, p.watch.refusals(), plan.is_leaving(place.host),
-                                 m.watch.stored().bytes.is_damaged());
+        m.watch.stopped(r.text, plan.is_leaving(place.host));
         if (r.text.find(removal_words) != std::string::npos) plan.vacate(place.host);
         if (plan.seats.contains(place.host))
             plan.seats.at(place.host).starts_at = world_.now() + (random_.one_in(2) ? restart_pause : duration());
@@ -177,8 +178,12 @@ private:
         if (std::exchange(m.is, phase::ending) == phase::ending) return;
         auto ended = [this, &p, place = m.watch.place] {
             LOCKSTEP_ASSERT(p.members.at(place.group).pending_calls == 0);
+            LOCKSTEP_ASSERT(!p.workers.has_job_of(place.group));
+            p.host.erase(place.group, [](error_code error) { LOCKSTEP_ASSERT(error == errc::busy); });
             planner_.of(place.group).watch->ended(p.members.at(place.group).watch.id);
             p.members.erase(place.group);
+            LOCKSTEP_ASSERT(!p.host.parts().starts.is_inside(place.group) &&
+                            !p.host.parts().catch_ups.is_inside(place.group));
             p.workers.watches.erase(place.group);
             follow_plan_soon(place);
         };
@@ -187,6 +192,7 @@ private:
 
     /// The next look repeats an erasure that has failed, and gets `busy` during one that runs.
     void erase(host_program& p, group_id group) {
+        if (!p.host.refusal_of(group).code) p.watch.admitted(group, p.host.parts().log);
         p.watch.of(group).erasure.erasure_begins();
         p.host.erase(group, [this, &p, group](error_code error) {
             p.watch.room().erasure_ended(error);

@@ -2,6 +2,7 @@
 // It allows a loss only if each group keeps a sound majority, so any failure to recover is a bug.
 #pragma once
 
+#include <sim/groups/group_cues.hpp>
 #include <sim/groups/group_plan.hpp>
 #include <sim/groups/group_watch.hpp>
 #include <sim/scenario.hpp>
@@ -39,8 +40,8 @@ using saved_members = std::map<std::size_t, node_id>;
 class group_planner {
 public:
     /// `of_first` are the checkers of the first group.
-    group_planner(world& w, const scenario& what, consensus_checkers& of_first)
-        : world_(w), what_(what), random_(w.fork("group planner")) {
+    group_planner(world& w, const scenario& what, consensus_checkers& of_first, cued_faults& cues)
+        : world_(w), what_(what), cues_(cues), random_(w.fork("group planner")) {
         add(first_group, group_plan(first_group, what.nodes), of_first);
         for (group_id group(2); group.value <= what.tuned.hosts.groups; ++group) found(group);
     }
@@ -141,6 +142,7 @@ private:
         const node_options& o = what_.tuned.node;
         add(group, plan,
             consensus_.emplace_back(world_, founders, o.raft, std::vector<node_id>{}, o.formation_interval));
+        consensus_.back().seen().add(group_cues_.emplace_back(world_, watches_.back(), cues_));
     }
     void add(group_id group, const group_plan& plan, consensus_checkers& consensus) {
         group_watch& watch = watches_.emplace_back(world_, group, consensus);
@@ -167,9 +169,11 @@ private:
 
     world& world_;
     const scenario& what_;
+    cued_faults& cues_;
     random_generator random_;
     std::list<consensus_checkers> consensus_;
     std::list<group_watch> watches_;  ///< also those of earlier foundings
+    std::list<group_cues> group_cues_;
     std::map<group_id, planned_group> groups_;
     node_id harmed_;   ///< the last host that has lost something
     node_id damaged_;  ///< the host whose log may hold unnoticed damage

@@ -5,12 +5,14 @@
 #include <sim/groups/group_clients.hpp>
 #include <sim/groups/group_operator.hpp>
 #include <sim/groups/host_faults.hpp>
+#include <sim/groups/host_operator.hpp>
 
 #include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace lockstep::sim {
 namespace {
@@ -31,30 +33,46 @@ private:
     machine& at(node_id host) const { return *machines().at(host.value - 1); }
 
     bool carry_out(const fault& f, node_id host) {
+        if (f.kind == fault_kind::hand_over) return hosts_.stop(host, f.lasts);
+        if (f.kind == fault_kind::unlist_host)
+            return hosts_.unlist(host, node_id(static_cast<std::uint64_t>(f.by)), f.lasts);
         if (f.kind < fault_kind::wipe_host) return operator_.carry_out(f, host);
         host_faults_.carry_out(f, watches_.at(host));
         return false;  // counted when it takes effect
     }
 
     std::shared_ptr<host_program> make_program(machine& m, node_system& s) override {
-        auto program = std::make_shared<host_program>(what_, s, watches_.at(m.id()));
+        auto program = std::make_shared<host_program>(what_, s, watches_.at(m.id()), hosts_.list_for(m.id()));
         host_program& p = *program;
         p.watch.process_begins();
         p.observer.tell = [this, &p](const report& r) { hear(p, r); };
         p.host.start([this, &p](const start_result& r) {
             p.watch.room().start_ended(r.code);
             if (r.code) return hear(p, {report::level::fatal, "does not start: " + r.text + ": " + r.code.message()});
+            hosts_.started(p, !p.watch.has_started());
             p.watch.host_started(p.host.parts().log);
-            operator_.attend(p);
+            list_groups(p);
         });
         return program;
+    }
+
+    void list_groups(host_program& p) {
+        p.host.groups([this, &p](error_code error, const std::vector<stored_group>& all) {
+            if (error) return list_groups(p);
+            p.watch.listed(all);
+            p.has_listed = true;
+            operator_.attend(p);
+        });
     }
 
     /// A fatal report ends the process.
     void hear(host_program& p, const report& r) {
         if (!p.system.who->alive || p.is_ending) return;
         p.is_ending = r.severity == report::level::fatal;
-        if (p.is_ending) p.watch.room().stopped(p.host.failure());
+        if (p.is_ending) {
+            p.watch.room().stopped(p.host.failure());
+            p.system.runtime.post([&p] { p.shut_down(); });
+        }
         reported(at(p.id()), p.system.who, r);
     }
     bool is_meant_to_stop(machine& m, const std::string& why) override {
@@ -112,6 +130,7 @@ private:
         if (!plan.moves.empty() || plan.absent != no_node) return "a move is not done";
         if (plan.is_changing()) return "an erasure is not done";
         if (!plan.has_all_votes()) return "a member does not get its vote back";
+        if (plan.watch->commands().awaits_timer()) return "a timer does not fire";
         std::string why;
         for (const auto& [host, seat] : plan.seats) {
             if (seat.is_replaced) return "a member does not hear of its removal";
@@ -167,7 +186,8 @@ private:
     const host_site site_{[this](node_id host) { return program_of(host); }};
     std::map<node_id, host_watch> watches_;
     group_clients clients_{w_, what_, site_};
-    group_planner planner_{w_, what_, consensus()};
+    group_planner planner_{w_, what_, consensus(), cues()};
+    host_operator hosts_{w_, what_, site_};
     host_faults host_faults_{w_, *faults_, planner_};
     group_operator operator_{w_,
                              what_,

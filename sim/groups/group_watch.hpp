@@ -13,8 +13,15 @@
 #include <functional>
 #include <map>
 #include <utility>
+#include <vector>
 
 namespace lockstep::sim {
+
+/// A lasting commit of a machine on disk.
+struct machine_commit {
+    shared_bytes bookmark;
+    byte_buffer state;
+};
 
 /// Lifetime: it and `consensus` outlive the events of the world.
 class group_watch final : public checker {
@@ -31,6 +38,8 @@ public:
     group_watch& operator=(const group_watch&) = delete;
 
     counted_commands& commands() noexcept { return commands_; }
+    std::vector<machine_commit>& commits() noexcept { return commits_; }
+    node_id host_of(node_id id) const { return members_.at(id).host; }
     const kept_votes& votes() const noexcept { return votes_; }
     const raft_record& record() const noexcept { return consensus_.record(); }
     log_position snapshot_of(node_id id) const { return consensus_.snapshot_of(id); }
@@ -120,6 +129,7 @@ private:
     group_id group_;
     consensus_checkers& consensus_;
     std::map<node_id, member> members_;
+    std::vector<machine_commit> commits_;
     counted_commands commands_{world_, group_};
     kept_votes votes_{world_};
     counted_peers counted_{world_, [this](node_id id) { return core_of(id); }};

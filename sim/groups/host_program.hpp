@@ -1,7 +1,7 @@
 // The process of a simulated host: the shipped host_node, and a group_node for each member that runs there.
 #pragma once
 
-#include <sim/groups/counting_machine.hpp>
+#include <sim/groups/counting_store.hpp>
 #include <sim/groups/watched_policies.hpp>
 #include <sim/members/census.hpp>
 #include <sim/user_machine/machine_program.hpp>
@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <utility>
+#include <vector>
 
 namespace lockstep::sim {
 
@@ -51,35 +52,37 @@ struct hosted_member {
     enum class phase : std::uint8_t { starting, running, handing_over, ending };
 
     hosted_member(sim_host& host, sim_file_system& fs, member_watch& checkers, const cluster_options& options,
-                  const machine_tuning& tuning)
-        : watch(checkers),
-          group(host.parts(), watch.place.group, options, counting_machine::kind(watch), fs, observer, tuning) {}
+                  const tunables& t)
+        : watch(checkers), group(host.parts(), watch.place.group, options, counting_kind(watch, t, fs), fs, observer,
+                                 machine_tuning_of(t.node)) {}
 
     member_watch& watch;
     phase is = phase::starting;
     std::uint64_t pending_calls = 0;
     bool has_served = false;  ///< it has answered a command that was sent after the faults
     program_observer observer;
-    lockstep::detail::group_node<watched_policies, /*TakesStores=*/false> group;
+    lockstep::detail::group_node<watched_policies> group;
 };
 
-inline group_host_options host_options_of(const scenario& s, node_id host) {
+inline group_host_options host_options_of(const scenario& s, node_id host, std::vector<peer_address> hosts) {
     group_host_options o{.id = host, .directory = host_path, .listen = machine_address(host.value)};
-    for (node_id id(1); id.value <= s.nodes; ++id) o.hosts.push_back({id, machine_address(id.value)});
+    o.hosts = std::move(hosts);
     o.starts_max = s.tuned.hosts.starts_max;
     o.catch_ups_max = s.tuned.hosts.catch_ups_max;
     return o;
 }
 
 inline lockstep::detail::host_tuning host_tuning_of(const tunables& t) {
-    return {
-        .links = t.hosts.links, .log = t.hosts.log, .reused_log_bytes = t.policies.log.segment_size, .has_keys = false};
+    return {.links = t.hosts.links,
+            .log = t.hosts.log,
+            .reused_log_bytes = t.policies.log.segment_size,
+            .has_keys = t.hosts.has_keys};
 }
 
 struct host_program {
-    host_program(const scenario& what, node_system& s, host_watch& checkers)
+    host_program(const scenario& what, node_system& s, host_watch& checkers, std::vector<peer_address> hosts)
         : system(s), watch(checkers), workers(s.runtime, what.tuned.hosts.workers),
-          host(host_options_of(what, id()), s.runtime, s.file_system, s.streams, workers, observer,
+          host(host_options_of(what, id(), std::move(hosts)), s.runtime, s.file_system, s.streams, workers, observer,
                host_tuning_of(what.tuned)) {}
 
     node_id id() const noexcept { return system.who->node; }
@@ -89,9 +92,21 @@ struct host_program {
         return members.contains(first_group) ? members.at(first_group).group.node().core() : nullptr;
     }
 
+    /// The last steps of a `group_host`, also after its failure. Then its process ends.
+    void shut_down() {
+        is_ending = true;
+        host.stop();
+        for (auto& [group, m] : members) m.group.stop();
+        for (auto& [group, m] : members) m.group.node().abandon_calls();
+        host.finish();
+        watch.box().crash(crash_kind::process);
+    }
+
     node_system& system;
     host_watch& watch;
-    bool is_ending = false;  ///< the host has failed, and the process is about to end
+    bool has_listed = false;   ///< the program knows the stored groups, and may start some
+    bool is_stopping = false;  ///< the members hand over and end
+    bool is_ending = false;    ///< the process is about to end
     program_observer observer;
     sim_workers workers;
     sim_host host;
@@ -105,7 +120,7 @@ struct host_site {
     /// Null unless the host takes calls.
     host_program* open(node_id host) const {
         host_program* const p = program_of(host);
-        return p && p->host.is_open() && !p->is_ending ? p : nullptr;
+        return p && p->has_listed && p->host.is_open() && !p->is_ending ? p : nullptr;
     }
     /// Null unless the member takes calls.
     hosted_member* serving(group_place place) const {

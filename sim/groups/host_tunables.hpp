@@ -14,7 +14,8 @@ struct host_tunables {
     std::size_t starts_max = 16;
     std::size_t catch_ups_max = 8;
     std::size_t workers = 4;  ///< in each pool
-    duration ballast{};       ///< for this long, all members also send bulk frames at the same moments
+    bool has_keys = false;
+    duration ballast{};  ///< for this long, all members also send bulk frames at the same moments
     storage::shared_log_options log;
     group_links_options links;
 };

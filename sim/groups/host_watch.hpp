@@ -11,9 +11,12 @@
 #include <lockstep/groups/host_directory.hpp>
 #include <lockstep/groups/shared_parts.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <vector>
 
 namespace lockstep::sim {
 
@@ -65,9 +68,11 @@ public:
         const auto says = [&](const std::string& words) { return why.find(words) != std::string::npos; };
         if (says("cannot be opened") && says(error_code(errc::corrupt).message()))
             return damaged_at_ > process_began_at_;
-        const bool was_full = !room_.is(full_hosts::phase::roomy) || filled_until_ > process_began_at_ ||
-                              faults_.troubles(id(), process_began_at_, {fault_kind::full});
-        return was_full && says("cannot free enough room");
+        return was_full_since(process_began_at_) && says("cannot free enough room");
+    }
+    bool was_full_since(time_point time) const {
+        return !room_.is(full_hosts::phase::roomy) || filled_until_ > time ||
+               faults_.troubles(id(), time, {fault_kind::full});
     }
 
     disk_refusals refusals() const { return {machine_.disk().refused_for_room(), machine_.counts().failed_calls}; }
@@ -93,11 +98,22 @@ public:
         }
     }
 
+    void listed(const std::vector<stored_group>& all) {
+        for (auto& [group, checkers] : groups_) {
+            const auto found = std::ranges::find(all, group, &stored_group::group);
+            checkers.erasure.listed(found == all.end() ? std::nullopt : std::optional(found->member));
+        }
+    }
+    void admitted(group_id group, const log_type& log) { of(group).erasure.admitted(remains_of(group, log)); }
+
     void erased(group_id group, const log_type& log) {
         of(group).erasure.erasure_succeeded(remains_of(group, log));
         of(group).bytes.erased();
         space_.erased(group);
     }
+
+    /// The last one whose code has run. A fault with a cue can aim at it.
+    group_id group_at_work = first_group;
 
 private:
     group_remains remains_of(group_id group, const log_type& log) const {

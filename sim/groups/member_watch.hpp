@@ -6,11 +6,12 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 namespace lockstep::sim {
 
-enum class throw_site : std::uint8_t { apply, job, frame_callback, log_callback };
-inline constexpr std::uint64_t throw_site_count = 4;
+enum class throw_site : std::uint8_t { apply, job, frame_callback, log_callback, snapshot };
+inline constexpr std::uint64_t throw_site_count = 5;
 
 /// A run destroys its checkers before its last processes, so no destructor may use them.
 struct member_watch {
@@ -21,11 +22,20 @@ struct member_watch {
     node_id id;
     time_point ballast_until{};
     lone_failures failures{w, place, host.refusals()};
+    time_point began_at = w.now();
     std::optional<throw_site> throws_at{};
 
     host_watch::group_checkers& stored() const { return host.of(place.group); }
+    void works() const noexcept { host.group_at_work = place.group; }
     void pass(throw_site site) const {
+        works();
         if (throws_at == site) throw failures.planted();
+    }
+    void stopped(const std::string& why, bool is_leaving) {
+        disk_refusals now = host.refusals();
+        // A member does not begin to unpack a checkpoint that cannot fit.
+        if (why.find("/store/") != std::string::npos && host.was_full_since(began_at)) ++now.for_room;
+        failures.stopped(why, now, is_leaving, stored().bytes.is_damaged());
     }
 };
 

@@ -20,7 +20,12 @@ public:
     sim_workers(sim_runtime& rt, std::size_t threads) : rt_(rt), threads_(threads) {}
 
     void run(group_id owner, lane l, task job, task done) override {
-        pool_of(l).waiting.push_back({owner, std::move(job), std::move(done)});
+        owners_.insert(owner);
+        auto ended = [this, owner, then = std::move(done)] {
+            owners_.erase(owners_.find(owner));
+            then();
+        };
+        pool_of(l).waiting.push_back({owner, std::move(job), std::move(ended)});
         dispatch(pool_of(l));
     }
     void withdraw(group_id owner) override {
@@ -31,6 +36,8 @@ public:
             }
         }
     }
+
+    bool has_job_of(group_id group) const { return owners_.contains(group); }
 
     /// The next job of the group's machine holds its worker until resume().
     void stall(group_id group) { stalled_.insert(group); }
@@ -86,6 +93,7 @@ private:
     pool machines_;
     pool snapshots_;
     pool disk_;
+    std::multiset<group_id> owners_;  ///< of the jobs that have not ended
     std::set<group_id> stalled_;
     std::map<group_id, work> held_;
 };

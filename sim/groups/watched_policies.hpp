@@ -27,10 +27,17 @@ public:
 
     void offload(lane l, task job, task done) {
         if (watch_.throws_at == throw_site::job) job = [this] { throw watch_.failures.planted(); };
-        group_runtime::offload(l, std::move(job), std::move(done));
+        group_runtime::offload(l, as_work(std::move(job)), as_work(std::move(done)));
     }
 
 private:
+    task as_work(task f) {
+        return [this, run = std::move(f)] {
+            watch_.works();
+            run();
+        };
+    }
+
     member_watch& watch_;
 };
 
@@ -59,6 +66,10 @@ public:
             watch_.group.tell([&](observations& seen) { seen.connected(self_, peer.node, peer.disk); });
             tell(peer);
         };
+        callbacks.disconnected = [this, tell = std::move(callbacks.disconnected)](node_id peer) {
+            routes_.disconnected(peer);
+            tell(peer);
+        };
         callbacks.drained = [this, tell = std::move(callbacks.drained)](node_id peer) {
             room_.drained(peer);
             tell(peer);
@@ -68,9 +79,11 @@ public:
     }
 
     bool send(node_id to, channel on, const shared_bytes& frame) {
-        const bool accepted = group_transport::send(to, on, routes_.with_label(to, frame));
+        const bool accepted = group_transport::send(to, on, routes_.with_label(to, frame, on));
+        if (accepted) routes_.accepted(to, on);
         if (!accepted && on == channel::bulk) room_.refused(to);
         if (frame.empty()) return accepted;
+        watch_.works();
         if (accepted && is_traced()) trace_frame_sent(watch_.w, self_, to, on, frame);
         watch_.group.tell(
             [&](observations& seen) { accepted ? seen.said(self_, to, frame) : seen.refused(self_, to, frame); });

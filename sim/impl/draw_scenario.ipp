@@ -378,6 +378,7 @@ inline void draw_hosts(const world& w, const drawing& how, scenario& s) {
     const std::uint64_t kept_one_in = random.between(1, 4);
     std::erase_if(s.faults, [&](const fault& f) { return !is_of_hosts(f.kind) || !random.one_in(kept_one_in); });
     std::ranges::copy(draw_group_faults(w, s.nodes, s.tuned.hosts.groups, s.faulty), std::back_inserter(s.faults));
+    add_group_interruptions(w, s.nodes, s.faulty, s.faults);
     add_host_faults(w, s.nodes, s.faulty, s.faults);
     // On a network file system, a member does not recognise a restored state.
     if (std::ranges::count(s.faults, fault_kind::restore_host, &fault::kind) != 0) s.tuned.shared_disks = 0;

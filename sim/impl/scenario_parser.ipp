@@ -518,7 +518,10 @@ private:
             };
             if (!there(f.who) || !there(f.from_whom)) return no_such_node;
             if (is_rendezvous() && !is_of_rendezvous(f.kind)) return unavailable("this fault is");
-            if (has_groups() ? !is_of_hosts(f.kind) : is_of_groups(f.kind)) return unavailable("this fault is");
+            const bool is_copy_of_node =
+                f.kind == fault_kind::copy_host && out_.what.workload == workload_kind::machine;
+            if (has_groups() ? !is_of_hosts(f.kind) : is_of_groups(f.kind) && !is_copy_of_node)
+                return unavailable("this fault is");
             if (is_rendezvous() || has_groups()) return f.at < out_.what.faulty ? "" : after_the_end;
             if (is_consensus() || has_service() ? is_of_folders(f.kind) : has_clients() && !is_of_machines(f.kind))
                 return unavailable("this fault is");

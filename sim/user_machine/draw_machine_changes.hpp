@@ -52,6 +52,26 @@ inline std::vector<fault> draw_lost_stores(const world& w, std::uint64_t machine
     return faults;
 }
 
+/// One node goes on with a copy of its state. Then one is restored from a backup, and in half of the runs promoted.
+inline std::vector<fault> draw_copied_states(const world& w, std::uint64_t machines, duration end) {
+    random_generator random = w.fork("copied states");
+    std::vector<fault> faults;
+    const auto add = [&](fault_kind kind, node_id node, duration from, duration to) -> fault& {
+        fault& f = faults.emplace_back();
+        f.at = draw(random, from, to);
+        f.kind = kind;
+        f.who.ids = {node};
+        return f;
+    };
+    add(fault_kind::copy_host, node_id(random.between(1, machines)), end / 8, end / 2);
+    const node_id victim(random.between(1, machines));
+    fault& restore = add(fault_kind::restore, victim, end / 4, end / 2);
+    restore.by = 1;  // restored::state
+    restore.lasts = draw(random, end / 64, end / 4);
+    if (random.one_in(2)) add(fault_kind::promote, victim, end * 3 / 4, end * 7 / 8);
+    return faults;
+}
+
 /// Returns faults before `end`, sorted by time. Raises `machines` by the spare ones that they need.
 inline std::vector<fault> draw_machine_changes(const world& w, std::uint64_t& machines, duration end) {
     using enum fault_kind;

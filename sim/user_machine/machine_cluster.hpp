@@ -40,7 +40,7 @@ public:
         plan_upgrades();
         restores_.on_restore = [](machine&, restored) { return true; };
         restores_.on_backup = [this](node_id id) { return consensus().back_up(id); };
-        if (!subject.kind.open) faults_->set_restores(restores_);  // a backup would lack the real files of a store
+        faults_->set_restores(restores_);
     }
 
 private:
@@ -53,6 +53,7 @@ private:
         cluster_options o = cluster_options_of(what_.tuned);
         o.id = id;
         o.directory = state_path;
+        o.state_moved = operator_.has_moved(id);
         o.preferred_leader = leader_preferred_by(what_.tuned, id);
         o.listen = address_of(id.value);
         for (const node_id founder : founders_of(what_)) o.founders.push_back({founder, address_of(founder.value)});

@@ -1,10 +1,12 @@
 // Simulates the program that changes the members of a cluster of the user's machine. It asks for one change at a time,
 // at any member, until that is done or refused. Fails the run if a change is reported as done before it is committed.
 // Also fails it if a transfer ends at a deposed leader, or if the only founder starts again without its state.
+// A node that starts with `state_moved` must keep its vote.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>
 #include <sim/faults/fault_plan.hpp>
+#include <sim/faults/restore_faults.hpp>
 #include <sim/members/stranded.hpp>
 #include <sim/members/unfinished_change.hpp>
 #include <sim/user_machine/machine_program.hpp>
@@ -14,6 +16,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -57,7 +60,12 @@ public:
     node_id empty_founder() const noexcept { return empty_founder_; }
     void has_started(node_id id) {
         if (id == empty_founder_) wrong(id, "has lost its state, and founds a second cluster");
+        if (has_moved(id) && disk_of(site_.at(id)) != moved_.at(id))
+            wrong(id, "gives up its vote after a move of its state");
+        moved_.erase(id);
     }
+    /// Whether the node must start with `state_moved`.
+    bool has_moved(node_id id) const { return moved_.contains(id) && site_.at(id).counts().wiped == 0; }
 
     /// What is still to be done once the faults are over, or an empty string.
     std::string stuck() const {
@@ -90,6 +98,7 @@ private:
                 if (!may_lose_vote(id)) return false;
                 members_.asked_for_role(id);
                 return queue({f.kind == fault_kind::promote ? what::promote : what::demote, id});
+            case fault_kind::copy_host: return move_state(site_.at(id));
             case fault_kind::transfer: return transfer(id);
             case fault_kind::hand_over:
             case fault_kind::lose_store:
@@ -97,6 +106,18 @@ private:
             default: return false;
         }
     }
+    static disk_id disk_of(machine& m) {
+        return identity_on(m.disk(), m.options().state).value_or(node_identity{}).disk;
+    }
+    bool move_state(machine& m) {
+        const machine_program* const p = site_.serving(m.id());
+        if (!p || !p->core() || plan_.atlas().is_damaged(m.id())) return false;
+        moved_[m.id()] = disk_of(m);
+        restore_faults::reveal_copy(m);
+        m.crash_loop(1, duration(1), crash_kind::process);
+        return true;
+    }
+
     bool may_lose_vote(node_id id) const {
         return members_.is_present(id) && !members_.is_leaving(id) && plan_.atlas().can_demote(id);
     }
@@ -184,6 +205,7 @@ private:
     random_generator random_;
     node_id last_;  ///< the last computer that is a founder or was switched on
     node_id empty_founder_;
+    std::map<node_id, disk_id> moved_;  ///< until the next start has succeeded
     std::deque<member_change> waiting_;
     std::uint64_t ended_ = 0;  ///< the number of the first waiting change; answers to earlier ones are ignored
     time_point due_{};

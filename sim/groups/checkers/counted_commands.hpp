@@ -1,5 +1,5 @@
 // Checks that the members of a group apply one sequence of commands. It holds each answered command exactly once, at
-// the position of its answer. It holds no refused command, and none of another group.
+// the position of its answer. It holds no refused command, and none of another group. Each timer fires once.
 // Source: docs/reference.md, "Errors".
 #pragma once
 
@@ -18,6 +18,10 @@ class counted_commands {
 public:
     counted_commands(world& w, group_id group) : world_(w), group_(group) {}
 
+    /// The number that the timer of a command adds to the sequence.
+    static std::uint64_t timer_of(std::uint64_t command) noexcept { return command | std::uint64_t{1} << 63; }
+    bool awaits_timer() const { return pending_.lower_bound(timer_of(0)) != pending_.end(); }
+
     void sent(std::uint64_t command) { pending_.insert(command); }
     /// The call has ended with an error that rules out any effect.
     void refused(std::uint64_t command) {
@@ -30,10 +34,11 @@ public:
     }
 
     /// A member has applied `position` commands before this one.
-    void applied(std::uint64_t command, std::uint64_t position) {
+    void applied(std::uint64_t command, std::uint64_t position, bool sets_timer = false) {
         if (position == sequence_.size()) {
             if (pending_.erase(command) == 0) wrong("applies a repeated, refused or foreign command");
             sequence_.push_back(command);
+            if (sets_timer) pending_.insert(timer_of(command));
         }
         if (position >= sequence_.size() || sequence_[position] != command)
             wrong("has two commands at position " + std::to_string(position));

@@ -1,4 +1,5 @@
 // Checks that an erased group stays erased, and that an interrupted erasure removes all of a group or nothing.
+// The host lists exactly the stored groups, and starts none that is half erased.
 // Source: docs/formats/hosts.md.
 #pragma once
 
@@ -6,6 +7,7 @@
 #include <sim/world.hpp>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace lockstep::sim {
@@ -46,6 +48,16 @@ public:
         if (phase_ == phase::erased && (left.directory || left.renamed_directory)) wrong("was erased, but has files");
         if (has_log_ && left.directory && !left.log) wrong("has lost its log, but kept its directory");
         if (left.log && !left.directory && !left.renamed_directory) wrong("has lost its directory, but kept its log");
+    }
+    /// The host would let a member start. Its next start would complete an erasure, and so take that member's log.
+    void admitted(const group_remains& left) {
+        if (left.renamed_directory) wrong("is half erased, but may start");
+    }
+    /// `member` is empty if the host has not listed the group.
+    void listed(std::optional<node_id> member) {
+        if (phase_ == phase::erased && member) wrong("was erased, but is listed");
+        if (phase_ == phase::stored && has_log_ && member.value_or(no_node) == no_node)
+            wrong("is stored, but its member is not listed");
     }
     /// Whether the host must still have all that the group has written.
     bool is_whole(const group_remains& left) const noexcept { return phase_ == phase::stored || left.directory; }

@@ -41,6 +41,12 @@ public:
         world_.fail(exit_class::correctness, place_.name() + " stopped: " + why);
     }
 
+    /// No fault of a host takes a durable commit from a machine on disk.
+    void warned(const std::string& what) {
+        if (what.find("has lost the entries after") != std::string::npos)
+            world_.fail(exit_class::correctness, place_.name() + ": " + what);
+    }
+
 private:
     world& world_;
     group_place place_;

@@ -56,6 +56,11 @@ TEST_CASE_METHOD(checked_group, "an erasure must be whole, and must last") {
     group.check({.directory = true, .log = true});
     group.check({.renamed_directory = true, .log = true});
     REQUIRE(checker().empty());
+    SECTION("a start beside the renamed directory") { group.admitted({.renamed_directory = true}); }
+    SECTION("a stored member that is listed as lost") {
+        group.member_starts();
+        group.listed(no_node);
+    }
     SECTION("only the directory") { group.check({.directory = true}); }
     SECTION("only the log") { group.check({.log = true}); }
     SECTION("a return") {
@@ -88,9 +93,19 @@ TEST_CASE_METHOD(checked_group, "a frame must not cross groups or runs") {
     receiver.connected(run_of(from, 1));
     shared_bytes frame = sender.with_label(to, first.data);
     CHECK(receiver.arrived(from, frame) == first.data);
+    sender.accepted(to, channel::control);
+    sender.accepted(to, channel::control);  // this one is lost with its link
+    sender.disconnected(to);
+    receiver.arrived(from, sender.with_label(to, first.data));
+    sender.accepted(to, channel::control);
+    frame = sender.with_label(to, first.data);
     REQUIRE(checker().empty());
-    SECTION("another group") { frame = stranger.with_label(to, first.data); }
-    SECTION("another member") { frame = sender.with_label(node_id(3), first.data); }
+    SECTION("a silent loss") {
+        sender.accepted(to, channel::control);
+        frame = sender.with_label(to, first.data);
+    }
+    SECTION("another group") { frame = stranger.with_label(to, first.data, channel::bulk); }
+    SECTION("another member") { frame = sender.with_label(node_id(3), first.data, channel::bulk); }
     SECTION("a restarted sender") { receiver.connected(run_of(from, 2)); }
     SECTION("a restarted receiver") {
         w.after({}, trace_kind::user, nullptr, 0, [&] { receiver.started(run_of(to, 2)); });
@@ -127,6 +142,7 @@ TEST_CASE_METHOD(checked_group, "a group must apply each answered command exactl
     SECTION("refused") { commands.applied(9, 1); }
     SECTION("never applied") { commands.answered(8, 1); }
     SECTION("a foreign snapshot") { commands.loaded({8}); }
+    SECTION("a timer that no command has set") { commands.applied(counted_commands::timer_of(7), 1); }
     SECTION("a stale read") { commands.was_read(0, commands.visible()); }
     CHECK(checker() == "counted_commands");
 }
