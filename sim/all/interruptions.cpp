@@ -58,7 +58,7 @@ private:
     /// A power failure at the next start shows what a clean stop has left unsynced.
     void add_stops() {
         using enum cue_moment;
-        if (s_.workload == workload_kind::groups || s_.tuned.machine_flaw != 0) return;
+        if (s_.tuned.machine_flaw != 0) return;
         for (auto left = random_.between(4, 12); left != 0; --left) {
             const duration at = draw(random_, from_, s_.faulty);
             add_cued(at, one_of(random_, std::array{rare_call, rare_message, rare_probe}), fault_kind::hand_over);

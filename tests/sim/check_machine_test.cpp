@@ -245,7 +245,8 @@ TEST_CASE("drawn runs of a machine use every fault that applies, and survive a r
     for (std::size_t k = 0; k < fault_kind_count; ++k) {
         const auto kind = static_cast<fault_kind>(k);
         INFO(fault_grammars[k].name);
-        const bool is_drawn = kind != fault_kind::campaign && kind != fault_kind::restore && !hits_rare_steps(kind);
+        const bool is_drawn = kind != fault_kind::campaign && kind != fault_kind::restore &&
+                              kind != fault_kind::copy_host && !hits_rare_steps(kind);
         CHECK(kinds.contains(kind) == (is_of_machines(kind) && is_drawn));
     }
 }
