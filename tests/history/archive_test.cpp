@@ -110,7 +110,7 @@ TEST_CASE("records that a full disk kept from a sync are synced once they are wr
     a.records->append(a.part(0, 30));
     a.disk.is_full = true;
     a.records->append(a.part(30, 31));
-    a.records->sync();
+    CHECK(a.records->sync().error() == errc::no_space);
     a.disk.is_full = false;
     a.records->append({});
     a.disk.files = a.disk.synced;
@@ -126,9 +126,14 @@ TEST_CASE("one failed call before or after a power failure costs no record") {
         a.start({}, {});
         a.disk.calls_to_failure = ++failing;
         a.records->append(a.part(0, 21));
-        a.records->sync();
+        while (!a.records->sync()) a.records->append({});
         a.disk.files = a.disk.synced;
-        a.start(a.index_of(20), a.index_of(20));
+        a.records.emplace(std::make_unique<memory_files>(a.disk), 2000);
+        const log_index last = a.index_of(20);
+        const auto opens = [&] {
+            return a.records->try_open(a.log.point_at(last), a.log.tree_at(last), last).has_value();
+        };
+        if (!opens()) REQUIRE(opens());
         CAPTURE(failing);
         CHECK((a.read_all() == a.part(0, 21)));
     } while (a.disk.calls_to_failure <= 0);
@@ -150,7 +155,7 @@ TEST_CASE("a prepared gap counts only if a start finds its snapshot installed") 
     const log_index from = a.index_of(30), to = a.index_of(80);
     const stored_record gap{
         a.log.point_at(to), from, no_node, from, 0, 0, edits_between(a.log.tree_at(from), a.log.tree_at(to))};
-    a.records->prepare_gap(a.log.point_at(from), gap);
+    REQUIRE(a.records->prepare_gap(a.log.point_at(from), gap));
     a.records->append(a.part(31, 33));
     auto expected = a.part(0, 33);
     if (GENERATE(false, true)) {

@@ -227,7 +227,7 @@ private:
             typename Keeper::store_type::reader from(fs, where);
             std::vector<result<shared_bytes>> read;
             for (std::size_t i = 0; i < where.size(); ++i) {
-                result<shared_bytes> bytes = history::detail::with_one_retry([&] { return from.read(i); });
+                result<shared_bytes> bytes = from.read(i);
                 const bool is_damaged = bytes.error() == errc::corrupt || bytes.error() == errc::io_error;
                 if (!bytes)
                     bytes = make_error_code(is_damaged || !where.found(i) ? errc::not_found : errc::would_block);

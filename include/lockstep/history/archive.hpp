@@ -30,15 +30,18 @@ public:
     /// Continues the stored chain if it leads through `snapshot`, whose tree is `tree`. Otherwise begins a new one there.
     /// Drops the records beyond `log_end`.
     LOCKSTEP_DECL opened open(const point& snapshot, const folder::tree& tree, log_index log_end);
+    /// Like open(), which counts an unreadable file as damaged. This one fails instead, and may be called again.
+    LOCKSTEP_DECL result<opened> try_open(const point& snapshot, const folder::tree& tree, log_index log_end);
     /// Drops all records.
     LOCKSTEP_DECL void begin_anew(const point& at);
 
     /// Writes without a sync. Records that cannot be written stay in memory for the next call.
     LOCKSTEP_DECL void append(std::vector<stored_record> records);
-    /// Records that are still unwritten are synced as soon as append() can write them.
-    LOCKSTEP_DECL void sync();
+    /// If it fails, the next append() that succeeds repeats it.
+    LOCKSTEP_DECL result<> sync();
     /// Stores a gap beside the chain, for a start that finds the gap's snapshot installed. `from` is the chain's end.
-    LOCKSTEP_DECL void prepare_gap(const point& from, const stored_record& gap);
+    /// sync() removes it once the chain has reached that snapshot.
+    LOCKSTEP_DECL result<> prepare_gap(const point& from, const stored_record& gap);
     LOCKSTEP_DECL void forget_prepared_gap();
 
     /// Some records in a row, oldest first: from the one after index `after` on, or up to the one at or before `last`.
@@ -78,13 +81,14 @@ private:
         std::vector<stored_record> records{};
     };
 
-    LOCKSTEP_DECL result<files::beginning> read_file(const std::string& name, std::uint64_t bytes_max);
-    LOCKSTEP_DECL log_index find_files();
-    LOCKSTEP_DECL void adopt_prepared_gap(log_index snapshot);
-    LOCKSTEP_DECL std::optional<opened> continue_from(const point& snapshot, const folder::tree& tree, log_index last);
+    LOCKSTEP_DECL bool holds_up_start(error_code why) const;
+    LOCKSTEP_DECL result<opened> find_chain(const point& snapshot, const folder::tree& tree, log_index log_end);
+    LOCKSTEP_DECL result<log_index> find_files();
+    LOCKSTEP_DECL result<> adopt_prepared_gap(log_index snapshot);
+    LOCKSTEP_DECL result<opened> continue_from(const point& snapshot, const folder::tree& tree, log_index last);
     LOCKSTEP_DECL result<loaded> load(std::size_t number, log_index last);
     LOCKSTEP_DECL result<std::vector<stored_record>> read_segment(log_index inside);
-    LOCKSTEP_DECL void sync_open_segment();
+    LOCKSTEP_DECL result<> sync_open_segment();
     LOCKSTEP_DECL result<> write_unwritten();
     LOCKSTEP_DECL result<> begin_segment(const stored_record* first);
     LOCKSTEP_DECL result<> replace_segment(std::size_t number, const segment_head& head,
@@ -104,8 +108,11 @@ private:
     std::string purged_name_;
     std::string unreadable_;  ///< a segment whose last read failed
     std::string trouble_;
-    bool writes_fail_ = false;
+    error_code write_error_;         ///< of the last append()
+    bool drops_unreadable_ = false;  ///< at the start
     bool is_sync_due_ = false;
+    bool has_sync_failed_ = false;  ///< for the file of `open_`
+    std::optional<log_index> prepared_to_;
 };
 
 }  // namespace lockstep::history

@@ -17,18 +17,6 @@ namespace lockstep::history {
 
 inline constexpr std::string_view directory_name = "history";
 
-namespace detail {
-
-/// Repeats a call that has failed for a reason that may pass. A history counts only the second failure as damage.
-template <class Call>
-auto with_one_retry(Call call) {
-    auto first = call();
-    if (first || first.error() == errc::not_found || first.error() == errc::no_space) return first;
-    return call();
-}
-
-}  // namespace detail
-
 class files {
 public:
     files() = default;

@@ -8,6 +8,7 @@
 #include <lockstep/history/purged_contents.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <type_traits>
@@ -96,6 +97,9 @@ private:
     /// A stamp that is further ahead of this node's clock is wrong.
     static constexpr std::int64_t ahead_ms_max = 60'000;
     static constexpr std::int64_t downtime_ms_max = 24 * 3600'000;
+    /// A failed call at a start or before a snapshot would cost all records. It delays the node by a second at most.
+    static constexpr unsigned retries_max = 10;
+    static constexpr duration retry_after = std::chrono::milliseconds(100);
 
     struct job_report {
         extent range;
@@ -103,6 +107,9 @@ private:
     };
     struct visit_state;
 
+    LOCKSTEP_DECL void try_open(log_index log_end, unsigned retries, unique_function<void(log_index)> done);
+    LOCKSTEP_DECL void go_on_from(archive::opened found);
+    LOCKSTEP_DECL void persist(std::function<result<>(archive&)> job, unsigned retries, unique_function<void()> done);
     LOCKSTEP_DECL point point_now() const;
     LOCKSTEP_DECL std::int64_t time_of(const folder::command& command);
     LOCKSTEP_DECL stored_record next_record(point at, const folder::tree& tree);

@@ -63,11 +63,33 @@ LOCKSTEP_DECL void archive::check_invariants() const {
 // --- starting -------------------------------------------------------------------------------------------------------
 
 LOCKSTEP_DECL archive::opened archive::open(const point& snapshot, const folder::tree& tree, log_index log_end) {
+    drops_unreadable_ = true;
+    return try_open(snapshot, tree, log_end).value();
+}
+
+LOCKSTEP_DECL bool archive::holds_up_start(error_code why) const {
+    return why && why != errc::not_found && why != errc::corrupt && !drops_unreadable_;
+}
+
+LOCKSTEP_DECL result<archive::opened> archive::try_open(const point& snapshot, const folder::tree& tree,
+                                                        log_index log_end) {
     LOCKSTEP_ASSERT(stored_.empty() && tail_.empty());
-    const log_index purged = find_files();
-    adopt_prepared_gap(snapshot.index);
+    auto found = find_chain(snapshot, tree, log_end);
+    if (found) return found;
+    stored_.clear();
+    open_.reset();
+    purged_name_.clear();
+    return found;
+}
+
+LOCKSTEP_DECL result<archive::opened> archive::find_chain(const point& snapshot, const folder::tree& tree,
+                                                          log_index log_end) {
+    const auto purged = find_files();
+    if (!purged) return purged.error();
+    if (const error_code why = adopt_prepared_gap(snapshot.index).error(); holds_up_start(why)) return why;
     const log_index last = std::max(snapshot.index, log_end);
     auto found = continue_from(snapshot, tree, last);
+    if (holds_up_start(found.error())) return found;
     if (!found) {
         if (!stored_.empty())
             trouble_ =
@@ -76,15 +98,16 @@ LOCKSTEP_DECL archive::opened archive::open(const point& snapshot, const folder:
         found = opened{snapshot, tree};
     }
     // A note beyond the log is from another log.
-    if (purged <= last) found->purged = purged;
-    return std::move(*found);
+    if (*purged <= last) found->purged = *purged;
+    return found;
 }
 
 /// Reads the heads, and returns the index that note_purged() was given. A file without a head leaves a break in the
 /// chain, which reading finds.
-LOCKSTEP_DECL log_index archive::find_files() {
-    auto names = detail::with_one_retry([this] { return files_->list(); });
-    if (!names) return {};
+LOCKSTEP_DECL result<log_index> archive::find_files() {
+    auto names = files_->list();
+    if (holds_up_start(names.error())) return names.error();
+    if (!names) return log_index{};
     std::ranges::sort(*names);
     log_index purged;
     for (const std::string& name : *names) {
@@ -93,7 +116,8 @@ LOCKSTEP_DECL log_index archive::find_files() {
             purged_name_ = name;
             purged = detail::index_in(name.substr(detail::purged_prefix.size())).value_or(log_index{});
         } else if (detail::index_in(name) || name == detail::unfinished_name) {
-            const auto read = read_file(name, segment::head_bytes);
+            const auto read = files_->read(name, segment::head_bytes);
+            if (holds_up_start(read.error())) return read.error();
             const auto found = read && name != detail::unfinished_name ? segment::open(read->bytes) : std::nullopt;
             if (found) stored_.push_back({name, found->head(), read->file_bytes});
             else (void)files_->remove(name);
@@ -102,32 +126,35 @@ LOCKSTEP_DECL log_index archive::find_files() {
     return purged;
 }
 
-LOCKSTEP_DECL void archive::adopt_prepared_gap(log_index snapshot) {
-    const auto read = read_file(detail::prepared_name, segment::head_bytes);
-    if (!read) return;
+LOCKSTEP_DECL result<> archive::adopt_prepared_gap(log_index snapshot) {
+    const auto read = files_->read(detail::prepared_name, segment::head_bytes);
+    if (!read) return read.error();
     const auto found = segment::open(read->bytes);
-    if (!found || found->head().gap_to != snapshot) return forget_prepared_gap();
+    if (!found || found->head().gap_to != snapshot) return files_->remove(detail::prepared_name);
     const log_index from = found->head().start.index;
     for (; !stored_.empty() && stored_.back().head.start.index >= from; stored_.pop_back())
         (void)files_->remove(stored_.back().name);
     const std::string name = detail::segment_name(from + 1);
-    if (detail::with_one_retry([&] { return files_->rename(detail::prepared_name, name); }))
-        stored_.push_back({name, found->head(), read->file_bytes});
+    LOCKSTEP_TRY(files_->rename(detail::prepared_name, name));
+    stored_.push_back({name, found->head(), read->file_bytes});
+    return {};
 }
 
-LOCKSTEP_DECL std::optional<archive::opened> archive::continue_from(const point& snapshot, const folder::tree& tree,
-                                                                    log_index last) {
+LOCKSTEP_DECL result<archive::opened> archive::continue_from(const point& snapshot, const folder::tree& tree,
+                                                             log_index last) {
+    const error_code misfit = make_error_code(errc::corrupt);
     std::size_t number = 0;
     while (number + 1 < stored_.size() && stored_[number + 1].head.start.index < snapshot.index) ++number;
-    if (stored_.empty() || stored_[number].head.start.index > snapshot.index) return std::nullopt;
+    if (stored_.empty() || stored_[number].head.start.index > snapshot.index) return misfit;
     opened found{stored_[number].head.start, tree};
     for (; number < stored_.size() && stored_[number].head.start == found.end; ++number) {
         if (stored_[number].head.gap_to > snapshot.index) break;
         const auto read = load(number, last);
+        if (holds_up_start(read.error())) return read.error();
         if (!read) break;
         for (const stored_record& r : read->records) {
             if (r.at.index > snapshot.index) {
-                if (found.end.digest != found.tree.entries_digest()) return std::nullopt;
+                if (found.end.digest != found.tree.entries_digest()) return misfit;
                 redo(r, found.tree);
             }
             found.end = r.at;
@@ -136,8 +163,7 @@ LOCKSTEP_DECL std::optional<archive::opened> archive::continue_from(const point&
         open_ = read->whole;
         found.written_ms = read->mtime_ms;
     }
-    if (!open_ || found.end.index < snapshot.index || found.end.digest != found.tree.entries_digest())
-        return std::nullopt;
+    if (!open_ || found.end.index < snapshot.index || found.end.digest != found.tree.entries_digest()) return misfit;
     for (; stored_.size() > number; stored_.pop_back()) (void)files_->remove(stored_.back().name);
     stored_.back().bytes = open_->bytes();
     (void)files_->write_from(stored_.back().name, open_->bytes(), {});
@@ -161,14 +187,14 @@ LOCKSTEP_DECL void archive::append(std::vector<stored_record> records) {
     for (const stored_record& r : records) tail_weight_ += detail::weight_of(r);
     std::ranges::move(records, std::back_inserter(tail_));
     if (unwritten_ == 0) return;
-    auto written = detail::with_one_retry([this] { return write_unwritten(); });
+    auto written = write_unwritten();
     if (written.error() == errc::not_found || written.error() == errc::truncated) {
         lose_segments(stored_.size());
         written = write_unwritten();
     }
-    if (!written && !writes_fail_) trouble_ = "cannot be written: " + written.error().message();
-    writes_fail_ = !written;
-    if (written && is_sync_due_) sync();
+    if (!written && !write_error_) trouble_ = "cannot be written: " + written.error().message();
+    write_error_ = written.error();
+    if (written && is_sync_due_) (void)sync();
 
     for (; tail_weight_ > tail_weight_max && tail_.size() > unwritten_; tail_.pop_front())
         tail_weight_ -= detail::weight_of(tail_.front());
@@ -202,7 +228,7 @@ LOCKSTEP_DECL result<> archive::begin_segment(const stored_record* first) {
     segment_head head{written_};
     if (first && first->gap_from) head = {written_, first->gap_from, first->at.index};
     const bool replaces = open_ && open_->is_empty();
-    if (open_ && !replaces) sync_open_segment();
+    if (open_ && !replaces) LOCKSTEP_TRY(sync_open_segment());
     const std::string name = replaces ? stored_.back().name : detail::segment_name(written_.index + 1);
     byte_buffer bytes;
     const segment fresh(head, bytes);
@@ -213,33 +239,44 @@ LOCKSTEP_DECL result<> archive::begin_segment(const stored_record* first) {
     return {};
 }
 
-LOCKSTEP_DECL void archive::sync() {
-    is_sync_due_ = unwritten_ != 0;
-    if (open_) sync_open_segment();
+LOCKSTEP_DECL result<> archive::sync() {
+    is_sync_due_ = true;
+    if (open_) LOCKSTEP_TRY(sync_open_segment());
+    if (unwritten_ != 0) return write_error_;
+    is_sync_due_ = false;
+    if (prepared_to_ && *prepared_to_ <= written_.index) forget_prepared_gap();
+    return {};
 }
 
 /// After a failed sync, later ones succeed without writing the lost pages. The hole would cut off all older records, so
-/// the segment is written anew. If that fails too, the next start or read finds out what is missing.
-LOCKSTEP_DECL void archive::sync_open_segment() {
-    if (files_->sync(stored_.back().name)) return;
-    const std::size_t last = stored_.size() - 1;
-    const auto read = load(last, written_.index);
-    if (!read || read->whole.end() != written_) return;
-    if (replace_segment(last, stored_[last].head, read->records)) (void)files_->sync(stored_[last].name);
+/// the segment is written anew. If the page cache has lost them too, the next start or read finds the damage.
+LOCKSTEP_DECL result<> archive::sync_open_segment() {
+    if (has_sync_failed_) {
+        const std::size_t last = stored_.size() - 1;
+        const auto read = load(last, written_.index);
+        if (lockstep::detail::is_shortage(read.error())) return read.error();
+        if (read && read->whole.end() == written_)
+            LOCKSTEP_TRY(replace_segment(last, stored_[last].head, read->records));
+    }
+    const result<> synced = files_->sync(stored_.back().name);
+    has_sync_failed_ = !synced;
+    return synced;
 }
 
-LOCKSTEP_DECL void archive::prepare_gap(const point& from, const stored_record& gap) {
+LOCKSTEP_DECL result<> archive::prepare_gap(const point& from, const stored_record& gap) {
     byte_buffer bytes;
     segment({from, gap.gap_from, gap.at.index}, bytes).add(gap, bytes);
-    const std::string name = detail::prepared_name;
-    const auto store = [&]() -> result<> {
-        LOCKSTEP_TRY(files_->write_from(name, 0, bytes));
-        return files_->sync(name);
-    };
-    if (!detail::with_one_retry(store)) forget_prepared_gap();
+    prepared_to_ = gap.at.index;
+    result<> done = files_->write_from(detail::prepared_name, 0, bytes);
+    if (done) done = files_->sync(detail::prepared_name);
+    if (!done) forget_prepared_gap();
+    return done;
 }
 
-LOCKSTEP_DECL void archive::forget_prepared_gap() { (void)files_->remove(detail::prepared_name); }
+LOCKSTEP_DECL void archive::forget_prepared_gap() {
+    prepared_to_.reset();
+    (void)files_->remove(detail::prepared_name);
+}
 
 LOCKSTEP_DECL void archive::note_purged(log_index index) {
     const std::string name = std::string(detail::purged_prefix) + detail::segment_name(index);
@@ -250,12 +287,8 @@ LOCKSTEP_DECL void archive::note_purged(log_index index) {
 
 // --- reading --------------------------------------------------------------------------------------------------------
 
-LOCKSTEP_DECL result<files::beginning> archive::read_file(const std::string& name, std::uint64_t bytes_max) {
-    return detail::with_one_retry([&] { return files_->read(name, bytes_max); });
-}
-
 LOCKSTEP_DECL result<archive::loaded> archive::load(std::size_t number, log_index last) {
-    const auto read = read_file(stored_[number].name, stored_[number].bytes);
+    const auto read = files_->read(stored_[number].name, stored_[number].bytes);
     if (!read) return read.error();
     const auto found = segment::open(read->bytes);
     if (!found || found->head().start != stored_[number].head.start) return make_error_code(errc::corrupt);
@@ -277,7 +310,7 @@ LOCKSTEP_DECL result<std::vector<stored_record>> archive::read_segment(log_index
         if (unreadable_ == stored_[number].name) unreadable_.clear();
         return std::move(read->records);
     }
-    if (read.error() == errc::too_many_open_files) return read.error();
+    if (lockstep::detail::is_shortage(read.error())) return read.error();
     // Any other error may pass, so it counts as damage only the second time.
     if (!is_damaged && std::exchange(unreadable_, stored_[number].name) != stored_[number].name) return read.error();
     lose_segments(number + 1);

@@ -6,18 +6,36 @@ namespace lockstep::history {
 
 LOCKSTEP_DECL void recorder::open(log_index log_end, unique_function<void(log_index)> done) {
     started_ = host_.now();
-    auto job = [at = point_now(), tree = host_.committed(), log_end](archive& a) { return a.open(at, tree, log_end); };
-    run(std::move(job), [this, then = std::move(done)](archive::opened found) {
-        is_open_ = true;
-        end_ = found.end;
-        ahead_ = std::move(found.tree);
-        last_edit_ms_ = found.last_edit_ms;
-        started_ = host_.now();
-        // A record has the time of its author, whose clock may be behind.
-        const std::int64_t downtime_ms = host_.wall_ms() - std::max(end_.time_ms, found.written_ms);
-        age_clock_at_start_ms_ = end_.age_clock_ms + std::clamp<std::int64_t>(downtime_ms, 0, downtime_ms_max);
-        then(found.purged);
+    try_open(log_end, retries_max, std::move(done));
+}
+
+LOCKSTEP_DECL void recorder::try_open(log_index log_end, unsigned retries, unique_function<void(log_index)> done) {
+    auto job = [at = point_now(), tree = host_.committed(), log_end, retries](archive& a) -> result<archive::opened> {
+        if (retries == 0) return a.open(at, tree, log_end);
+        return a.try_open(at, tree, log_end);
+    };
+    run(std::move(job), [this, log_end, retries, then = std::move(done)](result<archive::opened> found) mutable {
+        if (!found) {
+            auto again = [this, log_end, retries, last = std::move(then)]() mutable {
+                try_open(log_end, retries - 1, std::move(last));
+            };
+            return host_.schedule(host_.now() + retry_after, alive_.guard(std::move(again)));
+        }
+        const log_index purged = found->purged;
+        go_on_from(std::move(*found));
+        then(purged);
     });
+}
+
+LOCKSTEP_DECL void recorder::go_on_from(archive::opened found) {
+    is_open_ = true;
+    end_ = found.end;
+    ahead_ = std::move(found.tree);
+    last_edit_ms_ = found.last_edit_ms;
+    started_ = host_.now();
+    // A record has the time of its author, whose clock may be behind.
+    const std::int64_t downtime_ms = host_.wall_ms() - std::max(end_.time_ms, found.written_ms);
+    age_clock_at_start_ms_ = end_.age_clock_ms + std::clamp<std::int64_t>(downtime_ms, 0, downtime_ms_max);
 }
 
 LOCKSTEP_DECL void recorder::advance(log_index index) {
@@ -45,9 +63,9 @@ LOCKSTEP_DECL void recorder::prepare_for(log_index index, const folder::tree& tr
     if (index <= newest() || newest() == log_index{}) return done();
     auto job = [from = end_, gap = gap_to(index, tree), old = newest_tree(), tree](archive& a) mutable {
         gap.edits = edits_between(old, tree);
-        a.prepare_gap(from, gap);
+        return a.prepare_gap(from, gap);
     };
-    run(std::move(job), std::move(done));
+    persist(std::move(job), retries_max, std::move(done));
 }
 
 LOCKSTEP_DECL void recorder::installing(log_index index, const folder::tree& tree) {
@@ -59,8 +77,7 @@ LOCKSTEP_DECL void recorder::installing(log_index index, const folder::tree& tre
     auto job = [one = std::vector{std::move(gap)}, old = newest_tree(), tree](archive& a) mutable {
         one.front().edits = edits_between(old, tree);
         a.append(std::move(one));
-        a.sync();
-        a.forget_prepared_gap();
+        (void)a.sync();
     };
     end_ = at;
     ahead_.reset();
@@ -73,7 +90,19 @@ LOCKSTEP_DECL void recorder::save(unique_function<void()> done) {
         unchanged.index = host_.applied();
         queued_.push_back(next_record(unchanged, host_.committed()));
     }
-    run([](archive& a) { a.sync(); }, std::move(done));
+    persist([](archive& a) { return a.sync(); }, retries_max, std::move(done));
+}
+
+/// It does not wait for a full disk, which may need the snapshot to get room.
+LOCKSTEP_DECL void recorder::persist(std::function<result<>(archive&)> job, unsigned retries,
+                                     unique_function<void()> done) {
+    run(job, [this, job, retries, then = std::move(done)](const result<>& stored) mutable {
+        if (stored || stored.error() == errc::no_space || retries == 0) return then();
+        auto again = [this, job, retries, last = std::move(then)]() mutable {
+            persist(job, retries - 1, std::move(last));
+        };
+        host_.schedule(host_.now() + retry_after, alive_.guard(std::move(again)));
+    });
 }
 
 LOCKSTEP_DECL void recorder::finish() {
