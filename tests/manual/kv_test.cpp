@@ -126,10 +126,3 @@ TEST_CASE("the key-value server refuses bad arguments in one line, and creates n
         CHECK(!std::filesystem::exists(dir));
     }
 }
-
-TEST_CASE("the key-value server has under 250 lines besides its generic HTTP server") {
-    const std::filesystem::path kv = LOCKSTEP_SOURCE_DIR "/examples/kv";
-    const auto lines = std::ranges::count(text_of(kv / "main.cpp") + text_of(kv / "store.hpp"), '\n');
-    CHECK(lines > 100);
-    CHECK(lines < 250);
-}

@@ -17,10 +17,10 @@ namespace {
 const fs::path top = LOCKSTEP_SOURCE_DIR;
 
 std::vector<fs::path> pages() {
-    std::vector<fs::path> found{top / "README.md", top / "examples/README.md", top / "examples/kv/README.md",
-                                top / "sim/mutants/README.md", top / "bench/README.md"};
-    for (const auto& item : fs::recursive_directory_iterator(top / "docs"))
-        if (item.path().extension() == ".md") found.push_back(item.path());
+    std::vector<fs::path> found{top / "README.md"};
+    for (const char* folder : {"bench", "docs", "examples", "include", "sim"})
+        for (const auto& item : fs::recursive_directory_iterator(top / folder))
+            if (item.path().extension() == ".md") found.push_back(item.path());
     return found;
 }
 
@@ -93,7 +93,7 @@ TEST_CASE("source files named in the docs exist") {
             if (!is_source(name)) continue;
             INFO(page << ": " << name);
             CHECK((fs::exists(top / name) || fs::exists(top / "include/lockstep" / name) ||
-                   fs::exists(top / "include" / name)));
+                   fs::exists(top / "include" / name) || fs::exists(page.parent_path() / name)));
         }
     }
 }
