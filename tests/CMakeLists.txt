@@ -42,8 +42,9 @@ set(properties_of_program COST 1900)
 set(properties_of_released COST 1900)
 # Some tests in traps/ limit the latency of an edit, so they must not overlap with the write-heavy live_replication.
 set(properties_of_traps RESOURCE_LOCK much_written COST 2500)
-# Tests that need much CPU run at low priority beside the tests of real nodes.
-set(lockstep_in_the_background nice -n 19)
+# Tests that need much CPU run at low priority beside the tests of real nodes. At the lowest, a busy machine would
+# starve them until they time out.
+set(lockstep_in_the_background nice -n 10)
 
 set(file_test_seconds 900)
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")

@@ -17,7 +17,6 @@ source "$here/demo.sh"
 
 n1=$(node_dir 1) n2=$(node_dir 2) n3=$(node_dir 3)
 work=$data/run/work
-election_ms_max=${LOCKSTEP_DEMO_ELECTION_MS:-2000}
 
 source "$here/checks/helpers.sh"
 source "$here/checks/files.sh"

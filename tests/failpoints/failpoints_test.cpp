@@ -194,7 +194,8 @@ TEST_CASE("after a single ENOSPC a node retries or stops cleanly, and nothing is
         for (std::size_t id : {1u, 2u, 3u}) nodes.edit(id, round);
         REQUIRE(within(seconds(20), [&] { return nodes.calls.struck() != 0; }));
         // The node either recovers by itself, or exits with a one-line error and is restarted.
-        if (!within(seconds(5), [&] { return nodes.barrier(3, "1s").code == 0; })) {
+        REQUIRE(within(patience, [&] { return nodes.node[3]->has_ended() || nodes.barrier(3, "1s").code == 0; }));
+        if (nodes.node[3]->has_ended()) {
             check_refused(nodes.node[3]->wait(), {"no space left on device"});
             nodes.disarm(3);
             nodes.start(3);

@@ -49,10 +49,10 @@ struct served {
         REQUIRE(server->listen("127.0.0.1", "0"));
     }
 
-    /// Runs the server until `done` returns true. Returns false after a few seconds.
+    /// Runs the server until `done` returns true. Returns false if the server hangs.
     template <class Done>
     bool run_until(Done done) {
-        const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+        const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
         while (!done()) {
             if (std::chrono::steady_clock::now() > deadline) return false;
             context.restart();

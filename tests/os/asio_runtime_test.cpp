@@ -73,7 +73,7 @@ TEST_CASE("asio_runtime: timers that are always due do not starve posted tasks")
     };
     post();
     CHECK(testing::drive(
-        rt, [&] { return posts == 100; }, 10s));
+        rt, [&] { return posts == 100; }, 30s));
 }
 
 TEST_CASE("asio_runtime runs jobs in other threads and their callbacks on the event loop") {
@@ -83,7 +83,7 @@ TEST_CASE("asio_runtime runs jobs in other threads and their callbacks on the ev
     rt.offload(
         lane::files, [&] { job = std::this_thread::get_id(); }, [&] { end = std::this_thread::get_id(); });
     REQUIRE(testing::drive(
-        rt, [&] { return end != std::thread::id(); }, 10s));
+        rt, [&] { return end != std::thread::id(); }, 30s));
     CHECK(job != loop);
     CHECK(end == loop);
 }
@@ -97,11 +97,11 @@ TEST_CASE("asio_runtime: a blocked lane does not delay other lanes") {
     rt.offload(
         lane::log, [] {}, [&] { other_done = true; });
     CHECK(testing::drive(
-        rt, [&] { return other_done; }, 10s));
+        rt, [&] { return other_done; }, 30s));
     CHECK_FALSE(stuck_done);
     release.set_value();
     CHECK(testing::drive(
-        rt, [&] { return stuck_done; }, 10s));
+        rt, [&] { return stuck_done; }, 30s));
 }
 
 TEST_CASE("asio_runtime: stop() waits for running jobs and destroys pending callbacks on the event loop") {
@@ -180,7 +180,7 @@ TEST_CASE("asio_runtime: a chain of posted tasks needs few handlers of Asio") {
 
 TEST_CASE("asio_runtime: a chain of posted tasks does not starve timers") {
     asio_runtime rt;
-    const time_point end = rt.now() + 10s;
+    const time_point end = rt.now() + 30s;
     std::function<void()> next = [&] {
         if (rt.now() < end) rt.post(next);
     };

@@ -39,7 +39,7 @@ error_code connect_error(fixture& f, const std::string& address) {
     f.dialler().connect(address,
                         [&](result<std::shared_ptr<asio_stream>> s) { outcome = s ? error_code() : s.error(); });
     CHECK_FALSE(outcome.has_value());
-    REQUIRE(f.drive([&] { return outcome.has_value(); }, 10s));
+    REQUIRE(f.drive([&] { return outcome.has_value(); }, 30s));
     return *outcome;
 }
 
@@ -109,7 +109,7 @@ TEST_CASE("asio_streams resolves names") {
     }
     REQUIRE(f.listener().listen("localhost:0", [&](std::shared_ptr<asio_stream>) { accepted = true; }));
     CHECK(connect_error(f, "localhost:" + std::to_string(f.listener().listening_port())) == error_code());
-    CHECK(f.drive([&] { return accepted; }, 10s));
+    CHECK(f.drive([&] { return accepted; }, 30s));
 }
 
 TEST_CASE("listen_at uses the first address of this machine") {
@@ -143,7 +143,7 @@ TEST_CASE("asio_streams: an unanswered connect times out") {
             if (s) kept.push_back(*s);
             else if (s.error() == errc::timed_out) ++timed_out;
         });
-    CHECK(f.drive([&] { return ended == 8; }, 10s));
+    CHECK(f.drive([&] { return ended == 8; }, 30s));
     CHECK(timed_out > 0);
 }
 
@@ -172,14 +172,14 @@ TEST_CASE("asio_streams: without free file descriptors the acceptor waits and th
     f.dialler().connect(f.address(), [&](result<std::shared_ptr<asio_stream>> s) {
         if (s) dialled = *s;
     });
-    REQUIRE(f.drive([&] { return dialled != nullptr; }, 10s));
+    REQUIRE(f.drive([&] { return dialled != nullptr; }, 30s));
     std::size_t callbacks = 0;
     const auto until = std::chrono::steady_clock::now() + 250ms;
     while (f.runtime_.context().run_one_until(until) > 0) ++callbacks;
     CHECK(callbacks < 20);
     CHECK(accepted.empty());
     famine.give_one();
-    CHECK(f.drive([&] { return accepted.size() == 1; }, 10s));
+    CHECK(f.drive([&] { return accepted.size() == 1; }, 30s));
 }
 
 TEST_CASE("asio_streams rejects a connection to itself") {

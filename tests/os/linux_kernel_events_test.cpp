@@ -179,7 +179,7 @@ TEST_CASE("if events cannot be read any more, the watcher reports it and polls")
     CHECK(w.told(hint::kind::everything, ""));
     CHECK(w.watch.counters().polling);
     CHECK(w.watch.counters().watches == 0);
-    while (w.problems.empty()) REQUIRE(w.rt.context().run_one_for(std::chrono::seconds(5)) == 1);
+    while (w.problems.empty()) REQUIRE(w.rt.context().run_one_for(std::chrono::seconds(30)) == 1);
     CHECK(w.problems[0].find("cannot read file events") != std::string::npos);
     w.problems_wanted = w.problems;
 
@@ -212,8 +212,7 @@ TEST_CASE("kernel events can be stopped with events waiting, and started again")
     CHECK(w.kernel.read().empty());  // no event is waiting, which is not an error
     w.write("tree/f");
     w.rt.context().restart();
-    w.rt.context().run_for(std::chrono::seconds(1));
-    CHECK(ready >= 1);
+    while (ready == 0) REQUIRE(w.rt.context().run_one_for(std::chrono::seconds(30)) == 1);
 }
 
 namespace {
@@ -230,7 +229,7 @@ struct conformance_fixture : world {
     template <class Predicate>
     bool drive(Predicate done) {
         while (!done())
-            if (rt.context().run_one_for(std::chrono::milliseconds(500)) == 0) return done();
+            if (rt.context().run_one_for(std::chrono::seconds(10)) == 0) return done();
         return true;
     }
 };

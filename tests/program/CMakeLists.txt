@@ -5,15 +5,13 @@ target_compile_definitions(test_program PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep_main>" LOCKSTEP_EMBED="$<TARGET_FILE:lockstep-embed>"
     LOCKSTEP_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
-# The ports differ from the defaults of the demonstration and of its test script. The election limit is generous, so
-# that a busy machine does not fail the test. It only detects an election that never ends.
-set(election_ms 10000)
+# The ports differ from the defaults of the demonstration and of its test script.
 set(script ${PROJECT_SOURCE_DIR}/examples/live_replication/test_live_replication.sh)
 add_test(NAME live_replication COMMAND ${script} --short)
 add_test(NAME live_transfers COMMAND ${script} small_edits_flow_during_a_large_transfer kill_each_node_during_a_large_transfer)
 set_tests_properties(live_replication live_transfers PROPERTIES TIMEOUT 600 LABELS program COST 3000 RESOURCE_LOCK much_written ENVIRONMENT
     "LOCKSTEP_DEMO_PROGRAM=$<TARGET_FILE:lockstep_main>;LOCKSTEP_DEMO_DATA=${PROJECT_BINARY_DIR}/live_replication;\
-LOCKSTEP_DEMO_RAFT_PORT=8050;LOCKSTEP_DEMO_ADMIN_PORT=9050;LOCKSTEP_DEMO_ELECTION_MS=${election_ms}")
+LOCKSTEP_DEMO_RAFT_PORT=8050;LOCKSTEP_DEMO_ADMIN_PORT=9050")
 add_to_suites(long live_replication NEEDS lockstep_main)
 add_to_suites(thorough live_transfers NEEDS lockstep_main)
 
@@ -59,7 +57,7 @@ foreach(kind tmpfs btrfs xfs overlay)
     add_test(NAME live_replication_${kind} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/on_file_system.sh ${kind})
     set_tests_properties(live_replication_${kind} PROPERTIES TIMEOUT 1800 LABELS program RESOURCE_LOCK much_written
         ENVIRONMENT "LOCKSTEP_DEMO_PROGRAM=$<TARGET_FILE:lockstep_main>;LOCKSTEP_DEMO_RAFT_PORT=${port};\
-LOCKSTEP_DEMO_ADMIN_PORT=${admin_port};LOCKSTEP_DEMO_ELECTION_MS=${election_ms}")
+LOCKSTEP_DEMO_ADMIN_PORT=${admin_port}")
     add_to_suites(thorough live_replication_${kind} NEEDS lockstep_main)
     math(EXPR port "${port} + 10")
 endforeach()

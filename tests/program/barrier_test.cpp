@@ -79,11 +79,10 @@ TEST_CASE("a barrier covers writes to an open log that was rotated by link and u
     n.start();
     writer log(n.dir[1] / "log");
     log.add("one\n");
-    REQUIRE(within(seconds(10), [&] { return text_of(n.dir[2] / "log") == "one\n"; }));
+    REQUIRE(within(patience, [&] { return text_of(n.dir[2] / "log") == "one\n"; }));
     fs::create_hard_link(n.dir[1] / "log", n.dir[1] / "log.1");
     fs::remove(n.dir[1] / "log");
-    REQUIRE(
-        within(seconds(10), [&] { return text_of(n.dir[2] / "log.1") == "one\n" && !fs::exists(n.dir[2] / "log"); }));
+    REQUIRE(within(patience, [&] { return text_of(n.dir[2] / "log.1") == "one\n" && !fs::exists(n.dir[2] / "log"); }));
     REQUIRE(n.barrier(1).code == 0);
     log.add("two\n");
     SECTION("the log is closed") {
@@ -92,9 +91,9 @@ TEST_CASE("a barrier covers writes to an open log that was rotated by link and u
         CHECK(text_of(n.dir[2] / "log.1") == "one\ntwo\n");
     }
     SECTION("the log stays open, and each line arrives without a barrier") {
-        CHECK(within(seconds(15), [&] { return text_of(n.dir[2] / "log.1") == "one\ntwo\n"; }));
+        CHECK(within(patience, [&] { return text_of(n.dir[2] / "log.1") == "one\ntwo\n"; }));
         log.add("three\n");
-        CHECK(within(seconds(15), [&] { return text_of(n.dir[2] / "log.1") == "one\ntwo\nthree\n"; }));
+        CHECK(within(patience, [&] { return text_of(n.dir[2] / "log.1") == "one\ntwo\nthree\n"; }));
     }
     SECTION("the node is restarted") {
         REQUIRE(n.node[1]->end(SIGTERM).code == 0);
@@ -125,7 +124,7 @@ TEST_CASE("a barrier covers writes through a hard link outside the directory") {
         REQUIRE(text_of(n.dir[2] / "inside") == text);
     }
     std::ofstream(outside) << "without a barrier\n";
-    CHECK(within(seconds(10), [&] { return text_of(n.dir[3] / "inside") == "without a barrier\n"; }));
+    CHECK(within(patience, [&] { return text_of(n.dir[3] / "inside") == "without a barrier\n"; }));
 }
 
 TEST_CASE("an edit is detected on a file system with whole-second timestamps") {
@@ -181,7 +180,7 @@ TEST_CASE("a barrier reports a file that its node cannot read, after replicating
     REQUIRE(::chown((n.dir[1] / "secret").c_str(), 0, 0) == 0);
     const auto began = steady::now();
     CHECK(n.barrier(1).code == 0);
-    CHECK(steady::now() - began < seconds(8));
+    CHECK(steady::now() - began < seconds(8));  // without a barrier, the node tries again after 10 s
     CHECK(text_of(n.dir[2] / "secret") == "newer text\n");
     CHECK(within(seconds(20), [&] { return summary().starts_with("In sync"); }));
 }

@@ -112,10 +112,10 @@ TEST_CASE("a file created in a directory that is mounted at two paths is replica
     for (const std::size_t id : {1u, 3u})
         for (const char* path : {"a/new/file", "b/new/file"}) {
             INFO("node " << id << ": " << path);
-            CHECK(within(seconds(10), [&] { return text_of(n.dir[id] / path) == "new\n"; }));
+            CHECK(within(patience, [&] { return text_of(n.dir[id] / path) == "new\n"; }));
         }
     fs::remove_all(n.dir[maker] / "a/new");
-    CHECK(within(seconds(10), [&] { return !fs::exists(n.dir[1] / "a/new") && !fs::exists(n.dir[1] / "b/new"); }));
+    CHECK(within(patience, [&] { return !fs::exists(n.dir[1] / "a/new") && !fs::exists(n.dir[1] / "b/new"); }));
 }
 
 TEST_CASE("mtimes are replicated to a FUSE file system") {

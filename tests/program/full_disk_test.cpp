@@ -58,7 +58,7 @@ std::string block(int number) { return std::string(500'000, static_cast<char>('a
 /// Replicates a file to node 3 before its disk is full. The test removes it later to free some space.
 void write_first(const cluster& nodes) {
     nodes.write(1, "first", block(0));
-    REQUIRE(within(seconds(10), [&] { return text_of(nodes.dir[3] / "first") == block(0); }));
+    REQUIRE(within(patience, [&] { return text_of(nodes.dir[3] / "first") == block(0); }));
 }
 
 /// Returns pseudo-random bytes, so that no two chunks are equal.
@@ -120,12 +120,12 @@ TEST_CASE("a node whose replicated directory is full reports it, waits, and resu
 
     // The other nodes continue. Node 3 still replicates its own edits, so that a user can free space by a removal.
     nodes.write(2, "small", "small");
-    CHECK(within(seconds(10), [&] { return text_of(nodes.dir[1] / "small") == "small"; }));
+    CHECK(within(patience, [&] { return text_of(nodes.dir[1] / "small") == "small"; }));
     REQUIRE(fs::remove(nodes.dir[3] / "first"));
-    CHECK(within(seconds(10), [&] { return !fs::exists(nodes.dir[1] / "first"); }));
+    CHECK(within(patience, [&] { return !fs::exists(nodes.dir[1] / "first"); }));
 
     disk.grow(30);
-    CHECK(within(seconds(10), [&] { return nodes.is(3, "state", "ready"); }));
+    CHECK(within(patience, [&] { return nodes.is(3, "state", "ready"); }));
     nodes.settle();
     CHECK(nodes.node[3]->cpu_ms() < 2000);
     CHECK(fs::is_empty(nodes.dir[3] / ".lockstep" / "staging"));
@@ -149,7 +149,7 @@ TEST_CASE("a node without space for large files waits, even across a restart, an
     CHECK(health(nodes, 3).find(" 503 ") != std::string::npos);
     nodes.write(2, "meanwhile", "meanwhile");
     nodes.write(2, "large meanwhile", block(0) + block(1));
-    CHECK(within(seconds(10), [&] { return text_of(nodes.dir[1] / "large meanwhile") == block(0) + block(1); }));
+    CHECK(within(patience, [&] { return text_of(nodes.dir[1] / "large meanwhile") == block(0) + block(1); }));
     CHECK(text_of(nodes.dir[1] / "meanwhile") == "meanwhile");
 
     // A large file written on the full node waits too, and is not lost. A small file would need no chunk space.
@@ -163,7 +163,7 @@ TEST_CASE("a node without space for large files waits, even across a restart, an
     CHECK(count(ended.out, "replication of large files is paused") <= 2);
     CHECK(count(ended.out, "no space left") <= 4);
     nodes.start(3);
-    CHECK(within(seconds(10), is_full));
+    CHECK(within(patience, is_full));
     check_refused(nodes.barrier(3, "300ms"), {"no space left on device"});
     disk.grow(200);
     CHECK(within(seconds(20), [&] { return nodes.is(3, "state", "ready"); }));
@@ -206,28 +206,28 @@ TEST_CASE("a node whose chunk store is full reports it, delays large files, and 
 
     // Node 3 cannot replicate its large file yet. Small files still replicate in both directions.
     nodes.write(3, "mine", noise(15'000'000, 1));
-    CHECK(within(seconds(10), full));
+    CHECK(within(patience, full));
     check_refused(nodes.barrier(3, "1s"), {nodes.state[3].string(), "no space left on device"});
     CHECK(health(nodes, 3).find(" 503 ") != std::string::npos);
     CHECK(nodes.status(3).find("--spare-max") != std::string::npos);
     nodes.write(3, "small", "small");
     nodes.write(2, "other", "other");
-    CHECK(within(seconds(10), [&] { return text_of(nodes.dir[1] / "small") == "small"; }));
-    CHECK(within(seconds(10), [&] { return text_of(nodes.dir[3] / "other") == "other"; }));
+    CHECK(within(patience, [&] { return text_of(nodes.dir[1] / "small") == "small"; }));
+    CHECK(within(patience, [&] { return text_of(nodes.dir[3] / "other") == "other"; }));
     CHECK_FALSE(fs::exists(nodes.dir[1] / "mine"));
     std::size_t pauses_max = 1;
     SECTION("the user removes the large file") {
         fs::remove(nodes.dir[3] / "mine");
-        CHECK(within(seconds(15), ready));
+        CHECK(within(patience, ready));
     }
     SECTION("the disk is enlarged") {
         disk.grow(100);
-        CHECK(within(seconds(15), ready));
+        CHECK(within(patience, ready));
     }
     SECTION("a large file from another node waits too") {
         nodes.write(1, "theirs", noise(15'000'000, 2));
         check_refused(nodes.barrier(1), {"node 3 cannot write", nodes.state[3].string(), "no space left on device"});
-        CHECK(within(seconds(10), [&] { return fs::exists(nodes.dir[2] / "theirs"); }));
+        CHECK(within(patience, [&] { return fs::exists(nodes.dir[2] / "theirs"); }));
         CHECK(full());
         nodes.node[3]->end(SIGKILL);  // after a restart the disk is still full, and nothing is lost
         pauses_max = 3;               // the new process may find room for a moment, before the disk has grown
@@ -264,7 +264,7 @@ TEST_CASE("a file that a majority has no space for stops blocking barriers once 
     fs::remove(nodes.dir[1] / "large");
     CHECK(within(seconds(30), [&] { return nodes.barrier(1, "2s").code == 0; }));
     nodes.write(1, "small", "small");
-    CHECK(within(seconds(10), [&] { return text_of(nodes.dir[2] / "small") == "small"; }));
+    CHECK(within(patience, [&] { return text_of(nodes.dir[2] / "small") == "small"; }));
 }
 
 TEST_CASE("a full chunk store frees the chunks of a removed file that the log still refers to") {
@@ -332,7 +332,7 @@ TEST_CASE("a node without a reserve whose state directory is full waits or stops
 
     const auto check_waits = [&] {
         nodes.start(3);
-        CHECK(within(seconds(10), full));
+        CHECK(within(patience, full));
         check_refused(nodes.barrier(1), {"node 3 cannot write", nodes.state[3].string(), "no space left on device"});
         check_refused(nodes.barrier(3, "300ms"), {nodes.state[3].string(), "no space left on device"});
         CHECK(health(nodes, 3).find(" 503 ") != std::string::npos);
@@ -342,7 +342,7 @@ TEST_CASE("a node without a reserve whose state directory is full waits or stops
     disk.leave(8192);  // enough for small writes, but not for a journal
     check_waits();
     disk.empty();
-    CHECK(within(seconds(10), ready));
+    CHECK(within(patience, ready));
     nodes.settle();
     CHECK(text_of(nodes.dir[1] / "mine") == "while it was down");
     CHECK(nodes.node[3]->end(SIGTERM).code == 0);

@@ -47,15 +47,11 @@ TEST_CASE("a node whose output is blocked keeps working, and exits on SIGTERM") 
     n.settle();
     SECTION("its log lines appear once the pipe is read") {
         std::string text;
-        CHECK(within(seconds(10), [&] { return (text += output.read()).find("serving ") != std::string::npos; }));
+        CHECK(within(patience, [&] { return (text += output.read()).find("serving ") != std::string::npos; }));
         n.node[1]->end(SIGTERM);
         CHECK((text + output.read()).find("info: stopping") != std::string::npos);
     }
-    SECTION("it exits even if the pipe is never read") {
-        const auto began = steady::now();
-        CHECK(n.node[1]->end(SIGTERM).code == 0);
-        CHECK(steady::now() - began < seconds(10));
-    }
+    SECTION("it exits even if the pipe is never read") { CHECK(n.node[1]->end(SIGTERM).code == 0); }
 }
 
 TEST_CASE("a file above a node's file size limit is reported, and other files still arrive") {

@@ -33,6 +33,10 @@ using steady = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+/// How long a test waits for something that normally takes a moment. It leaves room for a busy machine, and ends well
+/// before the full scan, which would hide a missed event after 60 s.
+inline constexpr seconds patience{30};
+
 inline void pause(milliseconds time) { ::poll(nullptr, 0, static_cast<int>(time.count())); }
 
 /// Polls until `f` returns true. Returns false after `time`. A slow `f` is polled less often.

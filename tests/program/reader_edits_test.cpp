@@ -40,7 +40,7 @@ TEST_CASE("a reader sets an edit back unasked, names it, and never lacks the pag
     nodes.web.barrier();
     CHECK(nodes.aside("index.html.~1~") == "by hand");
     CHECK(fs::status(nodes.web.dir / ".lockstep/aside").permissions() == fs::perms::owner_all);
-    CHECK(within(seconds(10), [&] { return mentions(nodes.web.node->said(), ".lockstep/aside/index.html.~1~"); }));
+    CHECK(within(patience, [&] { return mentions(nodes.web.node->said(), ".lockstep/aside/index.html.~1~"); }));
     CHECK(mentions(nodes.web.ask({"status"}), "aside        index.html: "));
     const auto status = boost::json::parse(nodes.web.ask({"status", "--json"}));
     CHECK(status.at("aside").at(0).at("path") == "index.html");

@@ -205,7 +205,7 @@ TEST_CASE("the status and the log report a conflict, an unreachable node and a s
     // Node 3 cannot learn of the first edit while it is stopped.
     nodes.node[3]->signal(SIGSTOP);
     nodes.write(1, "both.txt", "of node 1");
-    REQUIRE(within(seconds(10), [&] { return text_of(nodes.dir[2] / "both.txt") == "of node 1"; }));
+    REQUIRE(within(patience, [&] { return text_of(nodes.dir[2] / "both.txt") == "of node 1"; }));
     nodes.write(3, "both.txt", "of node 3");
     const auto absent = [&] { return status(1).find("node 3 is unreachable since ") != std::string::npos; };
     CHECK(within(seconds(20), absent));

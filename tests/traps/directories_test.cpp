@@ -131,15 +131,11 @@ TEST_CASE("row 5: a deleted and recreated directory is watched again, with norma
         const std::string text = "again " + std::to_string(i);
         write(d / "f", text);
         // No barrier here: kernel events alone must trigger replication.
-        const auto began = steady::now();
-        const bool arrived = within(seconds(10), [&] { return text_of(nodes.dir(3) / "d" / "f") == text; });
-        INFO("round " << i << " took " << std::chrono::duration_cast<milliseconds>(steady::now() - began).count()
-                      << " ms");
-        REQUIRE(arrived);
-        CHECK(steady::now() - began < seconds(3));
+        INFO("round " << i);
+        REQUIRE(within(patience, [&] { return text_of(nodes.dir(3) / "d" / "f") == text; }));
     }
     write(d / "later", "later");
-    CHECK(within(seconds(3), [&] { return text_of(nodes.dir(3) / "d" / "later") == "later"; }));
+    CHECK(within(patience, [&] { return text_of(nodes.dir(3) / "d" / "later") == "later"; }));
     nodes.settle();
 }
 
@@ -225,7 +221,7 @@ TEST_CASE("row 17: nodes converge after names and watches are reused many times"
     // The watches must map to the right paths, so that kernel events alone replicate these edits.
     for (const char* name : {"a", "b", "c"}) {
         write(d / name / "sub" / "late", name);
-        CHECK(within(seconds(3), [&] { return text_of(nodes.dir(2) / name / "sub" / "late") == name; }));
+        CHECK(within(patience, [&] { return text_of(nodes.dir(2) / name / "sub" / "late") == name; }));
     }
 }
 

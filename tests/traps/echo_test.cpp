@@ -82,5 +82,5 @@ TEST_CASE("row 15: the last of several writes with the same size and mtime is re
     CHECK(wrong == 0);
     // No barrier here: the kernel event alone must trigger replication.
     save(d / "7", "eeee");
-    CHECK(within(seconds(3), [&] { return text_of(nodes.dir(2) / "7") == "eeee"; }));
+    CHECK(within(patience, [&] { return text_of(nodes.dir(2) / "7") == "eeee"; }));
 }

@@ -88,7 +88,7 @@ TEST_CASE("at --kept-max, newer versions arrive, and only the old version that a
         CHECK(nodes.barrier(1).code == 0);
         CHECK(text_of(nodes.dir(2) / name) == "new");
     }
-    CHECK(within(seconds(10), [&] { return nodes.number(2, "kept_files") == 1; }));
+    CHECK(within(patience, [&] { return nodes.number(2, "kept_files") == 1; }));
     append(held, ", one");
     CHECK(nodes.barrier(2).code == 0);
     CHECK(texts(nodes) == texts_type{"new", "new", "old a, one"});

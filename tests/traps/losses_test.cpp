@@ -26,20 +26,20 @@ bool all_there(const three_nodes& nodes) {
 
 /// Checks that node 2 reports its missing root, and that the other nodes keep their files and continue.
 void check_missing(const three_nodes& nodes, std::uint64_t commands) {
-    REQUIRE(within(seconds(10), [&] {
+    REQUIRE(within(patience, [&] {
         (void)nodes.barrier(2, "100ms");
         return nodes.is(2, "state", "root_missing");
     }));
     CHECK(nodes.commands() == commands);
     CHECK(all_there(nodes));
     write(nodes.dir(1) / "meanwhile", "written meanwhile");
-    CHECK(within(seconds(5), [&] { return text_of(nodes.dir(3) / "meanwhile") == "written meanwhile"; }));
+    CHECK(within(patience, [&] { return text_of(nodes.dir(3) / "meanwhile") == "written meanwhile"; }));
     CHECK(nodes.barrier(1, "300ms").code != 0);
     CHECK(nodes.commands() == commands + 1);
 }
 
 void check_back(const three_nodes& nodes) {
-    REQUIRE(within(seconds(10), [&] { return nodes.is(2, "state", "ready"); }));
+    REQUIRE(within(patience, [&] { return nodes.is(2, "state", "ready"); }));
     nodes.settle();
     CHECK(all_there(nodes));
     CHECK(text_of(nodes.dir(2) / "meanwhile") == "written meanwhile");
@@ -151,7 +151,7 @@ TEST_CASE("row 6: an unmounted root is an error until it is mounted again, and d
         return;
     }
     nodes.start(2);
-    CHECK(within(seconds(10), [&] { return nodes.is(2, "state", "ready"); }));
+    CHECK(within(patience, [&] { return nodes.is(2, "state", "ready"); }));
     CHECK(nodes.barrier(2).code == 0);
     const auto commands = nodes.commands();
     const bool gone = unmount();
@@ -185,7 +185,7 @@ TEST_CASE("row 7: a node with too few watches reports it, polls, and converges w
     CHECK(nodes.number(2, "watches") < 20);
     // Edit files in unwatched directories. Polling finds the first edit, a barrier the next, and a peer makes the last.
     write(nodes.dir(2) / "d" / "99" / "f", "polled");
-    CHECK(within(seconds(10), [&] { return text_of(nodes.dir(3) / "d" / "99" / "f") == "polled"; }));
+    CHECK(within(patience, [&] { return text_of(nodes.dir(3) / "d" / "99" / "f") == "polled"; }));
     write(nodes.dir(2) / "d" / "98" / "f", "barrier");
     fs::remove_all(nodes.dir(2) / "d" / "97");
     nodes.settle();
@@ -197,7 +197,7 @@ TEST_CASE("row 7: a node with too few watches reports it, polls, and converges w
     // Polls must be seconds apart, not a busy loop.
     const auto rescans = nodes.number(2, "rescans");
     const auto began = steady::now();
-    CHECK(within(seconds(10), [&] { return nodes.number(2, "rescans") >= rescans + 2; }));
+    CHECK(within(patience, [&] { return nodes.number(2, "rescans") >= rescans + 2; }));
     CHECK(steady::now() - began > milliseconds(1500));
     const auto said = nodes.end(2, SIGTERM);
     CHECK(said.out.find("no inotify watches left") != std::string::npos);

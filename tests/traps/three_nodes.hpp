@@ -19,6 +19,7 @@ namespace traps_test {
 namespace fs = std::filesystem;
 using program_test::arguments;
 using program_test::milliseconds;
+using program_test::patience;
 using program_test::pause;
 using program_test::seconds;
 using program_test::steady;
