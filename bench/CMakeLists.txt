@@ -61,7 +61,7 @@ add_test(NAME bench_slow_links
 add_test(NAME bench_simulator
     COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:bench_simulator> -P ${CMAKE_CURRENT_SOURCE_DIR}/simulator/smoke_test.cmake)
 set_tests_properties(bench bench_many_files bench_slow_links bench_simulator PROPERTIES TIMEOUT 300 LABELS bench)
-add_to_suites(long bench NEEDS bench_replication_latency)
+add_to_suites(thorough bench NEEDS bench_replication_latency)   # it also has a turn in .ci/run
 add_to_suites(thorough bench_many_files bench_slow_links bench_simulator NEEDS benchmarks)
 
 foreach(shape readers witness)

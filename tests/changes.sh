@@ -1,9 +1,18 @@
 # Sourced by the checks that look only at recent changes.
 
-# base_commit [COMMIT]: prints the commit to compare with. The default is ten commits back, or the first one.
+commit_of() { git rev-parse --quiet --verify "$1^{commit}" 2>/dev/null; }
+
+# Prints where the commits begin that are not pushed yet. Without any, it goes ten commits back, or to the first one.
+default_base() {
+    git merge-base HEAD '@{upstream}' 2>/dev/null | grep -vxF "$(commit_of HEAD)" ||
+        git rev-list --first-parent --max-count=11 HEAD | tail -n 1
+}
+
+# base_commit [COMMIT]: prints the commit to compare with, and names the range on standard error.
 base_commit() {
-    local base=${1:-$(git rev-list --first-parent --max-count=11 HEAD | tail -n 1)}
-    git rev-parse --quiet --verify "$base^{commit}" || { echo "$base is no commit" >&2; return 2; }
+    local base=${1:-${LOCKSTEP_BASE:-$(default_base)}}
+    commit_of "$base" || { echo "$base is no commit" >&2; return 2; }
+    echo "range: $(git rev-parse --short "$base")..HEAD, commits: $(git rev-list --count "$base..HEAD")" >&2
 }
 
 # changed_sources BASE PATH...: prints the C++ files below the paths that were added or edited since BASE.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks that headers of the library and the simulator compile alone, in their header-only form.
 #
-#   tests/check_headers.sh [COMMIT]    the headers that changed since COMMIT (default: in the last 10 commits)
+#   tests/check_headers.sh [COMMIT]    the headers that changed since COMMIT (changes.sh has the default)
 #   tests/check_headers.sh --all       all headers
 #
 # A header that includes a changed file is checked too, if that file is an implementation file or has lost an #include.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Looks for mistakes with clang-tidy (.clang-tidy names the checks), and prints what it finds.
 #
-#   tests/check_tidy.sh [COMMIT]    the sources that changed since COMMIT (default: in the last 10 commits)
+#   tests/check_tidy.sh [COMMIT]    the sources that changed since COMMIT (changes.sh has the default)
 #   tests/check_tidy.sh --all       all sources of the library, the simulator and the examples
 #
 # In tests and benchmarks, only the changed lines are checked. The selected headers and their implementation files are

@@ -24,8 +24,33 @@ defaults:
     shell: bash
 
 jobs:
-  checks:
+  # A job may take six hours, so a run that is started by hand gets one job for each stage.
+  plan:
     runs-on: ubuntu-24.04
+    outputs:
+      stages: ${{ steps.list.outputs.stages || '["format python page headers tidy", "everyday long bench", "asan", "tsan"]' }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        if: inputs.stages
+        env:
+          STAGES: ${{ inputs.stages }}
+        run: |
+          read -ra stages <<<"$STAGES"
+          .ci/run --list "${stages[@]}" | jq -Rrn '"stages=" + ([inputs] | tojson)' >>"$GITHUB_OUTPUT"
+
+  checks:
+    needs: plan
+    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix:
+        stages: ${{ fromJSON(needs.plan.outputs.stages) }}
+    env:
+      CCACHE_DIR: /var/cache/ccache
+      CCACHE_MAXSIZE: 1G
     container:
       image: debian:12
       # The tests make name spaces, mount loop devices and FUSE, and wait for orphans to end.
@@ -45,12 +70,21 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: actions/cache@v4
+        with:
+          path: ${{ env.CCACHE_DIR }}
+          key: ccache/${{ matrix.stages }}/${{ github.sha }}
+          restore-keys: ccache/${{ matrix.stages }}/
       - name: Build the latest release, for the tests of upgrades
+        if: contains(matrix.stages, 'everyday') || matrix.stages == 'thorough'
         run: tests/released/build_release.sh a4af00e9
       - name: Run .ci/run
         env:
-          STAGES: ${{ inputs.stages }}
+          STAGES: ${{ matrix.stages }}
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
         run: |
+          # A new tag has no base, and a forced push may have removed it.
+          if git cat-file -e "$BASE^{commit}" 2>/dev/null; then export LOCKSTEP_BASE=$BASE; fi
           read -ra stages <<<"$STAGES"
           .ci/run "${stages[@]}"
 

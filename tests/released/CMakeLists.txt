@@ -39,10 +39,16 @@ set(options -DCMAKE_PREFIX_PATH=${PROJECT_BINARY_DIR}/tests/consumer/prefix -DCM
     -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} "-DCMAKE_CXX_FLAGS=${CMAKE_CXX_FLAGS} -O0"
     -DCMAKE_CXX_COMPILER_LAUNCHER=${LOCKSTEP_CCACHE})
 
+set(long_installed_tests former_paths ledger)
+
 function(add_installed_test name)
     add_test(NAME released_${name} COMMAND ${ARGN})
-    set_tests_properties(released_${name} PROPERTIES TIMEOUT 900 LABELS released FIXTURES_REQUIRED installed_lockstep)
-    add_to_suites(thorough released_${name})
+    set_tests_properties(released_${name} PROPERTIES TIMEOUT 1800 LABELS released FIXTURES_REQUIRED installed_lockstep)
+    if(name IN_LIST long_installed_tests)
+        add_to_suites(long released_${name})
+    else()
+        add_to_suites(thorough released_${name})
+    endif()
 endfunction()
 
 foreach(check kv kv_directories embed ledger)
@@ -59,6 +65,6 @@ foreach(example kv sqlite)
         add_installed_test(example_${example} ${CMAKE_CURRENT_SOURCE_DIR}/example.sh ${example} 85a4920d
             $<TARGET_FILE:lockstep-${example}> ${CMAKE_CURRENT_BINARY_DIR}/examples -G ${CMAKE_GENERATOR} ${options})
         add_to_suites(thorough released_example_${example} NEEDS lockstep-${example})
-        set_tests_properties(released_example_${example} PROPERTIES TIMEOUT 1800 RESOURCE_LOCK released_examples)
+        set_tests_properties(released_example_${example} PROPERTIES RESOURCE_LOCK released_examples)
     endif()
 endforeach()

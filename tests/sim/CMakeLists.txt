@@ -22,13 +22,14 @@ add_sim_test(everyday sim_stories sim ${sim} stories --sample 300 --jobs 2)
 file(GLOB scenarios CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/scenarios/*.scenario)
 foreach(scenario IN LISTS scenarios)
     cmake_path(GET scenario STEM name)
-    # Sanitizers make a scenario many times slower. Each commit runs about half of them so, and asan-all runs all.
-    set(suites everyday)
+    # Sanitizers make a scenario many times slower, so two halves take turns in .ci/run. A new scenario moves no other.
+    set(half half_1)
     string(SHA1 hash ${name})
     if(hash MATCHES "^[89a-f]")
-        list(APPEND suites address)
+        set(half half_2)
     endif()
-    add_sim_test("${suites}" scenario_${name} scenario ${sim} --scenario ${scenario})
+    add_sim_test("everyday;address" scenario_${name} scenario ${sim} --scenario ${scenario})
+    set_property(TEST scenario_${name} APPEND PROPERTY LABELS ${half})
 endforeach()
 
 add_sim_test(long sim_repeats sim ${sim} --seeds 40..44 --swarm-seeds 210..214 --jobs 2 --check-determinism)
@@ -79,16 +80,8 @@ add_test(NAME sim_replay_more COMMAND test_sim "*as on the real kernel,*as inoti
 set_tests_properties(sim_replay_more PROPERTIES TIMEOUT 600 LABELS sim ENVIRONMENT LOCKSTEP_REPLAY_TIMES=4)
 add_to_suites(thorough sim_replay_more NEEDS test_sim)
 
-# Checks that the simulator detects a sample of quickly found mutants. The sample has one from each category that has
-# such mutants in .ipp files, which compile in seconds. .ci/run hunts two of all.
-add_sim_test(thorough mutants mutants
-    ${lockstep_in_the_background} ${PROJECT_SOURCE_DIR}/sim/mutants/run --built --build ${PROJECT_BINARY_DIR} --seeds 0..399
-    vote_not_durable own_disk_counted_early append_cuts_what_is_there acknowledged_before_durable
-    covered_entries_applied_again read_before_own_term_commit lease_before_own_term_commit conflict_name_of_ones_own
-    damaged_frame_believed)
-
 set(on_two_cores sim_all_probes sim_all_checkers sim_every_seed sim_repeats_more sim_consensus_more sim_machine_more sim_rendezvous_more
-    sim_groups_more sim_all_stories mutants)
+    sim_groups_more sim_all_stories)
 set_tests_properties(${on_two_cores} PROPERTIES PROCESSORS 2)
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
     set_tests_properties(${on_two_cores} explore_more sim_view sim_replay_more PROPERTIES DISABLED ON)
