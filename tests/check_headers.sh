@@ -30,4 +30,4 @@ fi
 headers=$(sort -u <<<"$headers" | grep -v -e '[/_]src\.hpp$' -e '^$' || true)
 
 echo "headers alone: $(grep -c . <<<"$headers" || true)"
-xargs -r -n 1 -P "$(cmake -P tests/jobs.cmake)" <<<"$headers" clang++-19 -std=c++20 -Iinclude -I. -fsyntax-only -x c++-header
+xargs -r tests/compile_alone.py "$(cmake -P tests/jobs.cmake)" <<<"$headers"
