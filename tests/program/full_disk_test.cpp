@@ -164,7 +164,7 @@ TEST_CASE("a node without space for large files waits, even across a restart, an
     CHECK(count(ended.out, "no space left") <= 4);
     nodes.start(3);
     CHECK(within(patience, is_full));
-    check_refused(nodes.barrier(3, "300ms"), {"no space left on device"});
+    check_times_out([&] { return nodes.barrier(3, "300ms"); }, {"no space left on device"});
     disk.grow(200);
     CHECK(within(seconds(20), [&] { return nodes.is(3, "state", "ready"); }));
     nodes.settle();
@@ -207,7 +207,7 @@ TEST_CASE("a node whose chunk store is full reports it, delays large files, and 
     // Node 3 cannot replicate its large file yet. Small files still replicate in both directions.
     nodes.write(3, "mine", noise(15'000'000, 1));
     CHECK(within(patience, full));
-    check_refused(nodes.barrier(3, "1s"), {nodes.state[3].string(), "no space left on device"});
+    check_times_out([&] { return nodes.barrier(3, "1s"); }, {nodes.state[3].string(), "no space left on device"});
     CHECK(health(nodes, 3).find(" 503 ") != std::string::npos);
     CHECK(nodes.status(3).find("--spare-max") != std::string::npos);
     nodes.write(3, "small", "small");
@@ -334,7 +334,8 @@ TEST_CASE("a node without a reserve whose state directory is full waits or stops
         nodes.start(3);
         CHECK(within(patience, full));
         check_refused(nodes.barrier(1), {"node 3 cannot write", nodes.state[3].string(), "no space left on device"});
-        check_refused(nodes.barrier(3, "300ms"), {nodes.state[3].string(), "no space left on device"});
+        check_times_out([&] { return nodes.barrier(3, "300ms"); },
+                        {nodes.state[3].string(), "no space left on device"});
         CHECK(health(nodes, 3).find(" 503 ") != std::string::npos);
     };
     check_waits();

@@ -219,6 +219,16 @@ inline void check_refused(const outcome& o, const std::vector<std::string>& word
     }
 }
 
+/// As check_refused(), for a command with a short time-out. It is repeated while a busy node answers too late.
+inline void check_times_out(const std::function<outcome()>& command, const std::vector<std::string>& words) {
+    outcome last;
+    within(patience, [&] {
+        last = command();
+        return last.code == 0 || last.err.find(words.back()) != std::string::npos;
+    });
+    check_refused(last, words);
+}
+
 /// A single-node cluster on `dir`.
 struct single {
     explicit single(const scratch& s, std::string directory, const arguments& more = {})

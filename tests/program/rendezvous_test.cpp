@@ -52,7 +52,7 @@ TEST_CASE_METHOD(listed_machines, "nodes found nothing while a name is silent or
     launch(two);
     expect_log(one, three.listen + " (connection refused); a new cluster needs all 3 names");
     CHECK(mentions(one.ask({"status", "--admin", admin}), "needs all 3 names"));
-    check_refused(run_barrier(s, admin, "200ms"), {"the listed nodes"});
+    check_times_out([&] { return run_barrier(s, admin, "200ms"); }, {"the listed nodes"});
     secret = file_with("wrong", std::string(40, 'w'));
     launch(three);
     expect_log(one, three.listen + " (it has another secret)");

@@ -64,8 +64,7 @@ TEST_CASE("a node without its peers is in state waiting, and its barrier names t
     scratch s;
     const auto dir = s.make("d");
     single alone(s, dir, {"--peer", "2=" + free_address(), "--peer", "3=" + free_address()});
-    const auto barrier = alone.barrier("300ms");
-    check_refused(barrier, {"nodes 2 and 3"});
+    check_times_out([&] { return alone.barrier("300ms"); }, {"nodes 2 and 3"});
     const auto status = run(s, {"status", "--verbose", "--admin", alone.admin}).out;
     CHECK(status.find("state        waiting\n") != std::string::npos);
     CHECK(alone.node.end(SIGINT).code == 0);
