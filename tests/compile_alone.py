@@ -13,7 +13,7 @@ from collections import defaultdict
 from functools import cache
 from pathlib import Path
 
-COMPILER = ("clang++-19", "-std=c++20", "-Iinclude", "-I.", "-fpch-instantiate-templates", "-x", "c++-header")
+COMPILER = ("clang++-19", "-std=c++20", "-Iinclude", "-I.", "-fpch-instantiate-templates", "-fno-crash-diagnostics")
 # The cost of a header from outside, in headers of the project. Only the speed depends on these guesses.
 BOOST_WEIGHT = 20
 OTHER_WEIGHT = 3
@@ -53,6 +53,12 @@ def group_by_base(names: set[str]) -> dict[str | None, list[str]]:
     return groups
 
 
+async def compiles(source: Path, *options: str, quiet: bool = False) -> bool:
+    errors = asyncio.subprocess.DEVNULL if quiet else None
+    compiler = await asyncio.create_subprocess_exec(*COMPILER, *options, source, stderr=errors)
+    return await compiler.wait() == 0
+
+
 async def compile_all(names: set[str], jobs: int, work: Path) -> bool:
     based_on = group_by_base(names)
     compilers = asyncio.Semaphore(jobs)
@@ -66,9 +72,9 @@ async def compile_all(names: set[str], jobs: int, work: Path) -> bool:
         precompiled = source.with_suffix(".pch")
         output = ("-o", str(precompiled)) if based_on[name] else ("-fsyntax-only",)
         async with compilers:
-            compiler = await asyncio.create_subprocess_exec(*COMPILER, *options, *output, source)
-            status = await compiler.wait()
-        if status != 0:
+            # clang crashes on some chains of precompiled headers, so only a failure without them counts.
+            passed = await compiles(source, *options, *output, quiet=True) or await compiles(source, *output)
+        if not passed:
             print(f"{name} does not compile alone", file=sys.stderr)
             await compile_group(name, *options)
             return False
