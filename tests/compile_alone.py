@@ -5,15 +5,15 @@ Parsing the same includes again would take most of the time. So a header starts 
 one that it includes anyway. It sees no declaration that it would not see alone.
 """
 
-import asyncio
 import re
+import subprocess
 import sys
 import tempfile
-from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
 
-COMPILER = ("clang++-19", "-std=c++20", "-Iinclude", "-I.", "-fpch-instantiate-templates", "-fno-crash-diagnostics")
+COMPILER = ("clang++-19", "-std=c++20", "-Iinclude", "-I.", "-fpch-instantiate-templates")
 # The cost of a header from outside, in headers of the project. Only the speed depends on these guesses.
 BOOST_WEIGHT = 20
 OTHER_WEIGHT = 3
@@ -44,51 +44,42 @@ def weight(name: str) -> int:
     return sum(weights.get(other.partition("/")[0], OTHER_WEIGHT) for other in reached(name))
 
 
-def group_by_base(names: set[str]) -> dict[str | None, list[str]]:
-    """The base of a header is the heaviest of the others that it includes."""
-    groups = defaultdict(list)
-    for name in sorted(names):
-        bases = sorted(other for other in reached(name) & names if name not in reached(other))
-        groups[max(bases, key=weight, default=None)].append(name)
-    return groups
+def group_by_base(names: set[str]) -> dict[str, list[str]]:
+    """Picks the base that saves most, while one does. A base has none itself: clang 19 crashes on such chains."""
+    users = {base: [name for name in names if name != base and base in reached(name)] for base in sorted(names)}
+    saved = dict.fromkeys(names, 0)
+    base_of = {name: name for name in sorted(names)}
+
+    def gain(base: str) -> int:
+        return sum(max(0, weight(base) - saved[name]) for name in users[base] if name in users) - saved[base]
+
+    while users and gain(base := max(users, key=gain)) > 0:
+        base_of[base] = base
+        for name in users.pop(base):
+            if name in users and saved[name] < weight(base):
+                base_of[name], saved[name] = base, weight(base)
+    return {base: [name for name in base_of if base_of[name] == base != name] for base in sorted(set(base_of.values()))}
 
 
-async def compiles(source: Path, *options: str, quiet: bool = False) -> bool:
-    errors = asyncio.subprocess.DEVNULL if quiet else None
-    compiler = await asyncio.create_subprocess_exec(*COMPILER, *options, source, stderr=errors)
-    return await compiler.wait() == 0
+def compiles(work: str, name: str, *options: str) -> bool:
+    source = Path(work, name.replace("/", "-"))
+    source.write_text(f"#include <{name}>\n")
+    return subprocess.call([*COMPILER, *options, source]) == 0
 
 
-async def compile_all(names: set[str], jobs: int, work: Path) -> bool:
-    based_on = group_by_base(names)
-    compilers = asyncio.Semaphore(jobs)
-
-    async def compile_group(base: str | None, *options: str) -> bool:
-        return all(await asyncio.gather(*(compile_header(name, *options) for name in based_on[base])))
-
-    async def compile_header(name: str, *options: str) -> bool:
-        source = work / name.replace("/", "-")
-        source.write_text(f"#include <{name}>\n")
-        precompiled = source.with_suffix(".pch")
-        output = ("-o", str(precompiled)) if based_on[name] else ("-fsyntax-only",)
-        async with compilers:
-            # clang crashes on some chains of precompiled headers, so only a failure without them counts.
-            passed = await compiles(source, *options, *output, quiet=True) or await compiles(source, *output)
-        if not passed:
-            print(f"{name} does not compile alone", file=sys.stderr)
-            await compile_group(name, *options)
+def compile_group(base: str, names: list[str]) -> bool:
+    with tempfile.TemporaryDirectory() as work:
+        precompiled = f"{work}/base.pch"
+        if not compiles(work, base, "-o", precompiled):
             return False
-        passed = await compile_group(name, "-include-pch", str(precompiled))
-        precompiled.unlink(missing_ok=True)
-        return passed
-
-    return await compile_group(None)
+        return all([compiles(work, name, "-include-pch", precompiled, "-fsyntax-only") for name in names])
 
 
 def main(jobs: str, *paths: str) -> int:
-    names = {path.removeprefix("include/") for path in paths}
-    with tempfile.TemporaryDirectory() as work:
-        return 0 if asyncio.run(compile_all(names, int(jobs), Path(work))) else 1
+    groups = group_by_base({path.removeprefix("include/") for path in paths})
+    with ThreadPoolExecutor(int(jobs)) as pool:
+        passed = list(pool.map(compile_group, groups.keys(), groups.values()))
+    return 0 if all(passed) else 1
 
 
 if __name__ == "__main__":
