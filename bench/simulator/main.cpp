@@ -1,5 +1,5 @@
 // Measures the simulator's speed in CPU time: the event queue alone, whole runs with faults and checkers, and history
-// checking. Prints the table of bench/README.md, or JSON.
+// checking. Prints a Markdown table, or JSON.
 #include <sim/commands/allocations.hpp>
 #include <sim/commands/isolated_run.hpp>
 #include <sim/history/history_file.hpp>

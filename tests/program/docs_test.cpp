@@ -143,3 +143,21 @@ TEST_CASE("the examples in the docs match the compiled sources") {
         }
     }
 }
+
+TEST_CASE("each figure in the README's tables of speed is from docs/performance.md") {
+    const std::string readme = program_test::text_of(LOCKSTEP_SOURCE_DIR "/README.md");
+    const std::string page = program_test::text_of(LOCKSTEP_SOURCE_DIR "/docs/performance.md");
+    const std::size_t begin = readme.find("\n## Speed\n");
+    std::istringstream cells(readme.substr(begin, readme.find("\n## ", begin + 1) - begin));
+    std::size_t figures = 0;
+    bool is_label = false;
+    for (std::string cell; std::getline(cells, cell, '|'); is_label = cell.ends_with('\n')) {
+        if (is_label || cell.find_first_of("0123456789") != 1) continue;
+        const std::string figure = cell.substr(0, cell.size() - 1).substr(0, cell.find(", not durable"));
+        INFO("docs/performance.md lacks" << figure);
+        const auto precedes = [&](const char* end) { return page.find('|' + figure + end) != std::string::npos; };
+        CHECK((precedes(" |") || precedes(", not durable |")));
+        ++figures;
+    }
+    CHECK(figures > 0);
+}
