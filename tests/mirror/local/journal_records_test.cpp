@@ -75,6 +75,7 @@ std::vector<sync::journal_record> samples() {
     return {record(1, "a"),
             in_place,
             sync::taken_record{"new-1-"},
+            sync::applied_record{{node_id(2), 3}, 4},
             sync::proposed_edit{},
             proposal(held),
             proposal(parked, "new-1-2"),

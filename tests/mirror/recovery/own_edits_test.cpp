@@ -75,6 +75,14 @@ TEST_CASE("an accepted edit follows the durable record, with its committed versi
     CHECK((states.at(file) == entry_states{record_of("old", 1), wanted}));
 }
 
+TEST_CASE("an overwritten edit counts as accepted if an interrupted start has noted that") {
+    ended_run run(record_of("later", 1));
+    run.changes.ended.clear();
+    const std::uint64_t noted = GENERATE(3U, 4U);
+    REQUIRE(replay_record(run.state, encode_record(applied_record{session, noted})));
+    CHECK(run.after(edit_of(4, operation::write, record_of("first", 1))).contains(file) == (noted == 4));
+}
+
 TEST_CASE("an edit that the cluster did not get only proves that its content was whole") {
     ended_run run(record_of("old", 1));
     auto edit = edit_of(5, operation::write, record_of("first", 1));

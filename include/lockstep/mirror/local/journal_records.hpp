@@ -66,6 +66,13 @@ struct whole_record {
     std::int64_t mtime_ns = 0;
 };
 
+/// Says that the cluster has applied a session's commands up to `sequence`. The committed tree forgets that when the
+/// node opens its next session, which is before recovery.
+struct applied_record {
+    session_id session;
+    std::uint64_t sequence = 0;
+};
+
 /// Written and fsynced before a read-only directory is briefly made writable, so that recovery can restore its mode.
 struct loosened_record {
     std::string key;  ///< an intent_done_record with this key says that the mode is restored
@@ -77,8 +84,9 @@ struct intent_done_record {
     std::string staged;
 };
 
-using journal_record = std::variant<local_record, erased_record, intent_record, intent_done_record, loosened_record,
-                                    root_status, taken_record, proposed_edit, edit_recorded, whole_record>;
+using journal_record =
+    std::variant<local_record, erased_record, intent_record, intent_done_record, loosened_record, root_status,
+                 taken_record, proposed_edit, edit_recorded, whole_record, applied_record>;
 
 LOCKSTEP_DECL byte_buffer encode_record(const journal_record& record);
 /// Errors: corrupt, truncated, newer_format.
@@ -99,6 +107,7 @@ struct journal_state {
     std::map<entry_id, std::vector<proposed_edit>> proposed;  ///< since each entry's last local record, in order
     std::map<std::string, proposed_edit> displaced_edits;     ///< the last one of each name in staging
     std::map<entry_id, whole_record> read;
+    applied_record applied;
 
     // A start adds the rest.
 

@@ -11,6 +11,7 @@
 #include <lockstep/mirror/write/unwritable.hpp>
 #include <lockstep/node/state/state_directory.hpp>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -42,7 +43,9 @@ public:
     void session_opens(session_id session, const folder::tree& committed) {
         if (is_done_ || !state_ || session.node != state_->identity().node) return;
         const auto last = committed.session(session.node);
-        if (last && session.number > last->number) changes_.ended[last->number] = last->last;
+        if (!last || session.number <= last->number) return;
+        changes_.ended[last->number] = last->last;
+        store_applied({{session.node, last->number}, last->last});
     }
     /// Call after applying a command. After the state directory was restored from a backup, remembers each file version:
     /// the replicated directory may be newer than the backup, and already contain that version.
@@ -105,6 +108,28 @@ private:
         sync::recovered_disk recovered;
         std::string path;  ///< the directory that the attempt worked on last
     };
+
+    /// If this run ends before its recovery, a snapshot may hide the session's end from the next one. Without the
+    /// record, that run can only guess from the committed tree, so an error does not stop this one.
+    void store_applied(sync::applied_record now) {
+        // The record cannot say that a command was refused, so it ends before such a one.
+        const auto end_before_refused = [&](const sync::proposed_edit& edit) {
+            if (changes_.without_effect.contains({edit.session, edit.sequence}))
+                now.sequence = std::min(now.sequence, edit.sequence - 1);
+        };
+        for (const auto& [entry, edits] : recorded_.proposed) std::ranges::for_each(edits, end_before_refused);
+        for (const auto& [name, edit] : recorded_.displaced_edits) end_before_refused(edit);
+
+        sync::applied_record& stored = recorded_.applied;
+        const bool has_proposals = !recorded_.proposed.empty() || !recorded_.displaced_edits.empty();
+        if (!has_proposals || recorded_.lacks_move_intents || now.sequence == 0) return;
+        if (std::pair(now.session.number, now.sequence) <= std::pair(stored.session.number, stored.sequence)) return;
+        stored = now;
+        const auto append = [state = state_, now] {
+            (void)state->journal()->append({sync::encode_record(now)}, /*sync=*/true);
+        };
+        rt_.offload(lane::files, append, [] {});
+    }
 
     void ended(attempt made) {
         sync::recovered_disk& recovered = made.recovered;

@@ -23,7 +23,8 @@ enum class tag : std::uint8_t {
     taken = 7,
     proposal = 8,
     recorded = 9,
-    whole = 10
+    whole = 10,
+    applied = 11
 };
 
 /// The lowest format version that can hold the record.
@@ -215,6 +216,7 @@ inline std::uint8_t version_of(const taken_record&) noexcept { return 5; }
 inline std::uint8_t version_of(const proposed_edit&) noexcept { return 5; }
 inline std::uint8_t version_of(const edit_recorded&) noexcept { return 5; }
 inline std::uint8_t version_of(const whole_record&) noexcept { return 5; }
+inline std::uint8_t version_of(const applied_record&) noexcept { return 5; }
 template <class Other>
 std::uint8_t version_of(const Other&) noexcept {
     return 1;
@@ -275,6 +277,10 @@ struct record_writer {
         append_bytes(to, std::as_bytes(std::span(r.hash.bytes)));
         append_le(to, static_cast<std::uint64_t>(r.mtime_ns));
     }
+    void operator()(const applied_record& r) const {
+        head(tag::applied, version_of(r));
+        write(to, entry_id{r.session, r.sequence});
+    }
     void head(tag t, std::uint8_t version = 1) const {
         append_le(to, version);
         append_le(to, static_cast<std::uint8_t>(t));
@@ -312,6 +318,11 @@ LOCKSTEP_DECL result<journal_record> decode_record(byte_view bytes) {
             record = whole_record{detail::read_entry_id(from), from.number<std::uint64_t>(), detail::read_hash(from),
                                   from.signed_number()};
             break;
+        case detail::tag::applied: {
+            const auto [session, sequence] = detail::read_entry_id(from);
+            record = applied_record{session, sequence};
+            break;
+        }
         default: from.fail();
     }
     if (from.failed() || !from.finished()) return make_error_code(errc::corrupt);

@@ -50,10 +50,11 @@ inline void replay(journal_state& state, const intent_done_record& r) {
 }
 inline void replay(journal_state& state, const loosened_record& r) { state.loosened[r.key] = r; }
 inline void replay(journal_state& state, const taken_record& r) { state.taken = r.prefix; }
+inline void replay(journal_state& state, const applied_record& r) { state.applied = r; }
 inline void replay(journal_state& state, const root_status& r) { state.synced.set_root(r); }
 
 /// Finds the journal records that no later record supersedes, by the rules of replay(). Each record is about one or two
-/// subjects: an entry, a name in a directory, a name in staging, the root, or the last batch.
+/// subjects: an entry, a name in a directory, a name in staging, the root, the last batch or the last session.
 class surviving_records {
 public:
     result<> add(const journal_record& record) {
@@ -74,7 +75,7 @@ public:
     }
 
 private:
-    enum class subject : std::uint8_t { entry, place, intent, loosened, root, batch };
+    enum class subject : std::uint8_t { entry, place, intent, loosened, root, batch, session };
     enum class role : std::uint8_t {
         states,  ///< supersedes all earlier records of its subject
         ends,    ///< likewise, but is not needed itself
@@ -124,6 +125,7 @@ private:
         return note(role::ends, subject::loosened, {}, r.staged);
     }
     role note(const taken_record&) { return note(role::states, subject::batch, {}); }
+    role note(const applied_record&) { return note(role::states, subject::session, {}); }
     role note(const root_status&) { return note(role::states, subject::root, {}); }
 
     role note(role its_role, subject kind, entry_id id, std::string_view name = {}) {
@@ -194,6 +196,7 @@ LOCKSTEP_DECL record_list compact_journal(journal_state state) {
         for (const auto& [name, intent] : state.intents) pass(intent);
         for (const auto& [key, loosened] : state.loosened) pass(loosened);
         if (!state.taken.empty()) pass(taken_record{state.taken});
+        if (state.applied.sequence != 0) pass(state.applied);
         for (const auto& [entry, edits] : state.proposed) std::ranges::for_each(edits, pass);
         for (const auto& [name, edit] : state.displaced_edits) pass(edit);
         // A whole_record of an unknown entry would stay in the journal forever.

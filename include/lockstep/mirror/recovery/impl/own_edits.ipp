@@ -20,6 +20,8 @@ class decided_edits {
 public:
     decided_edits(journal_state& state, const committed_changes& changes)
         : state_(state), changes_(changes), proposed_(std::exchange(state.proposed, {})) {
+        const applied_record applied = std::exchange(state.applied, {});
+        proven_[applied.session.number] = applied.sequence;
         // A session's commands are applied in order, so the trace of one proves all earlier ones.
         for (const auto& [entry, edits] : proposed_)
             for (const proposed_edit& edit : edits)
@@ -160,7 +162,7 @@ private:
     const committed_changes& changes_;
     const folder::tree& committed_ = changes_.now;
     const std::map<entry_id, std::vector<proposed_edit>> proposed_;
-    ended_sessions proven_;  ///< the highest sequence numbers that have left an entry in the committed tree
+    ended_sessions proven_;  ///< the highest sequence numbers that are known to have been applied
     std::map<entry_id, entry_id> merged_;
     std::map<entry_id, entry_states> states_;
 };
