@@ -24,6 +24,7 @@ inline metadata_parts chosen_parts(const file_metadata& file, file_type type, co
     const file_acls& own = *file.acls;
     const bool is_inherited =
         listed_accounts(own.access) == listed_accounts(above.defaults) &&
+        (own.access.empty() || !above.defaults.empty()) &&
         (type != file_type::directory || (own.defaults == above.defaults && own.setgid == above.setgid));
     const bool is_of_users_file = (chosen & owner_part) != 0 && own != file_acls{};
     return chosen | (!is_inherited || is_of_users_file ? acls_part : 0);
