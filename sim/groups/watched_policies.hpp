@@ -66,10 +66,6 @@ public:
             watch_.group.tell([&](observations& seen) { seen.connected(self_, peer.node, peer.disk); });
             tell(peer);
         };
-        callbacks.disconnected = [this, tell = std::move(callbacks.disconnected)](node_id peer) {
-            routes_.disconnected(peer);
-            tell(peer);
-        };
         callbacks.drained = [this, tell = std::move(callbacks.drained)](node_id peer) {
             room_.drained(peer);
             tell(peer);
@@ -79,8 +75,7 @@ public:
     }
 
     bool send(node_id to, channel on, const shared_bytes& frame) {
-        const bool accepted = group_transport::send(to, on, routes_.with_label(to, frame, on));
-        if (accepted) routes_.accepted(to, on);
+        const bool accepted = group_transport::send(to, on, routes_.with_label(to, frame));
         if (!accepted && on == channel::bulk) room_.refused(to);
         if (frame.empty()) return accepted;
         watch_.works();

@@ -93,19 +93,9 @@ TEST_CASE_METHOD(checked_group, "a frame must not cross groups or runs") {
     receiver.connected(run_of(from, 1));
     shared_bytes frame = sender.with_label(to, first.data);
     CHECK(receiver.arrived(from, frame) == first.data);
-    sender.accepted(to, channel::control);
-    sender.accepted(to, channel::control);  // this one is lost with its link
-    sender.disconnected(to);
-    receiver.arrived(from, sender.with_label(to, first.data));
-    sender.accepted(to, channel::control);
-    frame = sender.with_label(to, first.data);
     REQUIRE(checker().empty());
-    SECTION("a silent loss") {
-        sender.accepted(to, channel::control);
-        frame = sender.with_label(to, first.data);
-    }
-    SECTION("another group") { frame = stranger.with_label(to, first.data, channel::bulk); }
-    SECTION("another member") { frame = sender.with_label(node_id(3), first.data, channel::bulk); }
+    SECTION("another group") { frame = stranger.with_label(to, first.data); }
+    SECTION("another member") { frame = sender.with_label(node_id(3), first.data); }
     SECTION("a restarted sender") { receiver.connected(run_of(from, 2)); }
     SECTION("a restarted receiver") {
         w.after({}, trace_kind::user, nullptr, 0, [&] { receiver.started(run_of(to, 2)); });
