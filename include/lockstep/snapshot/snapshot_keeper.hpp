@@ -217,6 +217,8 @@ private:
                        opened = std::move(opened)](snapshot_type snapshot, const storage_error& error) mutable {
             if (auto why = unusable_snapshot_text(name, error); !why.empty())
                 return member_.life().refuse_start({error.code, std::move(why)});
+            if (const error_code lack = exchange_.read_shortage(); error.code && lack)
+                return member_.life().refuse_start({lack, name + " cannot be read: " + lack.message()});
             if (error.code)
                 return member_.life().refuse_start(detail::unreadable_state(
                     errc::corrupt, name + " cannot be read from the chunk store in " + directory_));

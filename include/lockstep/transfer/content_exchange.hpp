@@ -73,6 +73,7 @@ public:
     void stream_chunks(lane on, const std::vector<content_hash>& hashes, Job job, Done done) {
         reader_.stream(on, hashes, std::move(job), std::move(done));
     }
+    error_code read_shortage() const noexcept { return reader_.shortage(); }
     /// Lists the chunks of a manifest in file order. `done` gets nullopt if the list cannot be read now.
     void list_chunks(const content_hash& manifest,
                      unique_function<void(std::optional<std::vector<content::chunk_ref>>)> done) {

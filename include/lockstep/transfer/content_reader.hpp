@@ -7,6 +7,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/content/plain_files.hpp>
+#include <lockstep/storage/durable_file.hpp>
 
 #include <algorithm>
 #include <cstddef>
@@ -30,6 +31,9 @@ public:
     content::plain_files* files() const noexcept { return files_; }
     bool may_read(const content_hash& chunk) { return store_.has(chunk) || (files_ && files_->may_hold(chunk)); }
 
+    /// The last error of a read that lacked descriptors or memory. Its chunk may be intact.
+    error_code shortage() const noexcept { return shortage_; }
+
     /// `done` gets nullopt for each chunk that cannot be read.
     template <class Lane = lane>
     void read(const std::vector<content_hash>& hashes,
@@ -52,20 +56,23 @@ public:
         auto read_all = [&fs = fs_, where, plain, run = std::move(job)]() mutable {
             typename Store::reader from(fs, where);
             std::size_t count = 0;
-            std::vector<std::size_t> damaged;
+            failed_reads failed;
             auto made = run([&] {
                 auto bytes = from.read(count++);
-                if (bytes.error() == errc::corrupt || bytes.error() == errc::io_error) damaged.push_back(count - 1);
+                if (bytes.error() == errc::corrupt || bytes.error() == errc::io_error)
+                    failed.damaged.push_back(count - 1);
+                if (storage::detail::is_shortage(bytes.error())) failed.shortage = bytes.error();
                 if (auto found = !bytes && plain ? plain->read(count - 1) : std::nullopt) bytes = std::move(*found);
                 return bytes;
             });
             if (plain) plain->close();
-            return std::pair(std::move(made), std::move(damaged));
+            return std::pair(std::move(made), std::move(failed));
         };
         offload(rt_, on, std::move(read_all),
                 alive_.guard([this, where, plain, then = std::move(done)](auto out) mutable {
-                    for (const std::size_t i : out.second) store_.forget(where, i);
-                    if (!out.second.empty()) damaged_();
+                    for (const std::size_t i : out.second.damaged) store_.forget(where, i);
+                    if (out.second.shortage) shortage_ = out.second.shortage;
+                    if (!out.second.damaged.empty()) damaged_();
                     if (plain) plain->report();
                     then(std::move(out.first));
                 }));
@@ -117,6 +124,11 @@ public:
     }
 
 private:
+    struct failed_reads {
+        std::vector<std::size_t> damaged;
+        error_code shortage;
+    };
+
     static std::vector<content_hash> hashes_of(const std::vector<content::chunk_ref>& chunks) {
         std::vector<content_hash> hashes;
         for (const auto& chunk : chunks) hashes.push_back(chunk.hash);
@@ -135,6 +147,7 @@ private:
     Store& store_;
     unique_function<void()> damaged_;
     content::plain_files* files_ = nullptr;
+    error_code shortage_;
     lifetime alive_;
 };
 
