@@ -1,5 +1,5 @@
 // Checks the decision behind `/readyz`. A ready node has had each file that was committed when it started, or when it
-// was last out of touch. The exceptions are the files that its own users have changed, and those that it may not write.
+// last lacked its leader or a disk. Its own users may have changed a file, and it need not write where it may not.
 // It holds no removal, knows of no damaged file, and has a leader and its vote. In the end, each member is ready.
 // Source: docs/operating/containers.md, "Readiness".
 #pragma once
@@ -28,20 +28,22 @@ public:
     void started(log_index applied) {
         shown_.begin();
         owed_ = applied;
-        out_of_touch_at_.reset();
+        behind_at_.reset();
     }
 
     /// `committed` is the node's own tree.
     void probed(const node_status& s, const folder::tree& committed, log_index applied, bool lacks_vote) {
         const bool is_reader = s.kind == member_kind::reader;
         const bool is_out_of_touch = !is_reader && (s.leader == no_node || s.state_kind == node_state::disk_full);
+        const bool misses_files = s.held.count != 0 || s.state_kind == node_state::root_missing;
+        const auto before = std::exchange(behind_at_, {});
+        if (is_out_of_touch || misses_files) behind_at_ = is_out_of_touch ? applied : s.applied;
         // A node need not notice a gap between two of its turns.
-        if (is_out_of_touch && out_of_touch_at_) owed_ = out_of_touch_at_;
-        out_of_touch_at_ = is_out_of_touch ? std::optional(applied) : std::nullopt;
+        if (before && behind_at_) owed_ = std::max(owed_, std::min(before, behind_at_));
         if (!s.can_stand_in()) return;
         if (is_out_of_touch) wrong("is ready without a leader or without room");
         if (lacks_vote) wrong("is ready without its vote");
-        if (s.held.count != 0) wrong("is ready although it holds removals");
+        if (misses_files) wrong("is ready although files are missing");
         if (s.damaged.count != 0 && !is_reader) wrong("is ready with damaged files");
         if (const auto owed = std::exchange(owed_, {})) require_files(s, committed, *owed);
     }
@@ -79,10 +81,10 @@ private:
     world& world_;
     const sim_disk& disk_;
     node_id node_;
-    shown_contents shown_;                      ///< since the start of the process
-    std::set<std::uint64_t> given_up_;          ///< the contents that users have changed or removed here
-    std::optional<log_index> owed_;             ///< until the node is ready
-    std::optional<log_index> out_of_touch_at_;  ///< set if the last probe found the node so
+    shown_contents shown_;                ///< since the start of the process
+    std::set<std::uint64_t> given_up_;    ///< the contents that users have changed or removed here
+    std::optional<log_index> owed_;       ///< until the node is ready
+    std::optional<log_index> behind_at_;  ///< set if the last probe found the node out of touch, or missing files
 };
 
 }  // namespace lockstep::sim

@@ -96,7 +96,8 @@ private:
         const node_status s = node->status();
         const bool has_no_vote = lacks_vote(node->core);
         readiness_.probed(s, node->committed, owner_.applied_, has_no_vote && !node->may_be_rolled_back);
-        if (!s.can_stand_in() && !has_no_vote) return false;
+        const bool is_spare_witness = !has_files() && !cluster_.members.committed().is_voter(id_);
+        if (!s.can_stand_in() && !has_no_vote && !is_spare_witness) return false;
         is_awaited_ = false;
         return true;
     }

@@ -8,6 +8,7 @@
 #include <lockstep/member/member_concepts.hpp>
 #include <lockstep/node/report/awaited_role.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -30,6 +31,9 @@ public:
         } else if (!is_reader() && is_out_of_touch()) {
             stage_ = stage::doubtful;
             question_.begin_anew();
+        } else if (misses_files() && stage_ >= stage::writing) {
+            stage_ = stage::writing;  // a disk that returns lacks the edits since it left
+            needed_ = std::max(needed_, member_.log().applied_index());
         }
     }
 
@@ -37,14 +41,14 @@ public:
     void check() {
         if (!node_.works()) return;
         if (stage_ == stage::doubtful && !is_out_of_touch()) ask_leader();
-        if (stage_ == stage::writing && has_written()) stage_ = stage::current;
+        if (stage_ == stage::writing && !misses_files() && has_written()) stage_ = stage::current;
     }
 
     /// The end of the sentence "this node waits for …". Empty if the node can stand in.
     std::string waits_for() const {
         if (!node_.works()) return "its start to end";
         if (!is_reader() && member_.leader() == no_node) return "a leader";
-        if (node_.mirror() && !node_.mirror()->tracker().held().empty()) return "the files that are missing here";
+        if (misses_files()) return "the files that are missing here";
         if (!is_reader() && node_.tree.spares().damaged().count != 0) return "the repair of its damaged files";
         if (stage_ != stage::current) return "the edits that it has missed";
         return awaited_role(member_.core()->committed_configuration().value, member_.id(),
@@ -55,6 +59,10 @@ private:
     enum class stage : std::uint8_t { doubtful, asking, writing, current };
 
     bool is_reader() const { return member_.kind() == member_kind::reader; }
+
+    bool misses_files() const {
+        return node_.mirror() && (node_.mirror()->root_missing() || !node_.mirror()->tracker().held().empty());
+    }
 
     bool is_out_of_touch() const {
         const bool is_passed_over =
