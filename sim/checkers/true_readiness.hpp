@@ -29,6 +29,7 @@ public:
         shown_.begin();
         owed_ = applied;
         behind_at_.reset();
+        is_hindered_ = false;
     }
 
     /// `committed` is the node's own tree.
@@ -40,6 +41,8 @@ public:
         if (is_out_of_touch || misses_files) behind_at_ = is_out_of_touch ? applied : s.applied;
         // A node need not notice a gap between two of its turns.
         if (before && behind_at_) owed_ = std::max(owed_, std::min(before, behind_at_));
+        if (behind_at_ || !s.works()) is_hindered_ = false;
+        else if (waits_for_person(s)) is_hindered_ = true;
         if (!s.can_stand_in()) return;
         if (is_out_of_touch) wrong("is ready without a leader or without room");
         if (lacks_vote) wrong("is ready without its vote");
@@ -56,7 +59,7 @@ public:
 private:
     void require_files(const node_status& s, const folder::tree& committed, log_index owed) {
         if (s.applied < owed) return wrong("is ready before it has caught up", "index " + std::to_string(owed.value));
-        if (s.unwritable.count != 0 && std::ranges::all_of(s.unwritable.first, waits_for_person)) return;
+        if (is_hindered_) return;
         committed.for_each([&](const folder::entry& e) {
             if (e.type != folder::entry_type::file || std::max(e.content_version, e.placement_version) > owed) return;
             world_.judged(checker_id::true_readiness);
@@ -64,8 +67,11 @@ private:
                 wrong("is ready without a file", committed.path_of(e.id).value());
         });
     }
-    static bool waits_for_person(const skipped_path& p) {
-        return p.why != error_code(errc::no_content).message() && p.why != error_code(errc::no_space).message();
+    static bool waits_for_person(const node_status& s) {
+        const auto lacks_content = [](const skipped_path& p) {
+            return p.why == error_code(errc::no_content).message() || p.why == error_code(errc::no_space).message();
+        };
+        return s.unwritable.count + s.skipped.count != 0 && std::ranges::none_of(s.unwritable.first, lacks_content);
     }
 
     void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
@@ -85,6 +91,7 @@ private:
     std::set<std::uint64_t> given_up_;    ///< the contents that users have changed or removed here
     std::optional<log_index> owed_;       ///< until the node is ready
     std::optional<log_index> behind_at_;  ///< set if the last probe found the node out of touch, or missing files
+    bool is_hindered_ = false;            ///< since then, a path has waited for a person
 };
 
 }  // namespace lockstep::sim

@@ -45,6 +45,7 @@ public:
         });
         const inode_ptr file = machine_.disk().find(cluster_.root + "/" + path);
         if (path.empty() || !file || file->writers != 0) return;
+        if (!file->pool->options.stamps_mappings) return;  // in memory, each difference is an edit
         machine_.disk().decay(*file);
         cluster_.history.decayed({id_, path, sha256(file->content)});
         cluster_.history.stood(file->content);
@@ -96,8 +97,7 @@ private:
         const node_status s = node->status();
         const bool has_no_vote = lacks_vote(node->core);
         readiness_.probed(s, node->committed, owner_.applied_, has_no_vote && !node->may_be_rolled_back);
-        const bool is_spare_witness = !has_files() && !cluster_.members.committed().is_voter(id_);
-        if (!s.can_stand_in() && !has_no_vote && !is_spare_witness) return false;
+        if (!s.can_stand_in() && !has_no_vote && !gets_no_vote()) return false;
         is_awaited_ = false;
         return true;
     }
@@ -109,6 +109,16 @@ private:
         const raft_record& record = cluster_.members.record();
         return !record.counts(id_) && lists(core.committed_configuration().value) &&
                lists(record.configuration_of(id_).value);
+    }
+
+    /// A witness may be one too many. No learner gets a vote unasked while a voter has lost its own.
+    bool gets_no_vote() const {
+        const census& members = cluster_.members;
+        const auto is_lost = [&](const auto& voter) {
+            return !members.is_present(voter.first) || !members.record().counts(voter.first);
+        };
+        return !members.committed().is_voter(id_) &&
+               (!has_files() || std::ranges::any_of(members.committed().voters, is_lost));
     }
 
     void verify_later() {
