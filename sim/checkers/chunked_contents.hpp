@@ -23,6 +23,7 @@ struct chunked_content {
     log_index first, last;               ///< commands with this content
     std::vector<log_index> versions;     ///< those of them that the tree took
     std::vector<content_hash> pieces{};  ///< of its chunk list, if that is too long for the manifest
+    content_hash manifest{};
 };
 
 struct cut_content {
@@ -80,6 +81,7 @@ private:
         chunked_content& c = contents_[command.hash];
         if (std::exchange(c.last, at_) != log_index{}) return;
         c = {command.path, command.size, needed_.data_of(command), {}, command.session.node, at_, at_, {}};
+        c.manifest = sha256(command.content.view());
         const auto manifest = content::decode_manifest(command.content.view());
         if (manifest && manifest->level != 1)
             for (const content::chunk_ref& piece : manifest->refs) c.pieces.push_back(piece.hash);

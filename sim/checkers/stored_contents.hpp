@@ -321,7 +321,10 @@ private:
 
     bool must_keep(node_id id, const content_hash& hash) {
         const chunked_content& content = *contents_.find(hash);
-        if (!keeper_since(id, content.first) || std::ranges::any_of(content.data, chunks_on(id).was_hit)) return false;
+        const auto& was_hit = chunks_on(id).was_hit;
+        if (!keeper_since(id, content.first) || was_hit(content.manifest) ||
+            std::ranges::any_of(content.pieces, was_hit) || std::ranges::any_of(content.data, was_hit))
+            return false;
         bool is_needed = std::ranges::any_of(contents_.find(hash)->versions,
                                              [&](log_index version) { return past_.owes_version(id, version); });
         if (is_needed) world_.judged(checker_id::never_destroys_undo);
