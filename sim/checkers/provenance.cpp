@@ -179,7 +179,9 @@ void provenance::lost_records(node_id id) {
     if (credits_.contains(id)) credits_.at(id)->credit_all();
 }
 
-void provenance::stopped_cleanly(node_id id) { credits_.at(id)->stopped_cleanly(); }
+void provenance::stopped_cleanly(node_id id) {
+    if (credits_.contains(id)) credits_.at(id)->stopped_cleanly();
+}
 
 void provenance::barrier_passed(node_id id, time_point asked) {
     if (credits_.contains(id)) credits_.at(id)->revoke_departures(asked);

@@ -33,6 +33,7 @@ public:
 
     /// Called once for each machine whose user's edits no longer reach the cluster.
     std::function<void(node_id)> on_departure;
+    std::function<void(node_id)> on_clean_stop = [](node_id) {};
     /// While it returns true, no request is made.
     std::function<bool()> holds_back;
 
@@ -239,7 +240,10 @@ private:
         if (!node) return false;
         node->hand_over([this, id, down, who = site_.at(id).system()->who] {
             world_.schedule({}, trace_kind::fault, who, id.value, [this, id, down] {
-                if (node_type* const stopping = site_.node_at(id)) stopping->stop();
+                if (node_type* const stopping = site_.node_at(id)) {
+                    stopping->stop();
+                    on_clean_stop(id);
+                }
                 if (world_.now() >= plan_.end()) return site_.at(id).crash_loop(1, duration(1), crash_kind::process);
                 site_.at(id).crash(crash_kind::process);
                 site_.start_after(id, down);
