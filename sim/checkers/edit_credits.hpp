@@ -92,6 +92,7 @@ public:
     /// The older credits of that inode and aspect are then out of date. Until the session ends, they still count for
     /// other paths: a large content may be on its way under the file's former name.
     void spend(const credit& spent, const std::string& path) {
+        recovered_boots_ = session_boots_;
         for (credit& c : accounts_[spent.inode].credits)
             if (c.what == spent.what && c.call < spent.call) c.outdated_at.insert(path);
         limit(spent, [&](const credit& c) { return c.what == spent.what && c.call == spent.call; });
@@ -126,6 +127,8 @@ public:
     void stopped_cleanly() noexcept { has_stopped_ = true; }
     /// Call once no command of the node's earlier processes can be committed.
     void session_opened() {
+        if (recovered_boots_ != disk_.power_losses()) credit_unmounted();
+        session_boots_ = disk_.power_losses();
         has_stopped_ = false;
         for (auto& [inode, a] : accounts_)
             std::erase_if(a.credits, [](const credit& c) { return c.outdated_at.size() >= c.uses; });
@@ -208,6 +211,16 @@ private:
             accounts_[inode.serial].closed.insert(edit_history::key(inode.content));
     }
 
+    /// Recovery cannot see what the node had last placed on these disks. That may return beside the cluster's version.
+    void credit_unmounted() {
+        ++calls_;
+        disk_.for_each_hidden([this](const disk_inode& top) {
+            for_each_file(top, [this](const disk_inode& file) {
+                if (!account_of(file.serial).may_tear) add(file, aspect::torn, edit_history::key(file.content));
+            });
+        });
+    }
+
     void tore(const disk_inode& file) {
         if (!account_of(file.serial).may_tear) return;
         account& a = accounts_[file.serial];
@@ -280,7 +293,9 @@ private:
     std::vector<credit> tears_;                  ///< since the last session was opened
     time_point directory_left_at_{};
     std::uint64_t calls_ = 0;
-    bool has_stopped_ = false;  ///< cleanly, since the last session was opened
+    std::uint64_t session_boots_ = 0;    ///< the power failures before the last session
+    std::uint64_t recovered_boots_ = 0;  ///< those before the last session that made an edit
+    bool has_stopped_ = false;           ///< cleanly, since the last session was opened
 };
 
 }  // namespace lockstep::sim
