@@ -283,6 +283,8 @@ LOCKSTEP_DECL void sim_user::touch(const std::string& path) {
     tell("touch " + path);
     queue_open(path, open_mode::read, false);
     queue([this] {
+        if (const inode_ptr file = disk_.inode_of(file_); file && file->before_loss)
+            history_.given_up(*file->before_loss);
         (void)disk_.set_mtime(file_, disk_.clock_ns(), true);
         close_file();
         return true;
