@@ -120,10 +120,12 @@ concept file_system = requires(F& fs, const std::string& native_path, typename F
 };
 
 namespace detail {
-/// Whether a call has failed for lack of descriptors or memory. That says nothing about its file, and may pass.
+/// Whether a call has failed for lack of descriptors or memory. That says nothing about its file.
 inline bool is_shortage(const error_code& why) noexcept {
     return why == errc::too_many_open_files || why == boost::system::errc::not_enough_memory;
 }
+/// Whether the error is no refusal by the file system, so that the same call may succeed later.
+inline bool is_transient(const error_code& why) noexcept { return why == errc::io_error || is_shortage(why); }
 }  // namespace detail
 
 /// Optional: a `file_system` may save a system call by reusing `known`, an earlier status of the file. An unchanged

@@ -15,7 +15,10 @@ result<typename FileSystem::directory> subdirectory(FileSystem& fs, typename Fil
     if (there || !make || there.error() != errc::not_found) return there;
     if (auto made = fs.make_directory(parent, name, 0700); !made && made.error() != errc::already_exists)
         return made.error();
-    LOCKSTEP_TRY(fs.sync_directory(parent));
+    if (auto synced = fs.sync_directory(parent); !synced) {
+        (void)fs.remove_directory(parent, name);  // the next call would take its name for durable
+        return synced.error();
+    }
     return own_directory(fs, fs.open_directory_at(parent, name), others_access);
 }
 

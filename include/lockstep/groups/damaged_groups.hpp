@@ -22,7 +22,7 @@ result<> judge_damage(FileSystem& fs, const std::string& host, storage::detail::
     if (!state) return state.error() == errc::not_found ? result<>() : state.error();
 
     auto bytes = storage::detail::read_file_retrying(fs, *state, snapshot_file_name);
-    if (storage::detail::is_shortage(bytes.error())) return bytes.error();
+    if (lockstep::detail::is_shortage(bytes.error())) return bytes.error();
     const auto snapshot = bytes ? decode_snapshot_record(shared_bytes(std::move(*bytes))) : bytes.error();
     const log_index saved = snapshot ? snapshot->at.index : log_index{};
     victim.is = victim.intact_after && victim.intact_after->index <= saved ? outcome::spared : outcome::lost;

@@ -78,7 +78,7 @@ public:
         for (const group_id group : *groups) {
             auto identity = identity_of(group);
             if (identity.error() == errc::io_error) identity = identity_of(group);  // operators erase a damaged member
-            if (storage::detail::is_shortage(identity.error())) return identity.error();
+            if (lockstep::detail::is_shortage(identity.error())) return identity.error();
             if (identity.error() != errc::not_found) found[group] = identity ? identity->node : no_node;
         }
         return found;

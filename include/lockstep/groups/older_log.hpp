@@ -66,7 +66,7 @@ result<std::set<group_id>> doubt_older_log(FileSystem& fs, const std::string& pa
         auto loss = find_loss(fs, group_path(path, group), logged[group]);
         // Files that stay unreadable prove nothing, and stop only their own group.
         if (!loss) loss = find_loss(fs, group_path(path, group), logged[group]);
-        if (storage::detail::is_shortage(loss.error())) return loss.error();
+        if (lockstep::detail::is_shortage(loss.error())) return loss.error();
         if (loss == proven_loss::unhandled) ahead.insert(group);
     }
     if (ahead.empty()) return ahead;

@@ -40,7 +40,7 @@ struct context {
         clones[volume] = !why;
         known.fresh.has_changed = true;
         const bool may_pass = why == errc::no_space || why == errc::not_found || why == errc::io_error ||
-                              why == errc::too_many_open_files || why == errc::permission_denied;
+                              lockstep::detail::is_shortage(why) || why == errc::permission_denied;
         if (may_pass) try_clones_at = std::min(try_clones_at, now() + std::chrono::seconds(30));
     }
 

@@ -91,7 +91,7 @@ private:
         for (std::size_t i = 0; i < missing.size(); ++i) {
             const spot& s = spots_[missing[i]][tried_];
             if (results[i]) found_[missing[i]] = std::move(*results[i]);
-            else if (results[i].error() != errc::too_many_open_files) failed_.emplace(*s.manifest, *s.file);
+            else if (!lockstep::detail::is_shortage(results[i].error())) failed_.emplace(*s.manifest, *s.file);
         }
         ++tried_;
     }

@@ -58,11 +58,6 @@ result<byte_buffer> read_file(FileSystem& fs, typename FileSystem::directory& di
 
 namespace detail {
 
-/// Whether the process has run out of descriptors or memory. That says nothing about the file.
-inline bool is_shortage(const error_code& error) noexcept {
-    return error == errc::too_many_open_files || error == boost::system::errc::not_enough_memory;
-}
-
 /// For a caller that goes on without an unreadable file. A single I/O error is no proof of damage.
 template <file_system FileSystem>
 result<byte_buffer> read_file_retrying(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name) {

@@ -52,7 +52,7 @@ result<detail::noted_positions> read_applied_notes(FileSystem& fs, typename File
                                                    const cluster_id& cluster) {
     const auto read = [&](std::string_view name) -> result<log_position> {
         const auto bytes = storage::detail::read_file_retrying(fs, state, name);
-        if (storage::detail::is_shortage(bytes.error())) return bytes.error();
+        if (lockstep::detail::is_shortage(bytes.error())) return bytes.error();
         if (!bytes) return log_position{};
         byte_reader in(*bytes);
         const log_position at{log_index(in.number<std::uint64_t>()), term(in.number<std::uint64_t>())};

@@ -55,7 +55,7 @@ public:
         done_ = std::move(done);
         auto job = [&fs = fs_, path = rules_.directory] { return look_for_state(fs, path); };
         offload(rt_, lane::files, std::move(job), alive_.guard([this](error_code error) {
-            if (error == errc::io_error || storage::detail::is_shortage(error))
+            if (error == errc::io_error || lockstep::detail::is_shortage(error))
                 finish({error, rules_.directory + ": " + error.message(), start_option::directory});
             else if (error != errc::not_found) finish({});  // the start meets a lasting error again, and explains it
             else if (rules_.is_forbidden) finish(refusal("may_found is false"));

@@ -100,7 +100,9 @@ result<rescued_state> find_rescued_state(FileSystem& fs, typename FileSystem::di
     if (!log) return log.error();
     const bool has_log = known && as_text(byte_view(*known)) == describe_files(*log);
     const auto other = read_identity(fs, state);
-    const bool under_backup = other && is_copied_state(fs, state, *other);
+    const auto origin = other ? detail::find_origin(fs, state, *other) : other.error();
+    if (detail::is_shortage(origin.error())) return origin.error();
+    const bool under_backup = origin == detail::file_origin::copy;
     return rescued_state{std::move(*identity), std::move(files), has_log, under_backup};
 }
 

@@ -43,28 +43,8 @@ public:
     file_system_prober& operator=(const file_system_prober&) = delete;
 
     result<file_system_abilities> run() {
-        clear();
-        file_system_abilities able;
-        if constexpr (tells_sharing<FileSystem>) able.sharing = fs_.sharing(staging_);
-        const auto first = make(one), second = make(two);
-        if (!first || !second) return first ? second.error() : first.error();
-        able.tells_case = !fs_.status_at(staging_, one_in_capitals);
-        able.keeps_names = lists_name(fs_, staging_, one);
-
-        const auto refused = fs_.rename(staging_, one, staging_, two, rename_mode::no_replace);
-        able.honours_no_replace = !refused && refused.error() == errc::already_exists && inode(two) == *second;
-        if (!able.honours_no_replace) return able;
-        const auto moved = fs_.rename(staging_, one, staging_, three, rename_mode::no_replace);
-        if (!moved && (moved.error() == errc::no_space || moved.error() == errc::io_error)) return moved.error();
-        if (!moved) {
-            able.honours_no_replace = false;
-            return able;
-        }
-        able.keeps_inodes = inode(three) == *first;
-        const auto exchanged = fs_.rename(staging_, two, staging_, three, rename_mode::exchange);
-        able.exchanges = exchanged && inode(two) == *first && inode(three) == *second;
-        // The exchange reported success, but one file replaced the other.
-        if (exchanged && !able.exchanges) able.honours_no_replace = false;
+        auto able = try_calls();
+        if (trouble_) return trouble_;
         return able;
     }
 
@@ -72,21 +52,56 @@ private:
     static constexpr std::string_view one = "Probe-one", two = "probe-two", three = "probe-three",
                                       one_in_capitals = "PROBE-ONE";
 
+    result<file_system_abilities> try_calls() {
+        clear();
+        file_system_abilities able;
+        if constexpr (tells_sharing<FileSystem>) able.sharing = fs_.sharing(staging_);
+        const auto first = make(one), second = make(two);
+        if (!first || !second) return first ? second.error() : first.error();
+        able.tells_case = inode(one_in_capitals) == 0;
+        able.keeps_names = lists_name(fs_, staging_, one);
+
+        const auto refused = rename(one, two, rename_mode::no_replace);
+        able.honours_no_replace = !refused && refused.error() == errc::already_exists && inode(two) == *second;
+        if (!able.honours_no_replace) return able;
+        const auto moved = rename(one, three, rename_mode::no_replace);
+        if (!moved) {
+            able.honours_no_replace = false;
+            return able;
+        }
+        able.keeps_inodes = inode(three) == *first;
+        const auto exchanged = rename(two, three, rename_mode::exchange);
+        able.exchanges = exchanged && inode(two) == *first && inode(three) == *second;
+        // The exchange reported success, but one file replaced the other.
+        if (exchanged && !able.exchanges) able.honours_no_replace = false;
+        return able;
+    }
+
+    template <class T>
+    result<T> noting_trouble(result<T> outcome) {
+        if (outcome.error() == errc::no_space || lockstep::detail::is_transient(outcome.error()))
+            trouble_ = outcome.error();
+        return outcome;
+    }
+    result<> rename(std::string_view from, std::string_view to, rename_mode how) {
+        return noting_trouble(fs_.rename(staging_, from, staging_, to, how));
+    }
     result<std::uint64_t> make(std::string_view name) {
         const auto file = fs_.open_file(staging_, name, open_mode::create_new, 0600);
         if (!file) return {boost::system::in_place_error, file.error()};
         return inode(name);
     }
     std::uint64_t inode(std::string_view name) {
-        const auto status = fs_.status_at(staging_, name);
+        const auto status = noting_trouble(fs_.status_at(staging_, name));
         return status ? status->inode : 0;
     }
     void clear() {
-        for (const std::string_view name : {one, two, three}) (void)fs_.remove_file(staging_, name);
+        for (const std::string_view name : {one, two, three}) (void)noting_trouble(fs_.remove_file(staging_, name));
     }
 
     FileSystem& fs_;
     directory& staging_;
+    error_code trouble_;  ///< a failure that says nothing about the abilities
 };
 
 }  // namespace detail

@@ -70,11 +70,18 @@ result<file_xattrs> set_xattrs(FileSystem& fs, typename FileSystem::file& file, 
     if (from == to) return from;
     const bool opens = (mode & owner_writes) == 0 && !fs.may_set_owners() && fs.set_mode(file, mode | owner_writes);
     file_xattrs now = from;
+    error_code failure;
+    const auto set = [&](const std::string& name, const std::string* value) {
+        const error_code why = fs.set_xattr(file, name, value).error();
+        if (lockstep::detail::is_transient(why)) failure = why;
+        return !why;
+    };
     for (const auto& [name, value] : from)
-        if (!to.contains(name) && fs.set_xattr(file, name, nullptr)) now.erase(name);
+        if (!to.contains(name) && set(name, nullptr)) now.erase(name);
     for (const auto& [name, value] : to)
-        if ((!from.contains(name) || from.at(name) != value) && fs.set_xattr(file, name, &value)) now[name] = value;
+        if ((!from.contains(name) || from.at(name) != value) && set(name, &value)) now[name] = value;
     if (opens) LOCKSTEP_TRY(fs.set_mode(file, mode));
+    if (failure) return failure;
     return now;
 }
 

@@ -3,6 +3,7 @@
 
 #include <lockstep/mirror/local/journal_records.hpp>
 #include <lockstep/mirror/local/mounts.hpp>
+#include <lockstep/mirror/local/shortage.hpp>
 #include <lockstep/mirror/local/staging.hpp>
 #include <lockstep/mirror/local/thin_files.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
@@ -27,22 +28,6 @@ struct recovered_disk {
     std::vector<entry_id> emptied;  ///< entries that vanished together with the root's marker
     bool has_retired = false;       ///< staging holds a retired file
 };
-
-namespace detail {
-
-/// Thrown inside run_recovery(). It ends the attempt as a crash would, and the next one begins with the same journal.
-struct recovery_interrupted {
-    error_code why;
-};
-
-/// Passes on the result of a lookup, unless it is a shortage. Recovery would take that for a missing file.
-template <class T>
-result<T> conclusive(result<T> outcome) {
-    if (lockstep::detail::is_shortage(outcome.error())) throw recovery_interrupted{outcome.error()};
-    return outcome;
-}
-
-}  // namespace detail
 
 template <file_system FileSystem>
 struct recovering_disk {

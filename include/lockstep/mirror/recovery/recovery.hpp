@@ -215,9 +215,9 @@ template <file_system FileSystem>
 recovered_disk run_recovery(FileSystem& fs, root_location where, journal_state state, committed_changes changes) {
     try {
         return disk_recovery<FileSystem>(fs, std::move(where), std::move(state), std::move(changes)).run();
-    } catch (const detail::recovery_interrupted& interrupted) {
+    } catch (const detail::shortage& met) {
         recovered_disk none;
-        none.root_error = interrupted.why;
+        none.root_error = met.why;
         return none;
     }
 }

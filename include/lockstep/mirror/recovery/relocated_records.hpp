@@ -4,6 +4,7 @@
 
 #include <lockstep/mirror/local/journal_records.hpp>
 #include <lockstep/mirror/local/path_statuses.hpp>
+#include <lockstep/mirror/local/shortage.hpp>
 #include <lockstep/mirror/local/staging.hpp>
 
 #include <algorithm>
@@ -118,7 +119,7 @@ private:
     }
 
     std::optional<file_status> status_in(directory& where, const std::string& name) {
-        auto status = fs_.status_at(where, name);
+        auto status = detail::conclusive(fs_.status_at(where, name));
         return status ? std::optional(*status) : std::nullopt;
     }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/mirror/local/journal_records.hpp>
+#include <lockstep/mirror/local/shortage.hpp>
 #include <lockstep/mirror/local/staging.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
 
@@ -40,9 +41,9 @@ std::vector<std::string> keep_stray_files(FileSystem& fs, typename FileSystem::d
     std::vector<std::string> places;
     for (const std::string& volume : volumes) {
         const std::string path = folder::join(folder::join(volume, control_directory), staging_name);
-        auto staging = own_directory(fs, fs.open_directory_at(root, path));
+        auto staging = own_directory(fs, detail::conclusive(fs.open_directory_at(root, path)));
         if (!staging) continue;
-        const auto items = fs.list(*staging);
+        const auto items = detail::conclusive(fs.list(*staging));
         if (!items) continue;
         // Recovery visits only volumes that are in the local tree. On other volumes, preserve files with an intent too.
         const bool is_recorded = volume_of(known.synced, volume) == volume;

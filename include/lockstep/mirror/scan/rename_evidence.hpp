@@ -39,7 +39,7 @@ public:
         if (!path) return false;
         auto parent = handles_.open_parent(*path);
         if (!parent) return false;
-        auto status = fs_.status_at(*parent, known.where.name);
+        auto status = handles_.checked(fs_.status_at(*parent, known.where.name));
         if (!status) return false;
         const bool is_file = known.type == folder::entry_type::file && status->type == file_type::regular;
         return is_file || same_inode(*status, known.disk);

@@ -34,10 +34,10 @@ public:
     result<directory> open_parent(const std::string& path) {
         return checked(fs_.open_directory_at(*root_, split_path(path).parent));
     }
-    /// Passes through the result of an open call, and notes whether it failed for lack of file descriptors.
+    /// Passes through the result of a lookup, and notes whether it failed for lack of descriptors or memory.
     template <class Opened>
     Opened checked(Opened opened) {
-        exhausted_ = exhausted_ || (!opened && opened.error() == errc::too_many_open_files);
+        exhausted_ = exhausted_ || lockstep::detail::is_shortage(opened.error());
         return opened;
     }
     /// Whether the process has reached its limit of open files.

@@ -4,6 +4,7 @@
 
 #include <lockstep/cluster/state/copied_state.hpp>
 #include <lockstep/concepts/file_system.hpp>
+#include <lockstep/mirror/local/shortage.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
 #include <charconv>
@@ -28,17 +29,18 @@ result<> write_place(FileSystem& fs, typename FileSystem::directory& control) {
 }
 
 /// Whether the replicated directory was restored from a copy. Returns false if `.lockstep/place` is missing, or if the
-/// file system has no stable birth times.
+/// file system has no stable birth times. Throws sync::detail::shortage.
 template <file_system FileSystem>
 bool was_put_back(FileSystem& fs, typename FileSystem::directory& control) {
-    const auto written = storage::read_file(fs, control, place_file_name);
+    const auto written = sync::detail::conclusive(storage::read_file(fs, control, place_file_name));
     if (!written) return false;
     const std::string_view text = as_text(byte_view(*written));
     const char* const end = text.data() + text.size();
     identity_file written_to;
     const char* const rest = std::from_chars(text.data(), end, written_to.birth_ns).ptr;
     if (rest != end) std::from_chars(rest + 1, end, written_to.subvolume);
-    return is_copied_file(fs, control, place_file_name, written_to);
+    return sync::detail::conclusive(detail::find_origin(fs, control, place_file_name, written_to)) ==
+           detail::file_origin::copy;
 }
 
 }  // namespace lockstep

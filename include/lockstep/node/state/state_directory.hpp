@@ -8,6 +8,7 @@
 #include <lockstep/mirror/local/file_system_probe.hpp>
 #include <lockstep/mirror/local/journal_records.hpp>
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/mirror/local/shortage.hpp>
 #include <lockstep/mirror/recovery/own_edits.hpp>
 #include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/recovery/relocated_records.hpp>
@@ -45,7 +46,7 @@ public:
         std::vector<std::string> warnings;
     };
 
-    static opened open(FileSystem& fs, const node_options& options, const state_request& request) {
+    static opened open(FileSystem& fs, const node_options& options, const state_request& request) try {
         opened out;
         state_directory s(fs, options);
         auto failed = [&](start_result why) {
@@ -64,7 +65,9 @@ public:
         if (auto why = s.locks_.narrow(out.warnings); why.code) return failed(std::move(why));
         auto staging = s.locks_.subdirectory(s.control(), sync::staging_name);
         auto marks = s.locks_.subdirectory(s.control(), sync::marks_name);
-        if (!staging || !marks) return failed(s.locks_.about_root(errc::io_error, ": .lockstep cannot be written: "));
+        if (!staging || !marks)
+            return failed(
+                s.locks_.about_root(staging ? marks.error() : staging.error(), ": .lockstep cannot be written: "));
         s.marks_ = std::make_shared<directory>(std::move(*marks));
         if (auto why = s.try_file_system(*root, *staging, out.warnings); why.code) return failed(std::move(why));
         if (auto why = s.is_new_ ? s.store_identity() : start_result{}; why.code) return failed(std::move(why));
@@ -93,12 +96,17 @@ public:
         if (out.disk.damaged || s.identity_.unmatched || put_back) sync::forget_last_run(out.disk);
         else s.complete_proposals(out.disk);
         if (auto why = s.read_snapshot(out.snapshot); why.code) return failed(std::move(why));
-        if (const auto rules = storage::read_file(fs, s.home(), ignore_rules_file_name))
+        if (const auto rules = sync::detail::conclusive(storage::read_file(fs, s.home(), ignore_rules_file_name)))
             s.ignore_rules_ = as_text(byte_view(*rules));
         s.protect(options);
         (void)s.write_note(s.note_);  // record() tries again
-        if (s.is_guarded(options) && fs.status_at(s.control(), unmarked_name)) s.was_unmarked_ = true;
+        if (s.is_guarded(options) && sync::detail::conclusive(fs.status_at(s.control(), unmarked_name)))
+            s.was_unmarked_ = true;
         out.state = std::make_shared<state_directory>(std::move(s));
+        return out;
+    } catch (const sync::detail::shortage& met) {
+        opened out;
+        out.failure = {met.why, state_path(options) + ": " + met.why.message()};
         return out;
     }
 
@@ -216,6 +224,8 @@ private:
                                "because new files are renamed from there into place",
                         start_option::directory};
             const auto able = sync::probe_file_system(fs_, staging);
+            if (lockstep::detail::is_transient(able.error()))
+                return locks_.about_root(able.error(), ": its file system cannot be tested: ");
             if (!able) return {};  // the probe can fail on a full disk; a later write reports that
             const std::string_view why = sync::refusal(*able);
             sometimes(probe::file_system_refused, !why.empty());
@@ -317,7 +327,7 @@ private:
     }
 
     void relocate(directory& root, sync::journal_state& disk, bool may_be_backup) {
-        auto staging = fs_.open_directory_at(control(), sync::staging_name);
+        auto staging = sync::detail::conclusive(fs_.open_directory_at(control(), sync::staging_name));
         if (staging)
             disk = sync::relocated_records<FileSystem>(fs_, root, *staging, may_be_backup).run(std::move(disk));
     }
@@ -338,7 +348,8 @@ private:
     /// The text of `.lockstep/marker`; empty if it cannot be read.
     std::string read_marker() {
         if (!locks_.control()) return {};
-        const auto there = sync::read_small_file(fs_, control(), sync::marker_name, sync::marker_bytes_max);
+        const auto there =
+            sync::detail::conclusive(sync::read_small_file(fs_, control(), sync::marker_name, sync::marker_bytes_max));
         return there ? std::string(as_text(byte_view(*there))) : std::string();
     }
     /// Whether the replicated directory belongs to this node. If not, it is unmounted or was emptied, and all its files
@@ -350,7 +361,8 @@ private:
         return former_markers().find(identity_.disk.to_string()) != std::string::npos;
     }
     std::string former_markers() {
-        const auto former = sync::read_small_file(fs_, control(), sync::former_markers_name, sync::marker_bytes_max);
+        const auto former = sync::detail::conclusive(
+            sync::read_small_file(fs_, control(), sync::former_markers_name, sync::marker_bytes_max));
         return former ? std::string(as_text(byte_view(*former))) : std::string();
     }
 
@@ -422,7 +434,7 @@ private:
     /// After a reboot, flags all files in `disk` for rehashing: a power failure can change data without changing
     /// timestamps.
     void check_boot(sync::journal_state& disk) {
-        if (const auto text = storage::read_file(fs_, home(), boot_file_name))
+        if (const auto text = sync::detail::conclusive(storage::read_file(fs_, home(), boot_file_name)))
             note_ = stored_note_ = detail::boot_note::parse(as_text(byte_view(*text)));
         if constexpr (tells_boot_time<FileSystem>) disk.boot.boot_ns = fs_.boot_ns();
         else disk.boot.boot_ns = fs_.clock_ns();
