@@ -207,6 +207,13 @@ TEST_CASE("a full disk loses no journal records, and appends work again when the
     CHECK(w.reopen().records == wanted);
 }
 
+TEST_CASE("a journal that has failed for good does not ask its caller to wait for space") {
+    world w;
+    REQUIRE_FALSE(w.reopen().error.code);
+    w.files->fail_syncs(errc::no_space);
+    CHECK(w.it->append(numbers(1, 3), true).error() == errc::io_error);
+}
+
 TEST_CASE("after a failed sync a journal accepts no more records") {
     world w;
     REQUIRE_FALSE(w.reopen().error.code);

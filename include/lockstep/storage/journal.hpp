@@ -228,9 +228,10 @@ private:
 
     storage_error failure(const error_code& code, const std::string& what) const { return {code, path_ + ": " + what}; }
 
+    /// Callers that see "no space" wait for free space, which would not end this failure.
     error_code fail(const error_code& error) {
-        failed_ = error;
-        return error;
+        failed_ = error == errc::no_space ? make_error_code(errc::io_error) : error;
+        return failed_;
     }
 
     /// A write to a full disk may have succeeded in part. Cut that part off before anything else is appended.

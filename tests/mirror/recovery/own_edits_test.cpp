@@ -121,3 +121,10 @@ TEST_CASE("a proposal of version 0.4 counts unless it is damaged, or the journal
     add_former_proposals(state, {damaged, in_former_format(edit)});
     CHECK(state.proposed.at(file) == std::vector{edit});
 }
+
+TEST_CASE("torn bytes that became a conflict copy do not count as the committed version") {
+    ended_run run(record_of("old", 1));
+    proposed_edit edit = edit_of(4, operation::write, record_of("torn", 20));
+    edit.content_base = {};
+    CHECK(run.after(edit).at(file).back()->content_version == log_index{});
+}

@@ -102,14 +102,17 @@ protected:
             return {};
         }
         if (stored.error() != errc::not_found) return unreadable(identity_file_name, stored.error());
+        const error_code no_journal = why_missing(journal_file_name);
+        if (detail::is_transient(no_journal)) return unreadable(journal_file_name, no_journal);
         // The identity file is created before a folder's journal. So if a journal exists, the identity file was lost.
-        if (has(journal_file_name))
+        if (!no_journal)
             return detail::unreadable_state(
                 errc::corrupt, path_ + "/identity is missing, but the state directory contains a node's journal",
                 option_);
         // The enrolment has just read or written this state. Without a key, the path now leads somewhere else.
-        if (request.enrolled && !has(key_file_name))
-            return refused(errc::not_found, " vanished during the start: is its disk mounted?");
+        const error_code no_key = request.enrolled ? why_missing(key_file_name) : error_code();
+        if (detail::is_transient(no_key)) return unreadable(key_file_name, no_key);
+        if (no_key) return refused(errc::not_found, " vanished during the start: is its disk mounted?");
         identity_ = {};
         identity_.node = request.id;
         identity_.disk = request.fresh;
@@ -166,7 +169,9 @@ private:
     bool is_founder() const {
         return identity_.founding && founding_configuration(*identity_.founding).members.contains(identity_.node);
     }
-    bool has(std::string_view name) const { return home_ && fs_.status_at(home(), name); }
+    error_code why_missing(std::string_view name) const {
+        return home_ ? fs_.status_at(home(), name).error() : make_error_code(errc::not_found);
+    }
     start_result refused(const error_code& why, const std::string& text) const { return {why, path_ + text, option_}; }
     start_result unreadable(std::string_view name, const error_code& why) const {
         return detail::unreadable_state(why, path_ + "/" + std::string(name) + ": " + why.message(), option_);

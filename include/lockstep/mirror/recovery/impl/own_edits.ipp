@@ -129,6 +129,8 @@ private:
             record.placement_version = now->placement_version;
         if ((makes_new(edit) || edit.what == operation::write) && has_content(*now, record))
             record.content_version = now->content_version;
+        else if (edit.what == operation::write && !has_whole_content(edit))
+            record.content_version = {};  // a user who removes these bytes has not seen the committed ones
         return record;
     }
 
