@@ -7,7 +7,6 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/content/plain_files.hpp>
-#include <lockstep/storage/durable_file.hpp>
 
 #include <algorithm>
 #include <cstddef>
@@ -61,7 +60,7 @@ public:
                 auto bytes = from.read(count++);
                 if (bytes.error() == errc::corrupt || bytes.error() == errc::io_error)
                     failed.damaged.push_back(count - 1);
-                if (storage::detail::is_shortage(bytes.error())) failed.shortage = bytes.error();
+                if (detail::is_shortage(bytes.error())) failed.shortage = bytes.error();
                 if (auto found = !bytes && plain ? plain->read(count - 1) : std::nullopt) bytes = std::move(*found);
                 return bytes;
             });
