@@ -97,7 +97,7 @@ inline void add_group_interruptions(const world& w, std::uint64_t hosts, duratio
         f.when = cue_of(moments[random.below(std::size(moments))]);
         return f;
     };
-    for (std::uint64_t left = random.one_in(3) ? 0 : random.between(10, 30); left > 0; --left)
+    for (std::uint64_t left = random.one_in(3) ? 0 : random.between(15, 45); left > 0; --left)
         add(random.one_in(4) ? fault_kind::fail_group : fault_kind::stop_group, milliseconds(50));
     for (std::uint64_t left = random.one_in(4) ? random.between(2, 8) : 0; left > 0; --left) {
         fault& f = add(fault_kind::unlist_host, milliseconds(500));

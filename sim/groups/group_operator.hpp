@@ -50,7 +50,9 @@ public:
         } else {
             const time_point end = world_.now() + f.lasts;
             troubles_[place] = {f.kind, end < time_point(what_.faulty) ? end : never};
-            follow_plan_soon(place);
+            // A hand-over would let the work end first.
+            if (f.kind == fault_kind::stop_group && f.by == 0) end(*p, *m);
+            else follow_plan_soon(place);
         }
         return true;
     }

@@ -20,6 +20,8 @@ public:
     sim_workers(sim_runtime& rt, std::size_t threads) : rt_(rt), threads_(threads) {}
 
     void run(group_id owner, lane l, task job, task done) override {
+        // The job after withdraw() destroys the machine.
+        if (ending_.erase(owner) != 0) LOCKSTEP_ASSERT(!has_job_of(owner));
         owners_.insert(owner);
         auto ended = [this, owner, then = std::move(done)] {
             owners_.erase(owners_.find(owner));
@@ -29,6 +31,7 @@ public:
         dispatch(pool_of(l));
     }
     void withdraw(group_id owner) override {
+        ending_.insert(owner);
         for (pool* const p : {&disk_, &snapshots_, &machines_}) {
             for (work& queued : std::exchange(p->waiting, {})) {
                 if (queued.owner == owner) rt_.post(std::move(queued.done));
@@ -94,6 +97,7 @@ private:
     pool snapshots_;
     pool disk_;
     std::multiset<group_id> owners_;  ///< of the jobs that have not ended
+    std::set<group_id> ending_;
     std::set<group_id> stalled_;
     std::map<group_id, work> held_;
 };
