@@ -62,7 +62,8 @@ public:
         if (end == 0) return false;
         const std::uint64_t sector = random.below(end);
         place->file->unreadable.insert(sector);
-        hit(*place, sector * sector_bytes, sector_bytes);
+        constexpr std::uint64_t page_bytes = 4096;  // a real kernel fails to read the whole page
+        hit(*place, sector * sector_bytes / page_bytes * page_bytes, page_bytes);
         ++counts_.spoiled_sectors;
         return true;
     }
