@@ -67,5 +67,6 @@ TEST_CASE("a failed fsync of a large file stops the node, although the next one 
     CHECK(w.syncs_of_next_batch() == 0);
     CHECK_FALSE(w.is_all_written());
     REQUIRE_FALSE(w[1].reports.empty());
-    CHECK_THAT(w[1].reports.back(), Catch::StartsWith("fatal: ") && Catch::Contains("large: "));
+    CHECK(w[1].reports.back().starts_with("fatal: "));
+    CHECK(w[1].reports.back().find("large: ") != std::string::npos);
 }
