@@ -172,6 +172,18 @@ TEST_CASE("a collected pack that was still being read is removed at the next put
     CHECK(f.store().bytes() == 64 + 2 * 1064);
 }
 
+TEST_CASE("a pack that cannot be removed counts as garbage, and the next collection removes it") {
+    chunk_store_fixture f;
+    REQUIRE_FALSE(f.put_made(1, 9).code);
+    collect_with(f, {}, [&](int job) {
+        if (job == 1) f.files().fail_at(f.files().calls() + 1, errc::io_error);
+    });
+    REQUIRE(files::exists(f.pack(1)));
+    CHECK(f.collected.left_garbage);
+    REQUIRE_FALSE(f.collect({}).code);
+    CHECK_FALSE(files::exists(f.pack(1)));
+}
+
 TEST_CASE("a full disk during a collection keeps packs whose live chunks cannot be copied") {
     chunk_store_fixture f;
     REQUIRE_FALSE(f.put_made(1, 13).code);

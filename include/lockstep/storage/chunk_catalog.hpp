@@ -105,6 +105,7 @@ public:
     void begin_collection() {
         if (collecting_) return;
         collecting_ = true;
+        for (auto& [number, pack] : marked_) pack.waits = false;
         for (const auto& [number, pack] : packs_)
             if (number != active_) candidates_.push_back(number);
     }
@@ -133,15 +134,17 @@ public:
     /// `pin`. No new reader can appear, because locate() finds no chunk in such a pack.
     std::uint32_t removable() const noexcept {
         for (const auto& [number, pack] : marked_)
-            if (pack.pin.use_count() == 1) return number;
+            if (pack.pin.use_count() == 1 && !pack.waits) return number;
         return 0;
     }
     bool has_marked_packs() const noexcept { return !marked_.empty(); }
     /// Call after trying to delete the files of a pack that removable() returned. If the deletion failed (`gone` is
-    /// false), bytes() keeps counting the pack until the next start.
+    /// false), the pack stays scheduled for the next collection.
     void removed(std::uint32_t pack, bool gone) {
         const auto at = marked_.find(pack);
-        if (gone) bytes_ -= at->second.bytes;
+        at->second.waits = !gone;
+        if (!gone) return;
+        bytes_ -= at->second.bytes;
         marked_.erase(at);
     }
 
@@ -149,6 +152,7 @@ private:
     struct pack_state {
         std::uint64_t bytes = 0;
         located_chunks::pin pin;
+        bool waits = false;  ///< its removal has failed
     };
 
     bool is_candidate(std::uint32_t pack) const noexcept {

@@ -470,7 +470,6 @@ private:
             busy_ = false;
             take(result);
             catalog_.removed(pack, !result.error.code);
-            if (collection_ && !collection_->error.code) collection_->error = result.error;
             finish({});
         }));
     }
