@@ -183,9 +183,10 @@ private:
         if (outcome.has_purged) service_.erased(callbacks_.purge_obstacles(service_.purged()));
     }
 
-    std::string left_by_purge(log_index index) const {
-        if (index == log_index{} || index > service_.purged()) return {};
-        return service_.left_by_purge(callbacks_.purge_obstacles(index));
+    /// The answer ends all of the asker's purges up to purged(), whichever of them it has asked about.
+    std::string left_by_purge(log_index asked) const {
+        if (asked == log_index{} || service_.purged() == log_index{}) return {};
+        return service_.left_by_purge(callbacks_.purge_obstacles(service_.purged()));
     }
 
     // --- history::host ---
