@@ -139,6 +139,18 @@ TEST_CASE("one failed call before or after a power failure costs no record") {
     } while (a.disk.calls_to_failure <= 0);
 }
 
+TEST_CASE("a failed sync of an earlier process costs no record") {
+    filled_archive a;
+    a.records->append(a.part(0, 21));
+    a.disk.calls_to_failure = 1;
+    REQUIRE_FALSE(a.records->sync());
+    a.start({}, a.index_of(20));
+    REQUIRE(a.records->sync());
+    a.disk.files = a.disk.synced;
+    a.start(a.index_of(20), a.index_of(20));
+    CHECK((a.read_all() == a.part(0, 21)));
+}
+
 TEST_CASE("old records can be dropped up to any index") {
     filled_archive a;
     a.records->append(a.log.records);
@@ -167,6 +179,21 @@ TEST_CASE("a prepared gap counts only if a start finds its snapshot installed") 
         a.start(log_index{}, a.index_of(32));
     }
     CHECK((a.read_all() == expected));
+}
+
+TEST_CASE("a prepared gap that returns costs no record that was applied after it") {
+    filled_archive a;
+    const log_index to = a.index_of(80);
+    const auto gap_from = [&](log_index from) {
+        return stored_record{
+            a.log.point_at(to), from, no_node, from, 0, 0, edits_between(a.log.tree_at(from), a.log.tree_at(to))};
+    };
+    auto records = a.part(0, 33);
+    records.push_back(gap_from(a.index_of(32)));
+    REQUIRE(a.records->prepare_gap(a.log.point_at(a.index_of(30)), gap_from(a.index_of(30))));
+    a.records->append(records);
+    a.start(to, to);
+    CHECK((a.read_all() == records));
 }
 
 TEST_CASE("a page does not move a follower into a gap") {

@@ -37,7 +37,7 @@ public:
 
     /// Writes without a sync. Records that cannot be written stay in memory for the next call.
     LOCKSTEP_DECL void append(std::vector<stored_record> records);
-    /// If it fails, the next append() that succeeds repeats it.
+    /// If records are unwritten, it fails, and the append() that writes them repeats it.
     LOCKSTEP_DECL result<> sync();
     /// Stores a gap beside the chain, for a start that finds the gap's snapshot installed. `from` is the chain's end.
     /// sync() removes it once the chain has reached that snapshot.
@@ -89,6 +89,7 @@ private:
     LOCKSTEP_DECL result<loaded> load(std::size_t number, log_index last);
     LOCKSTEP_DECL result<std::vector<stored_record>> read_segment(log_index inside);
     LOCKSTEP_DECL result<> sync_open_segment();
+    LOCKSTEP_DECL result<> rewrite_open_segment();
     LOCKSTEP_DECL result<> write_unwritten();
     LOCKSTEP_DECL result<> begin_segment(const stored_record* first);
     LOCKSTEP_DECL result<> replace_segment(std::size_t number, const segment_head& head,
@@ -111,7 +112,7 @@ private:
     error_code write_error_;         ///< of the last append()
     bool drops_unreadable_ = false;  ///< at the start
     bool is_sync_due_ = false;
-    bool has_sync_failed_ = false;  ///< for the file of `open_`
+    bool may_have_hole_ = false;  ///< a sync of `open_` has failed, perhaps in an earlier process
     std::optional<log_index> prepared_to_;
 };
 

@@ -131,6 +131,15 @@ LOCKSTEP_DECL result<> archive::adopt_prepared_gap(log_index snapshot) {
     if (!read) return read.error();
     const auto found = segment::open(read->bytes);
     if (!found || found->head().gap_to != snapshot) return files_->remove(detail::prepared_name);
+    // The chain's own gap is better: the node may have applied more entries after it prepared this one.
+    for (std::size_t number = 0; number < stored_.size(); ++number) {
+        if (stored_[number].head.gap_to != snapshot) continue;
+        const auto own = load(number, snapshot);
+        if (holds_up_start(own.error())) return own.error();
+        if (!own || own->records.empty()) continue;
+        prepared_to_ = snapshot;
+        return {};
+    }
     const log_index from = found->head().start.index;
     for (; !stored_.empty() && stored_.back().head.start.index >= from; stored_.pop_back())
         (void)files_->remove(stored_.back().name);
@@ -168,6 +177,7 @@ LOCKSTEP_DECL result<archive::opened> archive::continue_from(const point& snapsh
     stored_.back().bytes = open_->bytes();
     (void)files_->write_from(stored_.back().name, open_->bytes(), {});
     written_ = found.end;
+    may_have_hole_ = true;
     return found;
 }
 
@@ -192,9 +202,10 @@ LOCKSTEP_DECL void archive::append(std::vector<stored_record> records) {
         lose_segments(stored_.size());
         written = write_unwritten();
     }
+    const bool has_recovered = written && write_error_;
     if (!written && !write_error_) trouble_ = "cannot be written: " + written.error().message();
     write_error_ = written.error();
-    if (written && is_sync_due_) (void)sync();
+    if (has_recovered && is_sync_due_) (void)sync();
 
     for (; tail_weight_ > tail_weight_max && tail_.size() > unwritten_; tail_.pop_front())
         tail_weight_ -= detail::weight_of(tail_.front());
@@ -251,16 +262,18 @@ LOCKSTEP_DECL result<> archive::sync() {
 /// After a failed sync, later ones succeed without writing the lost pages. The hole would cut off all older records, so
 /// the segment is written anew. If the page cache has lost them too, the next start or read finds the damage.
 LOCKSTEP_DECL result<> archive::sync_open_segment() {
-    if (has_sync_failed_) {
-        const std::size_t last = stored_.size() - 1;
-        const auto read = load(last, written_.index);
-        if (lockstep::detail::is_shortage(read.error())) return read.error();
-        if (read && read->whole.end() == written_)
-            LOCKSTEP_TRY(replace_segment(last, stored_[last].head, read->records));
-    }
+    const result<> whole = may_have_hole_ ? rewrite_open_segment() : result<>();
     const result<> synced = files_->sync(stored_.back().name);
-    has_sync_failed_ = !synced;
-    return synced;
+    may_have_hole_ = !whole || !synced;
+    return whole ? synced : whole;
+}
+
+LOCKSTEP_DECL result<> archive::rewrite_open_segment() {
+    const std::size_t last = stored_.size() - 1;
+    const auto read = load(last, written_.index);
+    if (lockstep::detail::is_shortage(read.error())) return read.error();
+    if (!read || read->whole.end() != written_) return {};
+    return replace_segment(last, stored_[last].head, read->records);
 }
 
 LOCKSTEP_DECL result<> archive::prepare_gap(const point& from, const stored_record& gap) {
