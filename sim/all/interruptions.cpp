@@ -16,7 +16,9 @@ class interruptions {
 public:
     /// In most runs, the frequent steps are counted for a while first, so that the rare ones stand out.
     interruptions(scenario& s, duration earliest) : s_(s), random_(world(s.seed).fork("interruptions")) {
-        from_ = std::max(earliest, random_.one_in(6) ? 0s : draw(random_, s.faulty / 10, s.faulty / 3));
+        from_ = std::max(earliest, random_.one_in(s.workload == workload_kind::groups ? 3 : 6)
+                                       ? 0s
+                                       : draw(random_, s.faulty / 10, s.faulty / 3));
     }
 
     void add() {
@@ -48,6 +50,9 @@ private:
         const auto which =
             one_of(random_, std::array{syncs, syncs, syncs, changes, changes, changes, allocations, lookups, lookups});
         add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(which);
+        // Few runs have groups, so these fail two kinds of calls more often than not.
+        if (s_.workload == workload_kind::groups && !random_.one_in(3))
+            add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(which == syncs ? changes : syncs);
     }
 
     void break_links() {

@@ -48,8 +48,8 @@ public:
         if (f.kind == fault_kind::fail_group) {
             m->watch.throws_at = static_cast<throw_site>(random_.below(throw_site_count));
         } else {
-            const time_point end = world_.now() + f.lasts;
-            troubles_[place] = {f.kind, end < time_point(what_.faulty) ? end : never};
+            const time_point until = world_.now() + f.lasts;
+            troubles_[place] = {f.kind, until < time_point(what_.faulty) ? until : never};
             // A hand-over would let the work end first.
             if (f.kind == fault_kind::stop_group && f.by == 0) end(*p, *m);
             else follow_plan_soon(place);

@@ -77,7 +77,7 @@ TEST_CASE("no failed call lets a restored state vote, or hides its notes") {
 }
 
 TEST_CASE("no failed call lets an empty founder found a second cluster") {
-    const auto empty = [](stored_member& m) { REQUIRE(storage::make_directories(m.fs(), m.path)); };
+    const auto empty = [](stored_member& m) { REQUIRE(storage::make_directories(m.fs(), m.path).has_value()); };
     fail_each_call(empty, [](stored_member& m) {
         founding_guard<sim_policies<program_observer>> guard(m.box.system()->runtime, m.fs(), m.box.system()->streams);
         error_code refusal;
