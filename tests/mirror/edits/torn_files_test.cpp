@@ -89,14 +89,3 @@ TEST_CASE("bytes are whole if the node has read them from the same inode") {
     found.disk.inode = 9;
     CHECK_FALSE(sync::detail::torn_files(state).is_whole(found, page, state.synced));
 }
-
-TEST_CASE("an empty draft that has replaced a file before a power failure is not known to be whole") {
-    const local_record page = recorded_page();
-    finding found;
-    found.disk = {.type = file_type::regular, .inode = 8, .ctime_ns = before_boot};
-    journal_state state;
-    state.read[page.id] = {page.id, 8, found.hash};
-    CHECK(sync::detail::torn_files(state).is_whole(found, page, state.synced));
-    state.boot = {boot, boot};
-    CHECK_FALSE(sync::detail::torn_files(state).is_whole(found, page, state.synced));
-}

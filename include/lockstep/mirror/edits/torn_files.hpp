@@ -36,11 +36,9 @@ public:
 
     /// Whether this node has read these bytes from this inode before, maybe under another name.
     bool is_whole(const finding& found, const local_record& old, const local_tree& local) const {
-        // Each file begins empty. One that was written since the read has lost its bytes. A power failure may hide
-        // that write, in a save whose temporary file was read while it was empty.
-        const bool may_be_cut_save = !same_inode(old.disk, found.disk) && found.disk.ctime_ns <= boot_.cut_ns;
+        // Each file begins empty. One that was written since the read has lost its bytes.
         const auto is_as_read = [&](std::int64_t mtime_ns) {
-            return found.disk.size != 0 || (found.disk.mtime_ns == mtime_ns && !may_be_cut_save);
+            return found.disk.size != 0 || found.disk.mtime_ns == mtime_ns;
         };
         const auto read = whole_.find({found.disk.inode, found.hash});
         if (read != whole_.end() && is_as_read(read->second)) return true;
