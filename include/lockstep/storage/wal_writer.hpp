@@ -446,11 +446,18 @@ private:
         return {};
     }
 
+    /// For a file that ignore_full_disk() could not remove.
+    storage_error remove_unfinished() {
+        const result<> removed = fs_.remove_file(dir_, wal_unfinished_name);
+        return removed ? storage_error{} : failure(removed.error(), wal_unfinished_name, "cannot remove");
+    }
+
     /// Performs one step of creating the next segment. The file gets its final name only when it is completely durable,
     /// so recovery never finds half a segment.
     storage_error step(std::uint64_t size) {
         if (!unfinished_) {
             auto made = fs_.open_file(dir_, wal_unfinished_name, open_mode::create_new, 0600);
+            if (made.error() == errc::already_exists) return remove_unfinished();
             if (!made) return failure(made.error(), wal_unfinished_name, "cannot create");
             unfinished_.emplace(unfinished{std::move(*made), 0});
             if constexpr (allocates_space<FileSystem>)

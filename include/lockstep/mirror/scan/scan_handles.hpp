@@ -37,18 +37,18 @@ public:
     /// Passes through the result of a lookup, and notes whether it failed for lack of descriptors or memory.
     template <class Opened>
     Opened checked(Opened opened) {
-        exhausted_ = exhausted_ || lockstep::detail::is_shortage(opened.error());
+        if (lockstep::detail::is_shortage(opened.error())) shortage_ = opened.error();
         return opened;
     }
-    /// Whether the process has reached its limit of open files.
-    bool exhausted() const noexcept { return exhausted_; }
+    bool exhausted() const noexcept { return shortage_.failed(); }
+    error_code shortage() const noexcept { return shortage_; }
 
 private:
     FileSystem& fs_;
     std::shared_ptr<directory> root_;
     std::string last_path_;
     std::shared_ptr<directory> last_;
-    bool exhausted_ = false;
+    error_code shortage_;
 };
 
 }  // namespace lockstep::sync

@@ -57,7 +57,7 @@ public:
             else scan_path(target);
         }
         // If file descriptors ran out, healthy paths may have looked missing or unreadable. Discard the findings.
-        if (handles_.exhausted()) return failed(make_error_code(errc::too_many_open_files));
+        if (handles_.exhausted()) return failed(handles_.shortage());
         // If the root was unmounted or replaced during the scan, its files wrongly looked removed. Discard the
         // findings.
         if (auto again = open_root(fs_, request_.root); !again) return failed(again.error());

@@ -224,7 +224,7 @@ private:
                                "because new files are renamed from there into place",
                         start_option::directory};
             const auto able = sync::probe_file_system(fs_, staging);
-            if (lockstep::detail::is_transient(able.error()))
+            if (detail::is_transient(able.error()) || (is_new_ && able.error() == errc::no_space))
                 return locks_.about_root(able.error(), ": its file system cannot be tested: ");
             if (!able) return {};  // the probe can fail on a full disk; a later write reports that
             const std::string_view why = sync::refusal(*able);
