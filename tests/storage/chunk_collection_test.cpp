@@ -273,3 +273,17 @@ TEST_CASE("a collection of everything rewrites each pack that holds any garbage"
     CHECK_FALSE(f.has(8));
     for (std::uint64_t n = 1; n <= 7; ++n) CHECK(f.reads(n));
 }
+
+TEST_CASE("a collection of everything removes a damaged pack without an index, and saves its other chunks") {
+    chunk_store_fixture f;
+    REQUIRE_FALSE(f.put_made(1, 9).code);
+    files::remove(f.index(1));
+    auto bytes = slurp(f.pack(1));
+    bytes[64 + 1064 + 64 + 10] ^= 1;
+    spit(f.pack(1), bytes);
+    CHECK_FALSE(f.collect({1, 2, 3}, storage::collecting::everything).code);
+    CHECK_FALSE(files::exists(f.pack(1)));
+    CHECK(f.reads(1));
+    CHECK_FALSE(f.has(2));
+    CHECK(f.reads(3));
+}

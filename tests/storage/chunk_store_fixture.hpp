@@ -60,15 +60,19 @@ public:
         for (; from <= to && !error.code; ++from) error = put({made_chunk(from)});
         return error;
     }
-    storage_error collect(const std::vector<std::uint64_t>& live) {
+    storage_error collect(const std::vector<std::uint64_t>& live,
+                          storage::collecting how = storage::collecting::what_pays) {
         std::vector<content_hash> hashes;
         for (const auto number : live) hashes.push_back(made_chunk(number).hash);
         std::sort(hashes.begin(), hashes.end());
         std::optional<storage_error> answer;
-        store_->collect(std::move(hashes), [&](storage::collection_report done, storage_error error) {
-            collected = done;
-            answer = std::move(error);
-        });
+        store_->collect(
+            std::move(hashes),
+            [&](storage::collection_report done, storage_error error) {
+                collected = done;
+                answer = std::move(error);
+            },
+            how);
         loop_->run_until([&] { return answer.has_value(); });
         return answer.value_or(storage_error{errc::timed_out, "collect was never answered"});
     }

@@ -122,6 +122,15 @@ public:
         return place != nullptr && place->pack == pack && place->offset == offset;
     }
 
+    /// Visits all chunks of the store, so it is only for a pack that cannot list its own.
+    std::vector<pack_entry> chunks_in(std::uint32_t pack) const {
+        std::vector<pack_entry> found;
+        table_.for_each([&](const content_hash& hash, const chunk_place& place) {
+            if (place.pack == pack) found.push_back({hash, place.offset, place.length});
+        });
+        return found;
+    }
+
     /// Schedules a pack for removal, and returns its size. removable() returns the pack once no reader needs it.
     /// Precondition: the catalog lists no chunk in this pack.
     std::uint64_t mark_for_removal(std::uint32_t pack) {

@@ -2,6 +2,7 @@
 // garbage. The chunk_store schedules these jobs. Blocking: runs on the chunks lane.
 #pragma once
 
+#include <lockstep/storage/chunk_store_types.hpp>
 #include <lockstep/storage/pack_writer.hpp>
 
 #include <algorithm>
@@ -20,11 +21,12 @@ struct examined_chunk {
 struct examined_pack {
     std::vector<examined_chunk> chunks;
     storage_error error;
+    bool has_gaps = true;  ///< bytes that belong to none of `chunks`
 };
 
 struct copied_chunks {
     chunks_written written;
-    std::vector<pack_entry> damaged;  ///< not copied, because the content does not match the hash
+    std::vector<pack_entry> damaged;  ///< not copied, because the content is unreadable or does not match the hash
 };
 
 /// Whether the readable records fill the pack without a gap. In a pack without an index, a gap is ambiguous: it may be
@@ -37,6 +39,16 @@ inline bool is_whole(const pack_format::pack_index& pack, std::uint64_t file_byt
     }
     return at == file_bytes;
 }
+
+namespace detail {
+inline examined_pack examined(const std::vector<pack_entry>& entries, const live_chunks& live) {
+    examined_pack pack;
+    pack.chunks.reserve(entries.size());
+    for (const pack_entry& entry : entries)
+        pack.chunks.push_back({entry, std::ranges::binary_search(*live, entry.hash)});
+    return pack;
+}
+}  // namespace detail
 
 template <file_system FileSystem>
 examined_pack examine_pack(FileSystem& fs, pack_writer<FileSystem>& writer, std::uint32_t pack,
@@ -54,17 +66,15 @@ examined_pack examine_pack(FileSystem& fs, pack_writer<FileSystem>& writer, std:
         result.error = {make_error_code(errc::corrupt), name + ": damaged, and its index is missing"};
         return result;
     }
-    result.chunks.reserve(contents->index.entries.size());
-    for (const pack_entry& entry : contents->index.entries) {
-        result.chunks.push_back({entry, std::binary_search(live->begin(), live->end(), entry.hash)});
-    }
+    result = detail::examined(contents->index.entries, live);
+    result.has_gaps = !is_whole(contents->index, contents->file_bytes);
     return result;
 }
 
 /// Appends copies of these chunks to the newest pack and makes them durable.
 template <file_system FileSystem>
 copied_chunks copy_chunks(FileSystem& fs, pack_writer<FileSystem>& writer, std::uint32_t pack,
-                          const std::vector<pack_entry>& chunks) {
+                          const std::vector<pack_entry>& chunks, collecting how = collecting::what_pays) {
     copied_chunks result;
     const std::string name = pack_format::pack_name(pack);
     auto from = fs.open_file(writer.dir(), name, open_mode::read, 0);
@@ -75,13 +85,17 @@ copied_chunks copy_chunks(FileSystem& fs, pack_writer<FileSystem>& writer, std::
     storage_error unread;
     for (const pack_entry& chunk : chunks) {
         byte_buffer bytes(chunk.length);
-        const auto got = fs.read_at(*from, chunk.offset + pack_format::record_header_size, bytes);
-        if (!got) {
+        const auto read = [&] { return fs.read_at(*from, chunk.offset + pack_format::record_header_size, bytes); };
+        auto got = read();
+        if (got.error() == errc::io_error) got = read();
+        // A bad sector must not hold up a purge for ever.
+        const bool is_lost = got.error() == errc::io_error && how == collecting::everything;
+        if (!got && !is_lost) {
             // The error may be temporary, so keep the pack.
             unread = {got.error(), name + ": cannot read"};
             break;
         }
-        if (*got != bytes.size() || sha256(byte_view(bytes)) != chunk.hash) {
+        if (is_lost || *got != bytes.size() || sha256(byte_view(bytes)) != chunk.hash) {
             result.damaged.push_back(chunk);
             continue;
         }

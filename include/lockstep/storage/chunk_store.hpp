@@ -380,8 +380,8 @@ private:
         const auto& all = c.examined->chunks;
         const auto is_spared = [this](const examined_chunk& e) { return !e.live && catalog_.was_used(e.entry.hash); };
         if (std::ranges::any_of(all, is_spared)) c.report.left_garbage = true;
-        const bool stays = c.how == collecting::everything ? !kept.empty() && kept.size() == all.size()
-                                                           : bytes * 2 >= catalog_.bytes_of(pack);
+        const bool is_clean = !kept.empty() && kept.size() == all.size() && !c.examined->has_gaps;
+        const bool stays = c.how == collecting::everything ? is_clean : bytes * 2 >= catalog_.bytes_of(pack);
         if (stays) return next_pack();
         if (!kept.empty()) return copy(pack, std::move(kept), bytes);
         drop(pack);
@@ -426,8 +426,10 @@ private:
         auto job = [&fs = fs_, store = writer_, pack, live = collection_->live] {
             return examine_pack(fs, *store, pack, live);
         };
-        offload(rt_, lane::chunks, std::move(job), alive_.guard([this](examined_pack result) {
+        offload(rt_, lane::chunks, std::move(job), alive_.guard([this, pack](examined_pack result) {
             busy_ = false;
+            if (result.error.code == errc::corrupt && collection_->how == collecting::everything)
+                result = detail::examined(catalog_.chunks_in(pack), collection_->live);
             if (result.error.code) return skip_pack(std::move(result.error));
             collection_->examined = std::move(result);
             work();
@@ -438,9 +440,10 @@ private:
     /// more of its chunks during the copy. The copies take `bytes`, and draw on the reserve only if it is large enough.
     void copy(std::uint32_t pack, std::vector<pack_entry> chunks, std::uint64_t bytes) {
         busy_ = true;
-        auto job = [&fs = fs_, store = writer_, spare = reserve_, pack, bytes, chunks = std::move(chunks)] {
+        auto job = [&fs = fs_, store = writer_, spare = reserve_, pack, bytes, how = collection_->how,
+                    chunks = std::move(chunks)] {
             if (spare && spare->covers(bytes)) store->draw_on(*spare);
-            return copy_chunks(fs, *store, pack, chunks);
+            return copy_chunks(fs, *store, pack, chunks, how);
         };
         offload(rt_, lane::chunks, std::move(job), alive_.guard([this, pack](copied_chunks result) {
             busy_ = false;

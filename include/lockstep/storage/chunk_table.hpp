@@ -28,6 +28,12 @@ public:
 
     std::size_t size() const noexcept { return items_.size(); }
 
+    /// Calls f(hash, place) for each chunk.
+    template <class F>
+    void for_each(F f) const {
+        for (const item& each : items_) f(each.hash, each.place);
+    }
+
     /// Returns nullptr if there is no such chunk. The pointer is valid until the next change.
     const chunk_place* find(const content_hash& hash) const noexcept {
         const std::uint32_t at = slots_[position(hash)];
