@@ -213,7 +213,7 @@ private:
         // A snapshot fails with the error of its disk. A damaged spool file is `corrupt`. A machine on disk throws that error.
         if (c.kind == call_kind::snapshot)
             return error == errc::no_space || error == errc::io_error || error == errc::corrupt ||
-                   error == errc::too_many_open_files || (is_stored_ && error == errc::machine_failed);
+                   lockstep::detail::is_shortage(error) || (is_stored_ && error == errc::machine_failed);
         if (c.kind != call_kind::command) return false;
         const machine_command& sent = commands_[c.command].drawn.encoded;
         const bool is_in_term = sent.kind == machine_command::what::in_term;
