@@ -1,6 +1,7 @@
 #include <sim/all/history_work.hpp>
 
 #include <sim/all/fault_mix.hpp>
+#include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/workload/mount_points.hpp>
 
@@ -44,9 +45,22 @@ public:
             if (random_.one_in(2)) restart_after(at, node);
         }
     }
+    void failed_reads() {
+        add_fault(s_, 10s, fault_kind::fail_calls, no_node, s_.faulty).by =
+            static_cast<std::int64_t>(failing_calls::lookups);
+        for (duration at = 10s; at < s_.faulty; at += 1s) restart_after(at, any_node());
+    }
+    void damage() {
+        const node_id node = any_node();
+        for (duration at = 5s; at < s_.faulty; at += draw(random_, 1s, 6s)) {
+            fault& f = add_fault(s_, at, random_.one_in(3) ? fault_kind::rot : fault_kind::bad_sector, node);
+            f.by = static_cast<std::int64_t>(random_.between(1, 100'000));
+        }
+    }
     void full_disk() {
         const node_id node = any_node();
-        const duration at = draw(random_, 4s, 10s);
+        const duration at = draw(random_, 4s, 8s);
+        s_.faulty = 45s;
         fault& f = add_fault(s_, at, fault_kind::full, node, 3s);
         f.by = static_cast<std::int64_t>(random_.below(2000));
         if (random_.one_in(2)) restart_after(at + 10s, node);
@@ -55,6 +69,8 @@ public:
     void absent_disk() {
         draw_budgets(world(s_.seed), s_.nodes, s_.tuned);
         s_.tuned.mounts = 1;
+        s_.tuned.no_spares = 123;
+        s_.tuned.few_spares = 0;
         directory_ = std::string(mount_prefix) + "1/";
         add_fault(s_, draw(random_, 8s, 20s), fault_kind::unmount, node_id(1), s_.faulty);
     }
@@ -88,11 +104,12 @@ private:
 }  // namespace
 
 scenario draw_history_work(std::uint64_t seed) {
+    constexpr std::uint64_t seeds_apart = 12;  // as `all` draws this theme, so the troubles take turns
     constexpr std::array troubles{&history_run::small_limit,  &history_run::short_age, &history_run::clock_steps,
-                                  &history_run::failed_calls, &history_run::full_disk, &history_run::absent_disk};
-    random_generator random = world(seed).fork("trouble of the history");
+                                  &history_run::failed_calls, &history_run::full_disk, &history_run::absent_disk,
+                                  &history_run::failed_reads, &history_run::damage};
     history_run run(seed);
-    (run.*one_of(random, troubles))();
+    (run.*troubles[seed / seeds_apart % troubles.size()])();
     return std::move(run).take();
 }
 
