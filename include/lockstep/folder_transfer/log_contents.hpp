@@ -89,6 +89,9 @@ public:
     }
 
 private:
+    static constexpr unsigned retries_max = 10;
+    static constexpr duration retry_after = std::chrono::milliseconds(100);
+
     struct place {
         std::set<content_hash> wanted;
         log_index from;
@@ -128,6 +131,7 @@ private:
         }
         std::set<content_hash> wanted;
         bool takes_all = false;
+        unsigned retries = 0;
         log_index from;
         log_index to;
         done_handler done;
@@ -137,12 +141,20 @@ private:
         const bool goes_on = p->takes_all ? !exchange_.is_full() : !p->wanted.empty();
         if (!goes_on || p->from > p->to) return p->done(std::move(p->wanted));
         member_.log().read(p->from, p->to, piece_bytes_, alive_.guard([this, p](std::vector<raft::entry> entries) {
-            if (entries.empty()) return p->done(std::move(p->wanted));
+            if (entries.empty()) return retry_or_end(p);
             p->from = entries.back().index + 1;
             offload(
                 rt_, lane::reads, [p, entries = std::move(entries)] { return p->take(entries); },
                 alive_.guard([this, p](std::vector<content::named_chunk> found) { store(p, std::move(found)); }));
         }));
+    }
+
+    /// A read can fail for lack of descriptors or memory. The history gets no second chance, since the log is cut next.
+    void retry_or_end(const std::shared_ptr<pass>& p) {
+        const bool is_logged = p->from > member_.log().base_index() && p->from <= member_.log().last_index();
+        if (!p->takes_all || !is_logged || p->retries == retries_max) return p->done(std::move(p->wanted));
+        ++p->retries;
+        rt_.schedule(rt_.now() + retry_after, alive_.guard([this, p] { resume(p); }));
     }
 
     void store(const std::shared_ptr<pass>& p, std::vector<content::named_chunk> found) {
