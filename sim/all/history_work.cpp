@@ -27,7 +27,10 @@ public:
         s_.tuned.node.inline_max = random_.between(2000, 8000);
     }
 
-    void small_limit() { s_.tuned.history_bytes_max = random_.between(100'000, 160'000); }
+    void small_limit() {
+        s_.tuned.history_bytes_max = random_.between(100'000, 160'000);
+        s_.faulty = 40s;
+    }
     void short_age() { s_.tuned.node.history.age = draw(random_, 5s, 15s); }
     void clock_steps() {
         for (duration at = 5s; at < s_.faulty; at += draw(random_, 1s, 6s)) {
@@ -37,19 +40,14 @@ public:
             restart_after(at, node);
         }
     }
-    void failed_calls() {
-        for (duration at = 5s; at < s_.faulty; at += draw(random_, 500ms, 2s)) {
-            const node_id node = any_node();
-            fault& f = add_fault(s_, at, random_.one_in(2) ? fault_kind::fail_write : fault_kind::fail_sync, node);
+    void failed_writes() {
+        fail(failing_calls::syncs, 3s);
+        for (duration at = 5s; at < s_.faulty; at += 2s) {
+            fault& f = add_fault(s_, at, fault_kind::fail_write, any_node());
             f.by = static_cast<std::int64_t>(random_.between(1, 4));
-            if (random_.one_in(2)) restart_after(at, node);
         }
     }
-    void failed_reads() {
-        add_fault(s_, 10s, fault_kind::fail_calls, no_node, s_.faulty).by =
-            static_cast<std::int64_t>(failing_calls::lookups);
-        for (duration at = 10s; at < s_.faulty; at += 1s) restart_after(at, any_node());
-    }
+    void failed_reads() { fail(failing_calls::lookups, 1s); }
     void damage() {
         const node_id node = any_node();
         for (duration at = 5s; at < s_.faulty; at += draw(random_, 1s, 6s)) {
@@ -61,9 +59,8 @@ public:
         const node_id node = any_node();
         const duration at = draw(random_, 4s, 8s);
         s_.faulty = 45s;
-        fault& f = add_fault(s_, at, fault_kind::full, node, 3s);
+        fault& f = add_fault(s_, at, fault_kind::full, node, 7s);
         f.by = static_cast<std::int64_t>(random_.below(2000));
-        if (random_.one_in(2)) restart_after(at + 10s, node);
     }
     /// Node 1 keeps its old versions on a disk that is away during the last purges.
     void absent_disk() {
@@ -91,6 +88,10 @@ public:
 
 private:
     node_id any_node() { return node_id(random_.between(1, s_.nodes)); }
+    void fail(failing_calls which, duration restart_every) {
+        add_fault(s_, 5s, fault_kind::fail_calls, no_node, s_.faulty).by = static_cast<std::int64_t>(which);
+        for (duration at = 10s; at < s_.faulty; at += restart_every) restart_after(at, any_node());
+    }
     void restart_after(duration at, node_id node) {
         fault& f = add_fault(s_, at + draw(random_, 1ms, 2s), fault_kind::crash, node, 300ms);
         f.how = random_.one_in(2) ? crash_kind::power : crash_kind::process;
@@ -105,9 +106,9 @@ private:
 
 scenario draw_history_work(std::uint64_t seed) {
     constexpr std::uint64_t seeds_apart = 12;  // as `all` draws this theme, so the troubles take turns
-    constexpr std::array troubles{&history_run::small_limit,  &history_run::short_age, &history_run::clock_steps,
-                                  &history_run::failed_calls, &history_run::full_disk, &history_run::absent_disk,
-                                  &history_run::failed_reads, &history_run::damage};
+    constexpr std::array troubles{&history_run::small_limit,   &history_run::short_age, &history_run::clock_steps,
+                                  &history_run::failed_writes, &history_run::full_disk, &history_run::absent_disk,
+                                  &history_run::failed_reads,  &history_run::damage};
     history_run run(seed);
     (run.*troubles[seed / seeds_apart % troubles.size()])();
     return std::move(run).take();

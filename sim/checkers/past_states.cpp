@@ -6,6 +6,11 @@
 #include <vector>
 
 namespace lockstep::sim {
+namespace {
+
+constexpr std::uint64_t requests_at_once = 4;
+
+}  // namespace
 
 struct past_states::reading {
     node_id node;
@@ -18,7 +23,9 @@ struct past_states::reading {
     byte_buffer bytes{};
 };
 
+/// Many purges keep a history far below its limits. The tree must remember all, since other checkers read them there.
 void past_states::start() {
+    purges_left_ = random_.one_in(2) ? 1 : folder::purges_max - 1;
     goes_on_ = true;
     come_again();
 }
@@ -28,7 +35,8 @@ void past_states::come_again() {
     world_.after(draw(random_, duration(1000), pause_max), trace_kind::user, nullptr, 0, [this] {
         if (!goes_on_) return;
         const node_id node(random_.between(1, nodes_));
-        if (history::reader* const reader = find_(node)) ask(node, *reader);
+        if (history::reader* const reader = find_(node))
+            for (std::uint64_t i = 0; i < requests_at_once; ++i) ask(node, *reader);
         come_again();
     });
 }
@@ -76,7 +84,8 @@ void past_states::open_any(const shared_reading& r, const folder::tree& tree) {
     r->file = files[random_.below(files.size())];
     const bool is_former = owed_.past().end_of(r->file) != committed_past::not_yet;
     const bool may_be_content_file = is_former && !r->file.manifest.empty();
-    if (purge && goes_on_ && random_.one_in(may_be_content_file ? 5 : 12)) erase(*r, *tree.path_of(r->file.id));
+    if (purge && goes_on_ && random_.one_in(requests_at_once * (may_be_content_file ? 4 : 8)))
+        erase(*r, *tree.path_of(r->file.id));
     r->was_owed = is_owed(*r);
     r->reader.open(r->file, [this, r, is_former](history::past_content content) {
         r->was_owed = is_owed(*r);
@@ -87,10 +96,9 @@ void past_states::open_any(const shared_reading& r, const folder::tree& tree) {
     });
 }
 
-/// The tree must remember all purges, since the other checkers read them there.
 void past_states::erase(const reading& r, const std::string& path) {
-    if (random_.one_in(2) || purges_ + 1 == folder::purges_max) return r.reader.trim([] {});
-    ++purges_;
+    if (!random_.one_in(3) || purges_left_ == 0) return r.reader.trim([] {});
+    --purges_left_;
     purge(r.node, path);
 }
 

@@ -57,7 +57,7 @@ private:
     find_reader find_;
     random_generator random_;
     bool goes_on_ = false;
-    std::uint64_t purges_ = 0;
+    std::uint64_t purges_left_ = 0;
     std::uint64_t trees_checked_ = 0;
     std::uint64_t contents_checked_ = 0;
 };
