@@ -262,6 +262,10 @@ private:
     bool is_held_up(node_id id) const {
         if (!node_(id) || node_(id)->gate().waiting_bytes() == 0) return false;
         if (members_.is_lost(id) || faults_.troubles(id, world_.now() - disk_time_max())) return false;
+        constexpr duration retry_pause = std::chrono::seconds(2);  // after a failed write of the commit index
+        if (faults_.troubles(id, world_.now() - retry_pause - disk_time_max(),
+                             {fault_kind::full, fault_kind::fail_calls}))
+            return false;
         return node_(id)->spares().status().spare_max.has_value();
     }
     /// For the few jobs that let an entry pass, and those before them in their lanes.
