@@ -43,7 +43,7 @@ public:
     const std::string& last() const noexcept { return last_; }
     /// False if a power failure or a full disk may have destroyed the last save.
     bool is_sure() const noexcept { return sure_; }
-    /// Whether a power failure left these bytes in one of the saved files.
+    /// Whether a power failure left these bytes in one of the saved files, or their timestamp is not after the boot.
     bool was_interrupted(byte_view content) const { return interrupted_.contains(std::string(as_text(content))); }
 
 private:
@@ -82,6 +82,7 @@ private:
             return;
         }
         if (renames && !disk_.rename(root, at, root, name(), rename_mode::replace)) return;
+        if (disk_.clock_ns() <= disk_.boot_ns() && disk_.power_losses() != 0) interrupted_.insert(text);
         ++saves_;
         history_.given_up(as_bytes(last_));
         history_.closed(node_, name(), as_bytes(text), world_.now(), false);
