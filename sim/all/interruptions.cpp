@@ -22,8 +22,8 @@ public:
     }
 
     void add() {
-        if (from_ >= s_.faulty || random_.one_in(s_.workload == workload_kind::groups ? 8 : 3)) return;
-        if (s_.workload == workload_kind::folder && !random_.one_in(3)) hasten_upkeep();
+        if (from_ >= s_.faulty || random_.one_in(s_.workload == workload_kind::groups ? 8 : 4)) return;
+        if (s_.workload == workload_kind::folder && !random_.one_in(3)) favour_rare_paths();
         if (random_.one_in(8)) add_lasting(fault_kind::crash_in_calls);
         else if (!random_.one_in(8)) fail_calls();
         if (random_.one_in(3)) break_links();
@@ -39,10 +39,16 @@ private:
         return f;
     }
 
-    /// With the usual sizes, a run seldom begins a segment or compacts its journal.
-    void hasten_upkeep() {
-        s_.tuned.policies.log.segment_size = random_.between(8, 12) << 10;
-        s_.tuned.node.journal_bytes_min = random_.between(1, 8) << 10;
+    /// With the usual sizes, a run seldom begins a segment or compacts its journal. Few runs leave removed files to the
+    /// sweeper, clone files, sync a volume, or replace a file in steps.
+    void favour_rare_paths() {
+        tunables& t = s_.tuned;
+        t.policies.log.segment_size = random_.between(8, 12) << 10;
+        t.node.journal_bytes_min = random_.between(1, 8) << 10;
+        if (random_.one_in(5)) t.node.batch_actions_max = random_.between(1, 4);
+        if (has_budgets(t) && t.links.bytes_per_second == 0 && random_.one_in(3)) t.disks_without_clones = 0;
+        if (random_.one_in(5)) t.many_files = 2;
+        if (!t.servers.any() && t.unstamped_disks == 0 && random_.one_in(5)) t.disks_without_exchange = s_.nodes;
     }
 
     void fail_calls() {
@@ -50,6 +56,8 @@ private:
         const auto which =
             one_of(random_, std::array{syncs, syncs, syncs, changes, changes, changes, allocations, lookups, lookups});
         add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(which);
+        if (which != syncs && random_.one_in(s_.workload == workload_kind::groups ? 2 : 3))
+            add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(syncs);
         // Few runs have groups, so these fail two kinds of calls more often than not.
         if (s_.workload == workload_kind::groups && !random_.one_in(3))
             add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(which == syncs ? changes : syncs);
@@ -58,6 +66,9 @@ private:
     void break_links() {
         s_.tuned.messages = false;  // that model has no connections
         add_lasting(fault_kind::break_links);
+        // So a connection may break while a sender waits for room, or a write for the socket.
+        if (random_.one_in(2)) s_.tuned.transport.bulk_queue_bytes_max = 1;
+        if (s_.tuned.links.bytes_per_second == 0 && random_.one_in(2)) s_.tuned.network.buffer_max = 4 << 10;
     }
 
     /// A power failure at the next start shows what a clean stop has left unsynced.

@@ -211,12 +211,13 @@ private:
         return rest();
     }
 
-    /// Returns the one value that a tunable accepts outside its range: zero for "never", or else its default. Returns
-    /// an empty string if there is no such value.
+    /// Returns the one value that a tunable accepts outside its range: one with a meaning of its own, or else its
+    /// default. Returns an empty string if there is no such value.
     template <class Value>
     static std::string beside_range(std::string_view name, Value low, Value high) {
         if (name.ends_with("-one-in")) return "0";
         if (name == "rescan-interval") return "0s";
+        if (name == "bulk-queue-bytes") return "1";  // one frame at a time
         std::string usual;
         const tunables all;
         for_each_tunable(all, [&](std::string_view n, const auto& v, auto, auto) {

@@ -23,13 +23,13 @@ inline bool may_need_room(const pending_call& call, const sim_disk& disk) {
            call.kind == fs_call::rename;
 }
 
-/// The odds that the first visit of a step fails; 0: never. They give a run about twenty failures.
+/// The odds that the first visit of a step fails; 0: never.
 inline std::uint64_t fails_one_in(failing_calls which, const pending_call& call, const sim_disk& disk) {
     switch (which) {
-        case failing_calls::syncs: return is_sync(call.kind) ? 4 : 0;
-        case failing_calls::changes: return is_sync(call.kind) || is_lookup(call) ? 0 : 6;
-        case failing_calls::allocations: return may_need_room(call, disk) ? 4 : 0;
-        case failing_calls::lookups: return is_lookup(call) || opens(call.kind) ? 16 : 0;
+        case failing_calls::syncs: return is_sync(call.kind) ? 2 : 0;
+        case failing_calls::changes: return is_sync(call.kind) || is_lookup(call) ? 0 : 3;
+        case failing_calls::allocations: return may_need_room(call, disk) ? 2 : 0;
+        case failing_calls::lookups: return is_lookup(call) || opens(call.kind) ? 8 : 0;
     }
     return 0;
 }
@@ -74,6 +74,7 @@ LOCKSTEP_DECL void call_faults::begin(const fault& f, node_id node) {
 
 LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& call) {
     constexpr std::uint64_t crash_one_in = 16, cue_one_in = 4;
+    constexpr duration start_time = std::chrono::milliseconds(20);
     target& t = targets_.at(m.id());
     if (t.unsynced != 0 && is_sync(call.kind) &&
         (call.kind == fs_call::sync_volume || m.disk().inode_of(call.fd)->serial == t.unsynced)) {
@@ -84,9 +85,13 @@ LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& cal
     if (is_lookup && !t.fails_until.contains(failing_calls::lookups)) return {};  // saves most of the time
     const std::uint64_t step = note_step(m, call);
     if (!is_lookup && cues_.chooses(step, cue_one_in)) has_rare_call_ = true;
+    // Most failures cause a start, whose steps would otherwise get half of all hits.
+    const bool is_starting = log_.troubles(m.id(), world_.now() - start_time, {fault_kind::crash});
+    // A second draw favours the first visits further: many steps occur in only a few runs, and there only once or twice.
+    const bool is_favoured = steps_.chooses(~step, is_starting ? 4 : 1) || random_.one_in(is_starting ? 16 : 4);
     for (const auto& [which, until] : t.fails_until)
         if (const std::uint64_t odds = world_.now() < until ? detail::fails_one_in(which, call, m.disk()) : 0)
-            return steps_.chooses(step, odds) ? fail(m, call, which) : error_code();
+            return steps_.chooses(step, odds) && is_favoured ? fail(m, call, which) : error_code();
     if (steps_.chooses(step, !is_lookup && world_.now() < t.crashes_until ? crash_one_in : 0)) {
         ++crashes_;
         const crash_kind how = random_.one_in(2) ? crash_kind::power : crash_kind::process;
