@@ -23,7 +23,6 @@ inline metadata_parts chosen_parts(const file_metadata& file, file_type type, co
     if (!file.acls) return chosen;
     const file_acls& own = *file.acls;
     const bool is_inherited =
-        (own.access.empty() || !above.defaults.empty()) &&
         listed_accounts(own.access) == listed_accounts(above.defaults) &&
         (own.access.empty() || !above.defaults.empty()) &&
         (type != file_type::directory || (own.defaults == above.defaults && own.setgid == above.setgid));
