@@ -85,12 +85,20 @@ private:
     }
 
     std::string new_content() {
-        if (after_.find(own_id())) return new_file().empty() ? "" : "a conflict copy";
+        if (after_.find(own_id())) return new_file().empty() || claim_torn_original() ? "" : "a conflict copy";
         if (!before_.find(command_.entry)) return new_file();
         if (!claim(aspect::content, content()))
             return credits_.find(command_.path, aspect::torn, content()) ? "torn bytes as an edit" : "an edit";
         claim_along(aspect::mtime, mtime());  // a power failure may keep the bytes of a write without its time
         return sets_all() ? "" : new_mode();
+    }
+
+    /// A replaced file in staging stands for the conflict copy that its edit has become, but never had that name.
+    bool claim_torn_original() {
+        const std::string original = command_.path.substr(0, command_.path.rfind(".conflict-n"));
+        const auto found = credits_.find(original, aspect::torn, content());
+        if (found) claimed_.push_back(*found);
+        return found.has_value();
     }
 
     /// Any node may give or end a temporary name.
