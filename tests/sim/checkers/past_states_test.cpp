@@ -198,5 +198,6 @@ TEST_CASE("no state file may keep a purged version, unless another content has i
     answer({}, {sole_node});
     purges.at_end(n.w);
     CHECK(n.w.failed().has_value() != is_shared);
+    CHECK(n.w.failed().value_or(failure{}).checker == (is_shared ? "" : "purged_files"));
     CHECK(purges.remains_on(sole_node).empty() == is_shared);
 }
