@@ -20,7 +20,8 @@ function(add_consumer_test tier name sources command)
         --build-generator ${CMAKE_GENERATOR} --build-makeprogram ${CMAKE_MAKE_PROGRAM}
         --build-options ${consumer_options} ${ARGN}
         --test-command ${command})
-    set_tests_properties(consumer_${name} PROPERTIES TIMEOUT 1800 LABELS consumer)
+    # Each build uses all cores, and several at once could exhaust the memory.
+    set_tests_properties(consumer_${name} PROPERTIES TIMEOUT 5400 LABELS consumer RESOURCE_LOCK consumer_builds)
     add_to_suites(${tier} consumer_${name})
 endfunction()
 
