@@ -46,13 +46,14 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     // setting it again could alter a file's real mtime.
     const bool is_timed = action.record.mtime_ns != action.expected->mtime_ns;
     if (auto set = is_timed ? fs.set_mtime(*file, action.record.mtime_ns) : result<>(); !set) return undo(set.error());
+    // Before the fsync, since rights that were durably taken away must not return.
+    auto now = fs.status(*file);
+    if (!now && is_timed) (void)fs.set_mtime(*file, before->mtime_ns);
+    if (!now) return undo(now.error());
     if (auto synced = fs.sync_file(*file); !synced) {
         batch.stop(synced.error(), action.path);
         return step.fail(synced.error());
     }
-    auto now = fs.status(*file);
-    if (!now && is_timed) (void)fs.set_mtime(*file, before->mtime_ns);
-    if (!now) return undo(now.error());
     // A user may have run chmod just after set_mode(). Put our mode in the local record, so that the next scan sees the
     // difference. If the mode did not change at all, the file system cannot store it, and the record keeps the old
     // mode.
