@@ -61,6 +61,28 @@ struct mounted_world : disk_world {
     local_record file;
 };
 
+/// The new file "c" was committed, and the power failed before its record was written.
+struct rebooted_world : disk_world {
+    rebooted_world() {
+        write("c", "old and new");
+        make_durable();
+        proposed = record_at("c", 1);
+        proposed.id = lost;
+    }
+    recovered_disk recover() {
+        journal_state state;
+        state.rebooted = true;
+        state.boot = {.boot_ns = proposed.disk.ctime_ns, .cut_ns = proposed.disk.ctime_ns};
+        state.proposed[lost].push_back(
+            {lost.session, lost.sequence, folder::operation::create, lost, {}, {}, proposed});
+        committed_changes changes;
+        changes.now.put(committed_file("old and new"));
+        return run_recovery(fs(), root(), std::move(state), std::move(changes));
+    }
+
+    local_record proposed;
+};
+
 }  // namespace
 
 TEST_CASE("the name of a parked entry encodes its id") {
@@ -205,6 +227,24 @@ TEST_CASE("recovery syncs the directory of a completed step before it records th
         CHECK_FALSE(recovered.root_error);
         CHECK(w.disk().is_durable_name(*w.disk().find("/r/d"), "f"));
     }
+}
+
+TEST_CASE("recovery after a boot syncs what users have done to an unrecorded file") {
+    rebooted_world w;
+    w.rename("c", "d");
+    REQUIRE_FALSE(w.recover().root_error);
+    CHECK(w.disk().is_durable_name(*w.disk().find("/r"), "d"));
+}
+
+TEST_CASE("older bytes that a user has moved after a power failure do not count as the committed version") {
+    rebooted_world w;
+    w.wait(1s);
+    w.write("c", "old");
+    w.set_mtime("c", 1);  // as `cp -p` had left it, before the lost append
+    w.rename("c", "d");
+    const known_record record = w.recover().state.synced.find(lost);
+    REQUIRE(record);
+    CHECK(record->content_version == log_index{});
 }
 
 // A cycle in the records would make recovery loop forever.

@@ -31,7 +31,8 @@ public:
             if (states.back()) claim(*states.back());
         std::erase_if(edited, [this](const auto& each) { return is_away(each.second); });
         for (const auto& [id, states] : edited) note_whole(states);
-        if (disk_.out.state.rebooted) return find_remains(edited);
+        if (disk_.out.state.rebooted) find_remains(edited);
+        // Also after a boot, since users may have been at work before the node.
         for (const auto& [id, states] : edited) request_syncs(states);
     }
 
@@ -39,6 +40,10 @@ private:
     template <class F>
     static bool any_state(const entry_states& states, F holds) {
         return std::ranges::any_of(states, [&](const known_record& state) { return state && holds(*state); });
+    }
+
+    static bool is_new_inode(const file_status& now, const entry_states& states) {
+        return !states.front() || !same_inode(states.front()->disk, now);
     }
 
     bool is_away(const entry_states& states) const {
@@ -169,7 +174,7 @@ private:
         const bool was_cut = boot.cut_ns >= record.disk.ctime_ns;
         const bool is_untouched =
             now.ctime_ns < record.disk.ctime_ns || (now.ctime_ns == record.disk.ctime_ns && was_cut);
-        const bool is_new = !states.front() || !same_inode(states.front()->disk, now);
+        const bool is_new = is_new_inode(now, states);
         const bool had_mode = any_state(states, [&](const local_record& s) { return s.disk.mode == now.mode; });
         const bool has_lost_bytes = now.ctime_ns == record.disk.ctime_ns && now.size < record.size;
         const bool may_be_old_mode = is_untouched || has_lost_bytes || had_mode || (is_new && is_wider(now, record));
@@ -196,7 +201,7 @@ private:
     void take_lost_metadata(local_record& record, const sighting& found, const entry_states& states) {
         const file_status& now = found.disk;
         if (has_newer_inode(now, record, states)) return;
-        const bool is_new = !states.front() || !same_inode(states.front()->disk, now);
+        const bool is_new = is_new_inode(now, states);
         if (now.ctime_ns <=
             (is_new ? std::max(disk_.out.state.boot.boot_ns, record.disk.ctime_ns) : record.disk.ctime_ns)) {
             record.seen = {};
@@ -240,8 +245,12 @@ private:
         const auto hash = conclusive(hash_of(fs, *parent, at.name, now));
         if (!file || !hash || *hash == record.hash) return;
         const bool is_old = any_state(states, [&](const local_record& s) { return s.hash == *hash; });
-        if (is_old && now.ctime_ns > disk_.out.state.boot.boot_ns) {
-            // A user has saved the old version again, or has only touched it. A conflict copy is safe for both.
+        // No record tells what the inode held between two scans, but such an mtime suggests that those bytes are back.
+        const bool has_mtime_between = now.mtime_ns < record.disk.mtime_ns &&
+                                       (is_new_inode(now, states) || now.mtime_ns >= states.front()->disk.ctime_ns);
+        const bool may_be_old = is_old || (has_mtime_between && !is_unwritten);
+        if (may_be_old && now.ctime_ns > disk_.out.state.boot.boot_ns) {
+            // A user has saved an old version again, or has only touched or moved it. A conflict copy is safe for both.
             record.content_version = {};
             return;
         }
