@@ -122,7 +122,7 @@ public:
     /// Entries whose name in local() is a temporary one that was made up for a command, and is not on this disk.
     const std::set<entry_id>& made_up_names() const noexcept { return made_up_; }
 
-    /// Call before find(). Remembers a directory with a temporary mode whose path another inode has taken.
+    /// Call before find(). Remembers a directory with a temporary mode that has left its path.
     LOCKSTEP_DECL void note_replaced_directory(const finding& found, const folder::tree& committed);
     /// Handles one difference that a scan found between the disk and local().
     LOCKSTEP_DECL void find(const finding& found, std::uint64_t generation);

@@ -1,6 +1,7 @@
 // Keeps a temporary mode from being replicated. The node makes a read-only directory writable to work in it, and the
 // local record shows that this is no user's chmod. After `mv d e; mkdir d`, a scan may give that record to the new d.
-// It then finds e as a new directory, which must be proposed with the committed mode of the old d. Does no I/O.
+// A late event can also make `mv d e` look like a removal. A scan then finds e as a new directory, which must be
+// proposed with the committed mode of the old d. Does no I/O.
 #pragma once
 
 #include <lockstep/mirror/local/local_record.hpp>
@@ -14,7 +15,7 @@ namespace lockstep::sync {
 
 class opened_directories {
 public:
-    /// Call when another inode has taken the path of the directory `old`.
+    /// Call when the directory `old` has left its path.
     void replaced(const local_record& old, std::uint32_t committed_mode) {
         const bool is_opened = old.mode != committed_mode && old.mode == (committed_mode | loosened_bits);
         // Without a birth time, a new directory that reuses the inode number would look like the old one.

@@ -180,7 +180,8 @@ LOCKSTEP_DECL void edit_tracker::scan_when_parent_known(const std::string& path,
 }
 
 LOCKSTEP_DECL void edit_tracker::note_replaced_directory(const finding& found, const folder::tree& committed) {
-    if (found.what != finding::kind::changed && found.what != finding::kind::refreshed) return;
+    using enum finding::kind;
+    if (found.what != changed && found.what != refreshed && found.what != vanished) return;
     const known_record old = local_.find(found.entry);
     if (!old || old->type != folder::entry_type::directory || same_inode(old->disk, found.disk)) return;
     // An undecided edit may be a user's chmod.
