@@ -329,6 +329,7 @@ private:
         callbacks.thin = &tree_.spares();
         callbacks.rights = [this] { return servers_.rights(rt_.now()); };
         callbacks.is_in_touch = [this] { return contact_.is_in_touch(); };
+        callbacks.has_leader = [this] { return member_.leader() != no_node; };
         callbacks.store_ignore_rules = [this](std::string rules) {
             // The lane is that of the writes. Errors are ignored, since only the next start needs this file.
             auto write = [state = directory_, text = std::move(rules)] { return state->write_ignore_rules(text); };

@@ -54,6 +54,9 @@ public:
               std::string staged = {}) {
         const key k{staged, found.path};
         if (const auto at = readings_.find(k); at != readings_.end()) {
+            const bool is_first_repeat = at->second.again_disk.inode == 0;
+            if (is_first_repeat && staged.empty() && context_.node.has_leader)
+                give_way_without_leader(k, at->second.number);
             // A barrier from before the running read waits only for that read.
             at->second.generation = std::min(at->second.generation, generation);
             generation = std::max(generation, at->second.scanned_in);
@@ -443,6 +446,19 @@ private:
         }));
     }
 
+    /// Without a leader, a read may wait for other nodes for hours. It then gives way to a later save of its file. A power
+    /// failure would turn a save that was never read into a conflict copy.
+    void give_way_without_leader(const key& k, std::uint64_t number) {
+        context_.rt.schedule(context_.now() + leader_checks, alive_.guard([this, k, number] {
+            const reading* const r = still(k, number);
+            if (!r) return;
+            const bool is_outdated = r->transfer_id != 0 && !sync::same_state(r->again_disk, r->disk);
+            if (!is_outdated || context_.node.has_leader()) return give_way_without_leader(k, number);
+            context_.exchange.stop_preparing(r->transfer_id);
+            give_up(k, sync::finding::kind::changing);
+        }));
+    }
+
     /// Checks whether the file still exists, and passes the answer to `then`. Skips the call if the read has ended.
     void check_exists(const key& k, unique_function<void(const reading&, bool there)> then) {
         const reading& waits = readings_.at(k);
@@ -490,6 +506,7 @@ private:
         sync::finding found = readings_.at(k).cutter->take_unfinished();
         found.path = k.second;  // take_found() may have been called before, and has left an empty finding
         found.what = why;
+        if (readings_.at(k).transfer_id != 0) found.changing = 0;  // the read has succeeded
         found.size = readings_.at(k).cutter->bytes_read();
         finish(k, std::move(found));
     }
@@ -510,6 +527,7 @@ private:
     static constexpr std::uint64_t sending_bytes_max = 32 << 20;
     static constexpr std::size_t pieces_in_flight_max = 2;  ///< of one file, being stored or hashed
     static constexpr duration prepared_checks = std::chrono::seconds(5);
+    static constexpr duration leader_checks = std::chrono::milliseconds(500);
     static constexpr std::uint64_t pieces_worth_a_draft = 4;
     static constexpr std::uint64_t pieces_worth_a_wait = 32;  ///< reading as many takes about as long as the wait
     static constexpr duration stamps_wait_max = std::chrono::milliseconds(100);  ///< excludes coarse timestamps

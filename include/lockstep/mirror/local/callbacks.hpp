@@ -33,6 +33,7 @@ struct folder_mirror_callbacks {
         read_chunked;
     /// Optional. Call folder_mirror::follow_rights() when the answer may have changed.
     unique_function<replicated_rights()> rights;
+    unique_function<bool()> has_leader;  ///< optional
 };
 
 }  // namespace lockstep
