@@ -236,11 +236,12 @@ TEST_CASE("recovery after a boot syncs what users have done to an unrecorded fil
     CHECK(w.disk().is_durable_name(*w.disk().find("/r"), "d"));
 }
 
-TEST_CASE("older bytes that a user has moved after a power failure do not count as the committed version") {
+TEST_CASE("older or torn bytes that a user has moved after a power failure do not count as the committed version") {
     rebooted_world w;
     w.wait(1s);
-    w.write("c", "old");
-    w.set_mtime("c", 1);  // as `cp -p` had left it, before the lost append
+    const bool is_torn = GENERATE(false, true);
+    w.write("c", is_torn ? "??? and new" : "old");
+    w.set_mtime("c", is_torn ? w.proposed.disk.mtime_ns : 1);  // `cp -p` may have left any mtime
     w.rename("c", "d");
     const known_record record = w.recover().state.synced.find(lost);
     REQUIRE(record);

@@ -260,11 +260,20 @@ private:
         const bool is_part = now.size == record.size ? looks_torn(fs, *file, now.size, durable_size)
                                                      : now.size < record.size || had_size;
         // Timestamps in whole seconds can hide a later save.
-        if (!is_old && now.size != 0 && (!is_part || may_be_coarse(now.ctime_ns))) return;
+        if (!is_old && now.size != 0 && (!is_part || may_be_coarse(now.ctime_ns))) {
+            // A move of these bytes over another file must not remove the committed ones.
+            if (!was_read(record.id, *hash)) record.content_version = {};
+            return;
+        }
         sometimes(probe::committed_bytes_torn);
         record.hash = *hash;
         record.size = record.disk.size = now.size;
         record.content_version = {};
+    }
+
+    bool was_read(entry_id id, const content_hash& hash) const {
+        const auto read = disk_.out.state.read.find(id);
+        return read != disk_.out.state.read.end() && read->second.hash == hash;
     }
 
     recovering_disk<FileSystem>& disk_;
