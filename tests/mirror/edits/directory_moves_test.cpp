@@ -293,3 +293,14 @@ TEST_CASE("a skipped path follows its directory") {
     CHECK(t.tracker.skipped().size() == 1);
     CHECK(t.tracker.skipped().contains("new/socket"));
 }
+
+TEST_CASE("a new file waits for the chmod that has closed its undecided directory") {
+    const std::uint32_t mode = GENERATE(0700U, 0775U);
+    moving t;
+    t.makes("d", 10);
+    sync::finding chmod = tracked::about(kind::changed, "d", on_disk(10, directory, mode));
+    chmod.entry = t.local("d").id;
+    t.tracker.find(chmod, t.generation);
+    t.appears("d/secret", 11, "text");
+    CHECK(t.names() == (mode == 0700 ? names_t{"d"} : names_t{"d", "secret"}));
+}

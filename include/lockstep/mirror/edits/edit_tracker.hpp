@@ -338,6 +338,7 @@ public:
 private:
     LOCKSTEP_DECL void check_undecided() const;
     LOCKSTEP_DECL void check_held() const;
+    LOCKSTEP_DECL bool may_close(const finding& found) const;
     LOCKSTEP_DECL void take_mount(const finding& found);
     LOCKSTEP_DECL void scan_between_writes(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void find_new(const finding& found, std::uint64_t generation);

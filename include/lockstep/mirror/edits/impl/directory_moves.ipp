@@ -14,8 +14,8 @@ namespace detail {
 inline constexpr duration next_rename_wait = std::chrono::milliseconds(20);
 }  // namespace detail
 
-/// Call when a directory was moved to `path`, but the local tree cannot show that until the command for `entry` is
-/// decided. Postpones findings at or below `path`, since they were compared with the wrong local records.
+/// Call when a directory was moved to `path` or closed there, but the local tree cannot show that until the command for
+/// `entry` is decided. Postpones findings at or below `path`, which depend on that change.
 LOCKSTEP_DECL void edit_tracker::wait_for_directory(entry_id entry, const std::string& path, std::uint64_t generation) {
     arriving_[path] = {entry, false};
     scan_when_decided(entry, path, generation);

@@ -32,7 +32,7 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         take_mount(found);
         if (by_entry_.contains(found.entry)) {
             sometimes(probe::edit_waited_for_decision);
-            if (found.what == kind::moved && found.disk.type == file_type::directory)
+            if (found.disk.type == file_type::directory && (found.what == kind::moved || may_close(found)))
                 return wait_for_directory(found.entry, found.path, generation);
             if (found.what == kind::changed && found.content_changed && !found.chunked) note_read(found);
             // A barrier from before the undecided edit was read waits for that edit, but not for the next one.
@@ -78,6 +78,15 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
     }
     // The skipped file may be the only copy of a user's edit, so the committed version must not overwrite it.
     if (found.entry != root_entry) blocked_[found.entry] = found.path;
+}
+
+/// Whether a finding may take rights of a known directory away. After `mkdir d; chmod 700 d; cp secret d`, other nodes
+/// must get the mode before the file.
+LOCKSTEP_DECL bool edit_tracker::may_close(const finding& found) const {
+    const local_record old = *local_.find(found.entry);
+    if (found.what == finding::kind::vanished || !same_inode(old.disk, found.disk)) return false;
+    return (folder::wider_bits(old.disk.mode, found.disk.mode) & 01077) != 0 ||
+           detail::changes_since(old, found.metadata).sets != 0;
 }
 
 /// Updates the local tree if a volume was mounted over an empty directory. This cannot wait for the directory's
