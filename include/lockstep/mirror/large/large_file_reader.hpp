@@ -85,7 +85,7 @@ public:
         queue_.add(k, r.disk.size);
         start_waiting();
     }
-    /// Call when a scan has proposed an edit of `path` by itself. A running read of that path is then out of date, even
+    /// Call when a scan has proposed or recognised `path` itself. A running read of that path is then out of date, even
     /// if the path has no local record again at its end.
     void overtake(const std::string& path) {
         if (const auto at = readings_.find({{}, path}); at != readings_.end()) at->second.is_overtaken = true;

@@ -536,8 +536,10 @@ private:
             return;
         }
         tracker_.note_replaced_directory(found, committed_);
-        if (!lacks_records_ || !tracker_.recognise(found, generation, committed_)) tracker_.find(found, generation);
-        else context_.rights_log.recognised(found);
+        if (!lacks_records_ || !tracker_.recognise(found, generation, committed_))
+            return tracker_.find(found, generation);
+        large_.overtake(found.path);
+        context_.rights_log.recognised(found);
     }
 
     /// Whether the finding gives an unchanged file a new stat result, so that postponed writes are worth retrying. A
