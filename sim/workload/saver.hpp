@@ -41,7 +41,7 @@ public:
     std::uint64_t saves() const noexcept { return saves_; }
     /// The content of the last save.
     const std::string& last() const noexcept { return last_; }
-    /// False if a power failure or a full disk may have destroyed the last save.
+    /// False if a power failure or a full disk may have destroyed the last save, or it was_interrupted().
     bool is_sure() const noexcept { return sure_; }
     /// Whether a power failure left these bytes in one of the saved files, or their timestamp is not after the boot.
     bool was_interrupted(byte_view content) const { return interrupted_.contains(std::string(as_text(content))); }
@@ -86,7 +86,7 @@ private:
         ++saves_;
         history_.given_up(as_bytes(last_));
         history_.closed(node_, name(), as_bytes(text), world_.now(), false);
-        sure_ = true;
+        sure_ = !interrupted_.contains(text);
         last_ = text;
     }
 
