@@ -77,7 +77,8 @@ private:
     }
 
     std::string new_file() {
-        if (!claim(aspect::content, content()) && !claim(aspect::torn, content())) return "a new file";
+        // The credit of a user who has moved the torn file since must stay.
+        if (!claim(aspect::torn, content()) && !claim(aspect::content, content())) return "a new file";
         claim_along(aspect::arrival, type());
         claim_along(aspect::mode, command_.mode);
         claim_along(aspect::mtime, mtime());
