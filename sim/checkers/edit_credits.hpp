@@ -109,7 +109,9 @@ public:
     bool had_mode(std::string_view path, std::uint32_t mode, std::uint64_t since) const {
         return std::ranges::any_of(paths_.inodes_at(path), [&](std::uint64_t inode) {
             const account& a = account_of(inode);
-            return a.mode == mode || (a.modes_until.contains(mode) && a.modes_until.at(mode) >= since);
+            const bool may_be_opened = a.mode == (mode | 0700);  // by the node, to work in it
+            return a.mode == mode ||
+                   (a.modes_until.contains(mode) && (may_be_opened || a.modes_until.at(mode) >= since));
         });
     }
 
