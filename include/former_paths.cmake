@@ -64,6 +64,7 @@ moved_headers(snapshot folder_snapshot applied_state local_copies replicated_tre
     tree_spares)
 moved_headers(embed folder_embed folder_directories folder_option_checks hosted_folder hosted_locks make_folder
     real_folder)
+moved_headers(embed machine fitting_machine)
 moved_headers(node cluster machine_node)
 moved_headers(node/parts cluster/parts leadership_waits machine_opening machine_options)
 moved_headers(node/report cluster/report cluster_event_feed machine_members machine_meter status_events)
