@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <set>
 
 namespace lockstep::sim {
 namespace {
@@ -46,21 +47,19 @@ private:
         t.policies.log.segment_size = random_.between(8, 12) << 10;
         t.node.journal_bytes_min = random_.between(1, 8) << 10;
         if (random_.one_in(5)) t.node.batch_actions_max = random_.between(1, 4);
-        if (has_budgets(t) && t.links.bytes_per_second == 0 && random_.one_in(3)) t.disks_without_clones = 0;
+        if (has_budgets(t) && t.links.bytes_per_second == 0 && random_.one_in(2)) t.disks_without_clones = 0;
         if (random_.one_in(5)) t.many_files = 2;
         if (!t.servers.any() && t.unstamped_disks == 0 && random_.one_in(5)) t.disks_without_exchange = s_.nodes;
     }
 
     void fail_calls() {
         using enum failing_calls;
-        const auto which =
-            one_of(random_, std::array{syncs, syncs, syncs, changes, changes, changes, allocations, lookups, lookups});
-        add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(which);
-        if (which != syncs && random_.one_in(s_.workload == workload_kind::groups ? 2 : 3))
-            add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(syncs);
-        // Few runs have groups, so these fail two kinds of calls more often than not.
-        if (s_.workload == workload_kind::groups && !random_.one_in(3))
-            add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(which == syncs ? changes : syncs);
+        constexpr std::array kinds{syncs, syncs, syncs, syncs, changes, changes, changes, allocations, lookups};
+        std::set<failing_calls> chosen;
+        // Few runs have groups, so these fail more kinds of calls.
+        for (int left = s_.workload == workload_kind::groups ? 3 : 2; left != 0; --left)
+            chosen.insert(one_of(random_, kinds));
+        for (const failing_calls which : chosen) add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(which);
     }
 
     void break_links() {

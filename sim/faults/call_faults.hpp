@@ -57,6 +57,7 @@ private:
     LOCKSTEP_DECL std::uint64_t note_step(machine& m, const pending_call& call);
     LOCKSTEP_DECL error_code fail(machine& m, const pending_call& call, failing_calls which);
     LOCKSTEP_DECL void plan_crash(machine& m, const pending_call& failed);
+    LOCKSTEP_DECL void crash_soon(machine& m, crash_kind how);
     LOCKSTEP_DECL void crash(machine& m, crash_kind how);
 
     world& world_;

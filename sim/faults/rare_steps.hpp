@@ -25,6 +25,16 @@ public:
     bool chooses(std::uint64_t step, std::uint64_t first_one_in) {
         return random_.one_in(++visits_[step] * first_one_in);
     }
+    /// Like chooses(), for steps of which a run has hundreds. Many occur in few runs, and there only a few times. So the
+    /// first few visits have nearly the same odds, until one is chosen. After that the odds fall with the square of n.
+    bool chooses_early(std::uint64_t step, std::uint64_t first_one_in) {
+        constexpr std::uint64_t few = 3, visits_per_choice = 4 * few;
+        std::uint64_t& visits = visits_[step];
+        const std::uint64_t rounds = visits / few;
+        const bool is_chosen = random_.one_in((1 + rounds * rounds) * first_one_in);
+        visits += is_chosen ? visits_per_choice : 1;
+        return is_chosen;
+    }
 
 private:
     random_generator random_;

@@ -45,6 +45,12 @@ inline std::string path_of(const pending_call& call, const sim_disk& disk) {
     return path.append(call.name);
 }
 
+/// Tells a header from a record, and both from the zeros that prepare or erase a range.
+inline std::uint64_t shape_of(const pending_call& call) {
+    if (call.bytes.empty()) return 0;
+    return step_of({call.offset == 0, std::ranges::all_of(call.bytes, [](std::byte b) { return b == std::byte{0}; })});
+}
+
 }  // namespace detail
 
 LOCKSTEP_DECL std::string class_of_file(std::string_view path, std::string_view state) {
@@ -73,7 +79,7 @@ LOCKSTEP_DECL void call_faults::begin(const fault& f, node_id node) {
 }
 
 LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& call) {
-    constexpr std::uint64_t crash_one_in = 16, cue_one_in = 4;
+    constexpr std::uint64_t crash_one_in = 16, cue_one_in = 4, start_one_in = 8;
     constexpr duration start_time = std::chrono::milliseconds(20);
     target& t = targets_.at(m.id());
     if (t.unsynced != 0 && is_sync(call.kind) &&
@@ -87,11 +93,12 @@ LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& cal
     if (!is_lookup && cues_.chooses(step, cue_one_in)) has_rare_call_ = true;
     // Most failures cause a start, whose steps would otherwise get half of all hits.
     const bool is_starting = log_.troubles(m.id(), world_.now() - start_time, {fault_kind::crash});
-    // A second draw favours the first visits further: many steps occur in only a few runs, and there only once or twice.
-    const bool is_favoured = steps_.chooses(~step, is_starting ? 4 : 1) || random_.one_in(is_starting ? 16 : 4);
-    for (const auto& [which, until] : t.fails_until)
-        if (const std::uint64_t odds = world_.now() < until ? detail::fails_one_in(which, call, m.disk()) : 0)
-            return steps_.chooses(step, odds) && is_favoured ? fail(m, call, which) : error_code();
+    const auto fails = std::ranges::find_if(t.fails_until, [&](const auto& f) {
+        return world_.now() < f.second && detail::fails_one_in(f.first, call, m.disk()) != 0;
+    });
+    const std::uint64_t odds = fails == t.fails_until.end() ? 0 : detail::fails_one_in(fails->first, call, m.disk());
+    if (steps_.chooses_early(step_of({step, is_starting}), is_starting ? start_one_in * odds : odds))
+        return fail(m, call, fails->first);
     if (steps_.chooses(step, !is_lookup && world_.now() < t.crashes_until ? crash_one_in : 0)) {
         ++crashes_;
         const crash_kind how = random_.one_in(2) ? crash_kind::power : crash_kind::process;
@@ -106,7 +113,7 @@ LOCKSTEP_DECL std::uint64_t call_faults::note_step(machine& m, const pending_cal
     event_ = world_.events_executed();
     const std::string file = class_of_file(detail::path_of(call, m.disk()), m.options().state);
     const std::uint64_t own = checksum(as_bytes(file), static_cast<std::uint64_t>(call.kind));
-    const std::uint64_t step = step_of({last_change_, own});
+    const std::uint64_t step = step_of({last_change_, own, detail::shape_of(call)});
     if (!detail::is_lookup(call)) last_change_ = own;
     return step;
 }
@@ -132,11 +139,20 @@ LOCKSTEP_DECL error_code call_faults::fail(machine& m, const pending_call& call,
 LOCKSTEP_DECL void call_faults::plan_crash(machine& m, const pending_call& failed) {
     if (random_.one_in(is_sync(failed.kind) ? 8 : 2)) return;
     const crash_kind how = is_sync(failed.kind) || random_.one_in(2) ? crash_kind::power : crash_kind::process;
-    if (failed.kind == fs_call::sync_directory && m.running())
+    if (failed.kind == fs_call::sync_directory && m.running()) {
         targets_.at(m.id()).unsynced = m.disk().inode_of(failed.fd)->serial;
+        if (random_.one_in(2)) return;
+    }
+    crash_soon(m, how);
+}
+
+/// If the node has stopped, its next process may rely on bytes that only the page cache has. So the power waits for it.
+LOCKSTEP_DECL void call_faults::crash_soon(machine& m, crash_kind how) {
     const duration delay_max = std::chrono::milliseconds(8 << (2 * random_.below(5)));
-    world_.after(draw(random_, {}, delay_max), trace_kind::fault, nullptr, m.id().value,
-                 [this, &m, how] { crash(m, how); });
+    world_.after(draw(random_, {}, delay_max), trace_kind::fault, nullptr, m.id().value, [this, &m, how] {
+        if (m.running()) crash(m, how);
+        else if (how == crash_kind::power && world_.now() < end_) crash_soon(m, how);
+    });
 }
 
 LOCKSTEP_DECL void call_faults::crash(machine& m, crash_kind how) {
