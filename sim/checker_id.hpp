@@ -41,6 +41,7 @@ namespace lockstep::sim {
     X(erased_groups)                                                                                                   \
     X(exactly_once)                                                                                                    \
     X(feed_listing)                                                                                                    \
+    X(final_syncs)                                                                                                     \
     X(flaws_noticed)                                                                                                   \
     X(flowing_log)                                                                                                     \
     X(follower_commit)                                                                                                 \

@@ -4,6 +4,7 @@
 #include <sim/checkers/absent_files.hpp>
 #include <sim/checkers/barrier_promise.hpp>
 #include <sim/checkers/contained_damage.hpp>
+#include <sim/checkers/final_syncs.hpp>
 #include <sim/checkers/final_tree.hpp>
 #include <sim/checkers/folder_checkers.hpp>
 #include <sim/checkers/granted_rights.hpp>
@@ -77,6 +78,7 @@ public:
             if (what.tuned.inspects) inspector_.watch(*m);
             owed_.watch(*m);
             contents_.watch(*m);
+            syncs_.watch(*m);
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
         }
         faults_->disks().set_wiping([this](machine& m) { return wiping(m); });
@@ -598,6 +600,7 @@ private:
     directory_faults directories_{w_, root_path};
     mount_faults mounts_{w_, root_path};
     absent_files absent_{w_, history_};
+    final_syncs syncs_{w_, faults_->log()};
     owed_history owed_{w_, what_.tuned, faults_->log()};
     purged_files purged_{w_, owed_, history_, faults_->log()};
     past_states past_{w_, what_.nodes, owed_, [this](node_id id) { return history_of(id); }};

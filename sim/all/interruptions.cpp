@@ -49,7 +49,7 @@ private:
         if (random_.one_in(5)) t.node.batch_actions_max = random_.between(1, 4);
         if (has_budgets(t) && t.links.bytes_per_second == 0 && random_.one_in(2)) t.disks_without_clones = 0;
         if (random_.one_in(5)) t.many_files = 2;
-        if (!t.servers.any() && t.unstamped_disks == 0 && random_.one_in(5)) t.disks_without_exchange = s_.nodes;
+        if (!t.servers.any() && t.unstamped_disks == 0 && random_.one_in(3)) t.disks_without_exchange = s_.nodes;
     }
 
     void fail_calls() {
@@ -59,7 +59,8 @@ private:
         // Few runs have groups, so these fail more kinds of calls.
         for (int left = s_.workload == workload_kind::groups ? 3 : 2; left != 0; --left)
             chosen.insert(one_of(random_, kinds));
-        for (const failing_calls which : chosen) add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(which);
+        for (const failing_calls which : chosen)
+            add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(which);
     }
 
     void break_links() {

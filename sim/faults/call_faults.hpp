@@ -53,8 +53,13 @@ private:
         std::uint64_t unsynced = 0;  ///< the power fails before the next sync of the inode with this serial number
     };
 
+    struct call_step {
+        std::uint64_t id = 0;
+        bool is_everyday = false;
+    };
+
     LOCKSTEP_DECL error_code before(machine& m, const pending_call& call);
-    LOCKSTEP_DECL std::uint64_t note_step(machine& m, const pending_call& call);
+    LOCKSTEP_DECL call_step note_step(machine& m, const pending_call& call);
     LOCKSTEP_DECL error_code fail(machine& m, const pending_call& call, failing_calls which);
     LOCKSTEP_DECL void plan_crash(machine& m, const pending_call& failed);
     LOCKSTEP_DECL void crash_soon(machine& m, crash_kind how);
@@ -70,6 +75,7 @@ private:
     std::uint64_t event_ = 0;        ///< the number of the event that made the last call
     std::uint64_t last_change_ = 0;  ///< in that event; a failed call counts as one
     bool has_rare_call_ = false;
+    bool is_after_everyday_ = true;  ///< last_change_ was of a file that nearly every run uses
     std::uint64_t failures_ = 0, crashes_ = 0;
 };
 

@@ -17,7 +17,7 @@ class cued_faults final : public onlooker, public checker {
 public:
     /// Takes those of `faults` that have a cue. They are sorted by time.
     cued_faults(world& w, const std::vector<fault>& faults, fault_plan& plan, probe_counter& probes)
-        : onlooker(w), plan_(plan), probes_(probes), steps_(w.fork("rare cues")) {
+        : onlooker(w), plan_(plan), probes_(probes), steps_(w.fork("rare cues")), jobs_(w.fork("rare jobs")) {
         std::ranges::copy_if(faults, std::back_inserter(waiting_), [](const fault& f) { return f.when.has_value(); });
     }
 
@@ -28,6 +28,11 @@ public:
         if (!steps_.chooses(step_of({static_cast<std::uint64_t>(moment.verb), moment.object}), 1)) return;
         release(cue_of(moment.verb == cue_verb::reaches ? cue_moment::rare_probe : cue_moment::rare_message), node,
                 peer);
+    }
+
+    /// A group has handed a job to the workers of `host`.
+    void job_begins(node_id host, lane l) {
+        if (jobs_.chooses(static_cast<std::uint64_t>(l), 1)) release(cue_of(cue_moment::rare_job), host, no_node);
     }
 
     void started(node_id node, log_position) override { release(cue_of(cue_moment::start), node, no_node); }
@@ -62,7 +67,7 @@ private:
 
     fault_plan& plan_;
     probe_counter& probes_;
-    rare_steps steps_;
+    rare_steps steps_, jobs_;
     std::vector<fault> waiting_;
 };
 

@@ -27,7 +27,9 @@ public:
         const std::uint64_t step = step_of({d.is_from_dialler, std::min(d.earlier, opening_deliveries),
                                             std::bit_floor(d.bytes), d.is_crossed, d.holds_up_writer});
         const duration left = std::max(until_[d.from], until_[d.to]) - world_.now();
-        if (!steps_.chooses(step, left > duration::zero() ? first_one_in : 0)) return std::nullopt;
+        const bool is_chosen =
+            steps_.chooses(step, first_one_in) || (d.earlier == 0 && random_.one_in(greeting_one_in));
+        if (!is_chosen || left <= duration::zero()) return std::nullopt;
         ++breaks_;
         link_break fate{static_cast<link_break::kind>(random_.below(link_break::kind_count))};
         if (fate.how == link_break::kind::after_hanging) fate.hangs = draw(random_, {}, std::min(left, hang_max));
@@ -38,6 +40,8 @@ public:
 private:
     static constexpr std::uint64_t opening_deliveries = 2;
     static constexpr std::uint64_t first_one_in = 4;
+    /// Each break causes a handshake, so those would soon count as frequent. Yet they are the recovery from the fault.
+    static constexpr std::uint64_t greeting_one_in = 4;
     static constexpr duration hang_max = std::chrono::seconds(1);
 
     world& world_;

@@ -86,7 +86,7 @@ inline std::vector<fault> draw_group_faults(const world& w, std::uint64_t hosts,
 inline void add_group_interruptions(const world& w, std::uint64_t hosts, duration end, std::vector<fault>& faults) {
     using enum cue_moment;
     using std::chrono::milliseconds;
-    constexpr cue_moment moments[] = {rare_call, rare_call, rare_message, rare_probe};
+    constexpr cue_moment moments[] = {rare_call, rare_call, rare_job, rare_job, rare_message, rare_probe};
     random_generator random = w.fork("group interruptions");
     const auto add = [&](fault_kind kind, duration lasts_max) -> fault& {
         fault& f = faults.emplace_back();

@@ -45,6 +45,10 @@ private:
         auto program = std::make_shared<host_program>(what_, s, watches_.at(m.id()), hosts_.list_for(m.id()));
         host_program& p = *program;
         p.watch.process_begins();
+        p.workers.job_begins = [this, &p](group_id group, lane l) {
+            p.watch.group_at_work = group;
+            cues().job_begins(p.id(), l);
+        };
         p.observer.tell = [this, &p](const report& r) { hear(p, r); };
         p.host.start([this, &p](const start_result& r) {
             p.watch.room().start_ended(r.code);

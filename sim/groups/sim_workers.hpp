@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <map>
 #include <set>
 #include <utility>
@@ -22,6 +23,7 @@ public:
     void run(group_id owner, lane l, task job, task done) override {
         // The job after withdraw() destroys the machine.
         if (ending_.erase(owner) != 0) LOCKSTEP_ASSERT(!has_job_of(owner));
+        else if (job_begins) job_begins(owner, l);
         owners_.insert(owner);
         auto ended = [this, owner, then = std::move(done)] {
             owners_.erase(owners_.find(owner));
@@ -53,6 +55,8 @@ public:
 
     /// A node constructs its policies itself. They reach no other object of the simulator than this one.
     std::map<group_id, member_watch> watches;
+    /// Optional. Hears of each job of a member that is not ending.
+    std::function<void(group_id, lane)> job_begins;
 
 private:
     struct work {

@@ -115,6 +115,8 @@ public:
     void set_before_call(unique_function<void(fs_call)> f) { before_call_ = std::move(f); }
     /// Sets a callback for each call that no armed fault hits. It may crash the machine, or return the call's error.
     void set_call_faults(std::function<error_code(const pending_call&)> f) { call_faults_ = std::move(f); }
+    /// Sets a callback for each call that a fault makes fail.
+    void set_call_failed(std::function<void(const pending_call&)> f) { call_failed_ = std::move(f); }
 
     /// Starts the program. Returns false if the previous incarnation still exists, if starts are held, or if the
     /// machine is out of service.
@@ -310,6 +312,7 @@ private:
         ++counts_.failed_calls;
         counts_.last_failed_call = world_.now();
         if (error == errc::no_space) disk_.count_refusal_for_room();
+        if (call_failed_ && running()) call_failed_(system_->file_system.pending());
         return error;
     }
 
@@ -368,6 +371,7 @@ private:
     std::function<void(machine_event)> watch_;
     unique_function<void(fs_call)> before_call_;
     std::function<error_code(const pending_call&)> call_faults_;
+    std::function<void(const pending_call&)> call_failed_;
     bool starts_held_ = false;
     bool disk_is_dead_ = false;
     bool in_service_ = true;

@@ -35,6 +35,17 @@ TEST_CASE("a step that is a thousand times as frequent is chosen less than ten t
     CHECK(frequent < 10 * rare);
 }
 
+TEST_CASE("a step with three visits is chosen early in most runs, and a frequent one less than twice in each") {
+    std::uint64_t rare = 0, frequent = 0;
+    for (std::uint64_t seed = 0; seed < 200; ++seed) {
+        rare_steps steps{random_generator(seed)};
+        for (int visit = 0; visit < 1000; ++visit) frequent += steps.chooses_early(1, 2);
+        for (int visit = 0; visit < 3; ++visit) rare += steps.chooses_early(2, 2);
+    }
+    CHECK(rare > 150);
+    CHECK(frequent < 400);
+}
+
 TEST_CASE("the class of a file has no numbers, hashes or names of users") {
     CHECK(class_of_file("/state/chunks/0000001f.pack", "/state") == "/state/chunks/.pack");
     CHECK(class_of_file("/data/.lockstep/staging/new-17-0-old", "/state") == "/data/.lockstep/staging/new---old");

@@ -45,10 +45,18 @@ inline std::string path_of(const pending_call& call, const sim_disk& disk) {
     return path.append(call.name);
 }
 
-/// Tells a header from a record, and both from the zeros that prepare or erase a range.
-inline std::uint64_t shape_of(const pending_call& call) {
-    if (call.bytes.empty()) return 0;
-    return step_of({call.offset == 0, std::ranges::all_of(call.bytes, [](std::byte b) { return b == std::byte{0}; })});
+/// Such a write prepares or erases a range.
+inline bool writes_zeros(const pending_call& call) {
+    return !call.bytes.empty() && std::ranges::all_of(call.bytes, [](std::byte b) { return b == std::byte{0}; });
+}
+
+/// Whether nearly every run uses files of this class. No single run can tell that from its own counts.
+inline bool is_everyday(std::string_view file) {
+    constexpr std::string_view endings[] = {"/.lockstep",    "/state",    "/host",         "/groups/", "/marker",
+                                            "/identity.new", "/boot.new", "/snapshot.new", "/staging", "/new--",
+                                            "/new-large--",  "/synced",   "/wal-.log",     "/chunks",  "/pack-",
+                                            ".index",        "/history",  "/history/"};
+    return file.empty() || std::ranges::any_of(endings, [file](std::string_view end) { return file.ends_with(end); });
 }
 
 }  // namespace detail
@@ -79,7 +87,7 @@ LOCKSTEP_DECL void call_faults::begin(const fault& f, node_id node) {
 }
 
 LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& call) {
-    constexpr std::uint64_t crash_one_in = 16, cue_one_in = 4, start_one_in = 8;
+    constexpr std::uint64_t crash_one_in = 16, cue_one_in = 4, start_rarity = 8, everyday_rarity = 5;
     constexpr duration start_time = std::chrono::milliseconds(20);
     target& t = targets_.at(m.id());
     if (t.unsynced != 0 && is_sync(call.kind) &&
@@ -89,7 +97,7 @@ LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& cal
     }
     const bool is_lookup = detail::is_lookup(call);
     if (is_lookup && !t.fails_until.contains(failing_calls::lookups)) return {};  // saves most of the time
-    const std::uint64_t step = note_step(m, call);
+    const auto [step, is_everyday] = note_step(m, call);
     if (!is_lookup && cues_.chooses(step, cue_one_in)) has_rare_call_ = true;
     // Most failures cause a start, whose steps would otherwise get half of all hits.
     const bool is_starting = log_.troubles(m.id(), world_.now() - start_time, {fault_kind::crash});
@@ -97,8 +105,9 @@ LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& cal
         return world_.now() < f.second && detail::fails_one_in(f.first, call, m.disk()) != 0;
     });
     const std::uint64_t odds = fails == t.fails_until.end() ? 0 : detail::fails_one_in(fails->first, call, m.disk());
-    if (steps_.chooses_early(step_of({step, is_starting}), is_starting ? start_one_in * odds : odds))
-        return fail(m, call, fails->first);
+    // With many failures, a run would never get to its rare steps.
+    const std::uint64_t rarity = (is_starting ? start_rarity : 1) * (is_everyday ? everyday_rarity : 1);
+    if (steps_.chooses_early(step_of({step, is_starting}), rarity * odds)) return fail(m, call, fails->first);
     if (steps_.chooses(step, !is_lookup && world_.now() < t.crashes_until ? crash_one_in : 0)) {
         ++crashes_;
         const crash_kind how = random_.one_in(2) ? crash_kind::power : crash_kind::process;
@@ -108,13 +117,17 @@ LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& cal
     return {};
 }
 
-LOCKSTEP_DECL std::uint64_t call_faults::note_step(machine& m, const pending_call& call) {
+LOCKSTEP_DECL call_faults::call_step call_faults::note_step(machine& m, const pending_call& call) {
     if (event_ != world_.events_executed()) last_change_ = 0;
     event_ = world_.events_executed();
     const std::string file = class_of_file(detail::path_of(call, m.disk()), m.options().state);
-    const std::uint64_t own = checksum(as_bytes(file), static_cast<std::uint64_t>(call.kind));
-    const std::uint64_t step = step_of({last_change_, own, detail::shape_of(call)});
-    if (!detail::is_lookup(call)) last_change_ = own;
+    const bool is_zeros = detail::writes_zeros(call), is_everyday = !is_zeros && detail::is_everyday(file);
+    const std::uint64_t own = step_of({checksum(as_bytes(file), static_cast<std::uint64_t>(call.kind)), is_zeros});
+    const call_step step{step_of({last_change_, own}), is_everyday && (last_change_ == 0 || is_after_everyday_)};
+    if (detail::is_lookup(call)) return step;
+    last_change_ = own;
+    // A rename names only its target, so the call before it tells which file it moves.
+    is_after_everyday_ = call.kind == fs_call::rename ? step.is_everyday : is_everyday;
     return step;
 }
 
@@ -137,7 +150,7 @@ LOCKSTEP_DECL error_code call_faults::fail(machine& m, const pending_call& call,
 
 /// A later sync of a directory makes up for a failed one. So the power fails just before it, at the latest.
 LOCKSTEP_DECL void call_faults::plan_crash(machine& m, const pending_call& failed) {
-    if (random_.one_in(is_sync(failed.kind) ? 8 : 2)) return;
+    if (random_.one_in(is_sync(failed.kind) ? 3 : 2)) return;
     const crash_kind how = is_sync(failed.kind) || random_.one_in(2) ? crash_kind::power : crash_kind::process;
     if (failed.kind == fs_call::sync_directory && m.running()) {
         targets_.at(m.id()).unsynced = m.disk().inode_of(failed.fd)->serial;
