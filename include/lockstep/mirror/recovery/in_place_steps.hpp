@@ -38,7 +38,7 @@ public:
             if (!record || is_move(step)) continue;
             if (!step.removal) {
                 find_attributes(step.record, *record);
-            } else if (!finder_.in_place(*record)) {
+            } else if (finder_.has_left(*record)) {
                 sync_parent(*record);
                 records_.erase(record->id);
             }

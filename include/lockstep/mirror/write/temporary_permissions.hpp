@@ -48,7 +48,8 @@ public:
         if (!remember(path, *now)) return first;
         if (!fs_.set_mode(dir, now->mode | loosened_bits)) return first;
         result<> second = f();
-        if (auto restored = fs_.set_mode(dir, now->mode); !restored) return restored;
+        // `f` has had its effect, so its step must not fail.
+        if (!fs_.set_mode(dir, now->mode)) modes_.emplace(path, now->mode);
         touched_.insert(path);
         return second;
     }
