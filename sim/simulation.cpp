@@ -171,7 +171,7 @@ private:
     }
     void starts_without_records(node_id id) {
         folders_.lost_records(id);
-        provenance_.lost_records(id);
+        provenance_.starts_without_records(id);
     }
     void note_recovery(node_id id) {
         if (!losses_.at(id).lacks_records() || !running(id) || !running(id)->status().works()) return;

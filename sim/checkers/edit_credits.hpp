@@ -68,10 +68,15 @@ public:
         disk_.for_each_hidden(credit_below);
     }
 
-    /// Prefers the credit of a file that had this path, then of a call that named it, and then the oldest.
-    std::optional<credit> find(std::string_view path, aspect what, std::uint64_t value) const {
+    /// Prefers the credit of a file that had `content`, then of one that had this path, then of a call that named it, and
+    /// then the oldest.
+    std::optional<credit> find(std::string_view path, aspect what, std::uint64_t value,
+                               std::optional<std::uint64_t> content = {}) const {
         const auto places = paths_.places_of(path);
-        const auto rank = [&](const credit& c) { return std::tuple(c.path != path, !places.contains(c.at), c.call); };
+        const auto rank = [&](const credit& c) {
+            const bool is_other_file = content && !account_of(c.inode).closed.contains(*content);
+            return std::tuple(is_other_file, c.path != path, !places.contains(c.at), c.call);
+        };
         std::optional<credit> best;
         for (const std::uint64_t inode : paths_.inodes_at(path))
             for (const credit& c : account_of(inode).credits)
@@ -129,10 +134,13 @@ public:
                                    [this](std::uint64_t inode) { return account_of(inode).departed_at.has_value(); });
     }
 
+    /// Call while the node is down. Commands of its last session may still be on their way, and must not use these credits.
+    void credit_all_in_next_session() noexcept { lacks_records_ = true; }
     void stopped_cleanly() noexcept { has_stopped_ = true; }
     /// Call once no command of the node's earlier processes can be committed.
     void session_opened() {
         if (recovered_boots_ != disk_.power_losses()) credit_unmounted();
+        if (std::exchange(lacks_records_, false)) credit_all();
         session_boots_ = disk_.power_losses();
         has_stopped_ = false;
         for (auto& [inode, a] : accounts_)
@@ -300,7 +308,8 @@ private:
     std::uint64_t calls_ = 0;
     std::uint64_t session_boots_ = 0;    ///< the power failures before the last session
     std::uint64_t recovered_boots_ = 0;  ///< those before the last session that made an edit
-    bool has_stopped_ = false;           ///< cleanly, since the last session was opened
+    bool lacks_records_ = false;
+    bool has_stopped_ = false;  ///< cleanly, since the last session was opened
 };
 
 }  // namespace lockstep::sim

@@ -109,7 +109,7 @@ private:
         if (!old) return {};  // the entry was removed meanwhile, so nothing moves
         const bool was_temporary =
             old->where.name != command_.where.name && lasting_name(old->where.name) == command_.where.name;
-        if (was_temporary || claim(aspect::arrival, type())) return {};
+        if (was_temporary || claim(aspect::arrival, type(), edit_history::key(old->hash))) return {};
         // After `mv e d`, the node may have taken one directory for the other, and corrects the parent of a file.
         const std::size_t slash = command_.path.rfind('/');
         const bool only_changes_parent = old->where.name == command_.where.name && slash != std::string::npos;
@@ -144,8 +144,8 @@ private:
                credits_.find(command_.path, aspect::arrival, type());
     }
 
-    bool claim(aspect what, std::uint64_t value) {
-        const auto found = credits_.find(command_.path, what, value);
+    bool claim(aspect what, std::uint64_t value, std::optional<std::uint64_t> of_content = {}) {
+        const auto found = credits_.find(command_.path, what, value, of_content);
         if (found) claimed_.push_back(*found);
         return found.has_value();
     }
@@ -186,6 +186,10 @@ void provenance::watch(node_id id, sim_disk& disk, metadata_parts parts) {
 
 void provenance::lost_records(node_id id) {
     if (credits_.contains(id)) credits_.at(id)->credit_all();
+}
+
+void provenance::starts_without_records(node_id id) {
+    if (credits_.contains(id)) credits_.at(id)->credit_all_in_next_session();
 }
 
 void provenance::stopped_cleanly(node_id id) {

@@ -37,6 +37,8 @@ public:
     void watch(node_id id, sim_disk& disk, metadata_parts parts = 0);
     /// Call when a node's records may be lost or outdated. It may propose each of its files once more.
     void lost_records(node_id id);
+    /// Likewise, from the node's next session on.
+    void starts_without_records(node_id id);
     void stopped_cleanly(node_id id);
     /// Call once a node has had to send a command in an old log format. In those, an edit sets both mode and mtime, and
     /// each directory returns with the mode 0755.
