@@ -100,6 +100,9 @@ private:
             if (!e.after || !is_below(path, root_) || (path + "/").find("/.lockstep/") != path.npos) continue;
             const auto [known, is_new] = inodes_.try_emplace(e.after->serial);
             known->second.names.emplace(lasting_name(e.name));
+            // A new version may arrive before the node takes back a move that the cluster has refused.
+            if (is_new && e.before && disk_.actor() != sim_disk::user && inodes_.contains(e.before->serial))
+                known->second.names.merge(std::set(inodes_.at(e.before->serial).names));
             known->second.path = path;
             if (path == solo_path_) judge_solo(*e.after);
             if (is_new && disk_.actor() == sim_disk::user) edited(*e.after, known->second);
