@@ -134,6 +134,12 @@ public:
                                    [this](std::uint64_t inode) { return account_of(inode).departed_at.has_value(); });
     }
 
+    /// Whether an inode at this path was unmounted, covered or denied when the node recovered.
+    bool was_unseen(std::string_view path) const {
+        return std::ranges::any_of(paths_.inodes_at(path),
+                                   [this](std::uint64_t inode) { return account_of(inode).was_unseen; });
+    }
+
     /// Call while the node is down. Commands of its last session may still be on their way, and must not use these credits.
     void credit_all_in_next_session() noexcept { lacks_records_ = true; }
     void stopped_cleanly() noexcept { has_stopped_ = true; }
@@ -141,6 +147,8 @@ public:
     void session_opened() {
         if (recovered_boots_ != disk_.power_losses()) credit_unmounted();
         if (std::exchange(lacks_records_, false)) credit_all();
+        note_unseen(*root_, /*is_unseen=*/false);
+        disk_.for_each_hidden([this](const disk_inode& top) { note_unseen(top, /*is_unseen=*/true); });
         session_boots_ = disk_.power_losses();
         has_stopped_ = false;
         for (auto& [inode, a] : accounts_)
@@ -165,6 +173,7 @@ private:
         std::set<std::uint64_t> closed;  ///< the contents with which users have closed the file, or a node placed it
         bool may_tear = false;           ///< a node must sync its own files before users see them
         bool is_torn = false;
+        bool was_unseen = false;
         std::optional<time_point> departed_at, acls_set_at;
         bool is_linked = false;  ///< a user has given it a second name
         std::optional<std::uint32_t> mode;
@@ -232,6 +241,11 @@ private:
                 if (!account_of(file.serial).may_tear) add(file, aspect::torn, edit_history::key(file.content));
             });
         });
+    }
+
+    void note_unseen(const disk_inode& inode, bool is_unseen) {
+        if (is_unseen) accounts_[inode.serial].was_unseen = true;
+        for (const auto& [name, below] : inode.entries) note_unseen(*below, is_unseen || disk_.denies(*below));
     }
 
     void tore(const disk_inode& file) {
