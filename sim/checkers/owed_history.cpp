@@ -80,12 +80,15 @@ bool owed_history::owes_version(node_id node, log_index index) const {
 /// A node does not know the order of the edits in a gap, or the names of a file that was removed there.
 bool owed_history::may_be_purged(node_id node, log_index index, entry_id file) const {
     const std::set<log_index>& recorded = nodes_.at(node)->recorded();
-    const log_index removed = past_.files().at(file).removed();
     return std::ranges::any_of(past_.purges(), [&](const folder::purge& purge) {
         if (purge.index <= index) return false;
         const auto next = recorded.lower_bound(purge.index);
         const log_index known = next == recorded.end() ? past_.newest() : *next;
-        return (removed <= known && !recorded.contains(removed)) || past_.named_by(purge, known).contains(file);
+        // A concurrent edit may have brought the file back since.
+        const auto is_removed_in_gap = [&](const committed_past::version& v) {
+            return index < v.ended && v.ended <= known && !recorded.contains(v.ended) && !past_.tree_at(v.ended).find(file);
+        };
+        return std::ranges::any_of(past_.files().at(file).versions, is_removed_in_gap) || past_.named_by(purge, known).contains(file);
     });
 }
 
