@@ -21,6 +21,14 @@ void list_files(const disk_inode& inode, const std::string& path, files_by_path&
     for (const auto& [name, below] : inode.entries) list_files(*below, path + "/" + name, files);
 }
 
+/// Whether the answer to a purge calls the disk of this file absent. The disk may be back by the time of the answer.
+bool names_disk_of(std::string_view answer, std::string_view file) {
+    const std::string_view below_root = file.substr(file.find('/', 1) + 1);
+    for (auto end = below_root.find('/'); end != below_root.npos; end = below_root.find('/', end + 1))
+        if (has_text(answer, "the disk of " + std::string(below_root.substr(0, end)) + " is absent")) return true;
+    return false;
+}
+
 }  // namespace
 
 std::function<void(const history::purge_result&, const std::set<node_id>&)> purged_files::asked(std::string path) {
@@ -35,7 +43,9 @@ std::function<void(const history::purge_result&, const std::set<node_id>&)> purg
             if (std::ranges::count(answer.absent, node) != 0 || faults_.troubles(node, began, {fault_kind::crash}))
                 continue;
             const bool is_named = answer.left.contains(node);
-            const exemptions exempt{.hidden_disks = is_named, .staging = is_named || !answer.holders.empty()};
+            const exemptions exempt{.hidden_disks = is_named,
+                                    .staging = is_named || !answer.holders.empty(),
+                                    .answer = is_named ? std::string_view(answer.left.at(node)) : std::string_view()};
             std::ranges::move(search(node, *purge, exempt), std::back_inserter(suspects_));
         }
     };
@@ -98,6 +108,7 @@ std::vector<purged_files::remnant> purged_files::search(node_id node, const fold
         const std::string& path = file.first;
         if (has_text(path, "/aside/") || (exempt.staging && has_text(path, "/staging/"))) return true;
         if (exempt.hidden_disks && has_text(path, ".away/")) return true;
+        if (names_disk_of(exempt.answer, path)) return true;
         return !folder::is_within(path, box.options().state) && !has_text(path, "/.lockstep/");
     });
 

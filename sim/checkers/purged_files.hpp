@@ -13,6 +13,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace lockstep::sim {
@@ -44,6 +45,7 @@ private:
     struct exemptions {
         bool hidden_disks = false;
         bool staging = false;
+        std::string_view answer{};
     };
 
     std::set<content_hash> secrets_of(node_id node, const folder::purge& purge) const;
