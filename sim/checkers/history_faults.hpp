@@ -4,6 +4,8 @@
 #include <sim/faults/fault_log.hpp>
 #include <sim/machine/machine.hpp>
 
+#include <lockstep/history/segment.hpp>
+
 #include <map>
 #include <set>
 
@@ -35,6 +37,7 @@ public:
         const bool is_replaced = std::exchange(wipes_, box_.counts().wiped) != box_.counts().wiped;
         if (is_replaced || may_lack_records_) durable_ = {};
         recorded_.erase(recorded_.upper_bound(durable_), recorded_.end());
+        forget_prepared_gap();
         is_starting_ = true;
         // A node measures its downtime from a file's timestamp, and a power failure can bring back an older one.
         added_by_starts_ += duration(box_.options().disk.stamp_grain_ns) + tick_max;
@@ -78,6 +81,14 @@ private:
         time_point time;
         duration steps;
     };
+
+    /// A node may apply entries while it fetches a snapshot. If it ends during the installation, the gap includes them.
+    void forget_prepared_gap() {
+        const inode_ptr file = box_.disk().find(box_.options().state + "/history/gap");
+        const auto gap = file ? history::segment::open(file->content) : std::nullopt;
+        if (!gap || !gap->head().gap_from) return;
+        recorded_.erase(recorded_.upper_bound(*gap->head().gap_from), recorded_.upper_bound(gap->head().gap_to));
+    }
 
     bool was_full_within(duration time) const {
         return faults_.troubles(box_.id(), world_.now() - time, {fault_kind::full});
