@@ -77,11 +77,14 @@ LOCKSTEP_DECL void recorder::installing(log_index index, const folder::tree& tre
     auto job = [one = std::vector{std::move(gap)}, old = newest_tree(), tree](archive& a) mutable {
         one.front().edits = edits_between(old, tree);
         a.append(std::move(one));
-        (void)a.sync();
+        return a.sync();
     };
     end_ = at;
     ahead_.reset();
-    run(std::move(job), [this] { host_.turn_soon(); });
+    run(std::move(job), [this](const result<>& synced) {
+        if (!synced) save([] {});
+        host_.turn_soon();
+    });
 }
 
 LOCKSTEP_DECL void recorder::save(unique_function<void()> done) {
