@@ -24,6 +24,7 @@ set(libraries_of_policies lockstep_real_node)
 set(libraries_of_program lockstep_program)
 set(libraries_of_service lockstep_sim_service)
 set(libraries_of_sim lockstep_sim_program)
+set(libraries_of_spares lockstep_sim_compiled)
 
 # Areas and entries that take long to build or to run. All others are everyday tests. Among those, the simulator and the
 # real nodes run the code of member, mirror, snapshot and transfer.

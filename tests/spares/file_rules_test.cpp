@@ -109,6 +109,17 @@ TEST_CASE("at most half of a file is packed, unless a collection finds another h
     }
 }
 
+TEST_CASE("the garbage of a file that has missed its purge stays out of the packs, and goes with any collection") {
+    file_facts file{.is_listed = true, .has_missed_purge = true};
+    std::vector<chunk_facts> chunks{{.chunk = {{}, 9}, .is_live = true, .is_elsewhere = true}, {.chunk = {{}, 1}}};
+    CHECK(verdict_on(file, chunks).next == file_step::keep);
+    file.judged_at = occasion::collection;
+    chunks.front().is_elsewhere = false;
+    const file_verdict verdict = verdict_on(file, chunks);
+    CHECK(verdict.next == file_step::pack);
+    CHECK(verdict.sole == std::vector{chunks.front().chunk});
+}
+
 TEST_CASE("a replaced file goes at once in a cluster without thin files") {
     CHECK(verdict_on({.allows_thin_files = false}, {}).next == file_step::remove);
 }

@@ -157,6 +157,7 @@ private:
     }
 
     void begin_log_segment() {
+        running_obstacles_ = callbacks_.purge_obstacles(due_purge());
         keeper_.exchange().forget_unconfirmed_requests();
         auto done = alive_.guard([this](const storage_error& e) {
             service_.erasing().segment_begun(now(), !e.code);
@@ -179,14 +180,23 @@ private:
         if (outcome.is_held_up) keeper_.exchange().forget_unconfirmed_requests();
         turn_soon();
         for (auto& done : outcome.trims) rt_.post(alive_.guard(std::move(done)));
-        if (outcome.has_purged && callbacks_.purged) callbacks_.purged();
-        if (outcome.has_purged) service_.erased(callbacks_.purge_obstacles(service_.purged()));
+        if (!outcome.has_purged) return;
+        if (callbacks_.purged) callbacks_.purged();
+        obstacles_ = with_present_obstacles(std::exchange(running_obstacles_, {}));
+        service_.erased(obstacles_);
+    }
+
+    /// An obstacle that has ended is still named, since the purge has not reached the files behind it.
+    std::vector<std::string> with_present_obstacles(std::vector<std::string> all) const {
+        for (std::string& present : callbacks_.purge_obstacles(service_.purged()))
+            if (std::ranges::count(all, present) == 0) all.push_back(std::move(present));
+        return all;
     }
 
     /// The answer ends all of the asker's purges up to purged(), whichever of them it has asked about.
     std::string left_by_purge(log_index asked) const {
         if (asked == log_index{} || service_.purged() == log_index{}) return {};
-        return service_.left_by_purge(callbacks_.purge_obstacles(service_.purged()));
+        return service_.left_by_purge(with_present_obstacles(obstacles_));
     }
 
     // --- history::host ---
@@ -296,6 +306,8 @@ private:
     tree_history_callbacks callbacks_;
     holdings_server<Member, typename Keeper::exchange_type> holdings_{member_, keeper_.exchange()};
     history::service service_;
+    std::vector<std::string> running_obstacles_;  ///< when the running purge began
+    std::vector<std::string> obstacles_;          ///< of the last finished purge
     lifetime alive_;
 };
 

@@ -40,9 +40,12 @@ public:
 
     /// Call once the log is open. `done` gets its last entry that an earlier run recorded as committed.
     void recall(cluster_id of_cluster, unique_function<void(log_position)> done) {
-        service_->recall(of_cluster, [this, then = std::move(done)](const std::vector<log_position>& recorded) {
+        service_->recall(of_cluster, [this, then = std::move(done)](const result<std::vector<log_position>>& recorded) {
+            if (const error_code why = recorded.error())
+                return member_.life().refuse_start(
+                    {why, member_.options().directory + " cannot be read: " + why.message()});
             log_position last;
-            for (log_position at : recorded) {
+            for (log_position at : *recorded) {
                 at.index = std::min(at.index, member_.log().last_index());
                 if (at.index > std::max(last.index, member_.log().base_index()) && member_.log().had(at)) last = at;
             }

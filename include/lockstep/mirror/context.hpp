@@ -16,6 +16,7 @@
 #include <lockstep/mirror/local/link_targets.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/mirror/local/staging_sweeper.hpp>
 #include <lockstep/mirror/scan/scan_queue.hpp>
 
 #include <memory>
@@ -65,6 +66,7 @@ struct mirror_context {
     mirror_reports reports{root.native_path, node};
     detail::rights_log rights_log{committed, options, node, detail::own_user(fs)};
     proposal_log<Runtime, FileSystem, Journal> proposals{rt, fs, root, journal, node, reports};
+    detail::staging_sweeper<Runtime, FileSystem> sweeper{rt, fs, root};
 
     static constexpr duration short_turns_for = std::chrono::seconds(1);
     time_point short_turns_until{};

@@ -167,6 +167,7 @@ public:
     // For spares::directory.
     std::vector<sync::retired_file> large_displaced() const { return displaced_.large_files(); }
     large_file_builder<context_type>& builder() noexcept { return builder_; }
+    bool has_undeleted_files() const noexcept { return context_.sweeper.is_stuck(); }
     /// Call for a file that differs from its record, although its timestamps do not. The mirror reads it again. It keeps
     /// damaged bytes in a conflict copy, or aside on a reader, and writes the committed version.
     void distrust(const sync::local_record& record) {

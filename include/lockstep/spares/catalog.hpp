@@ -41,6 +41,7 @@ struct known_content {
     bool has_packed_part = false;    ///< they have more than a few chunks
     bool is_released = false;        ///< they need keep none
     bool is_spread = false;          ///< all voters have got the chunks that the packs lack
+    bool lacks_manifest = false;     ///< the packs did so when a file with the content was found or retired
 };
 
 class catalog {

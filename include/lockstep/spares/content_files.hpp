@@ -34,6 +34,7 @@ public:
         packer_.turn();
         if (is_working_) return;
         if (count_at_ <= context_.now()) count();
+        if (context_.mirror.works() && std::exchange(has_purged_file_, false)) context_.out.wants_collection = true;
         // Until recovery has ended, the local tree may name files that have left the directory.
         if (const auto at = context_.mirror.works() ? next_retired() : std::nullopt) return judge(*at);
         if (collection_ && inventory_.has_swept_all_since(began_at_)) collect_on();
@@ -94,15 +95,20 @@ private:
             const known_content& c = *known_.find(file.manifest);
             if (!is_private(file.what) || serves_the_tree(file, c)) continue;
             if (context_.mirror.works() && c.list != 0 && !is_in_use(c)) return judge(run.last, /*collects=*/true);
-            run.left_garbage = run.left_garbage || (c.entries.empty() && !run.needs(c.manifest));
+            if (c.entries.empty() && !run.needs(c.manifest)) leave_garbage(has_missed_purge(c));
         }
         // The rest of a file that was retired meanwhile may have gone into packs that the collection did not see.
         const auto is_needed = [&run](const content_hash& manifest) { return run.needs(manifest); };
-        const bool left =
-            run.left_garbage || inventory_.is_cutting() || (retired_ && !std::ranges::all_of(*retired_, is_needed));
+        const bool left = run.left_garbage || inventory_.may_have_missed_since(began_at_) ||
+                          (retired_ && !std::ranges::all_of(*retired_, is_needed));
         retired_.reset();
         count();
         std::exchange(collection_, std::nullopt)->done(left);
+    }
+
+    void leave_garbage(bool is_purged) {
+        collection_->left_garbage = true;
+        has_purged_file_ = has_purged_file_ || is_purged;
     }
 
     bool is_in_use(const known_content& c) const { return c.used_at >= began_at_; }
@@ -138,8 +144,16 @@ private:
         auto job = [at](files& disk) { return status_of(disk, at); };
         context_.run(lane::files, std::move(job), [this, at, collects](const result<file_status>& status) {
             if (status.error() == errc::not_found) known_.remove_extra(at);
+            if (const extra_file* const file = known_.find_extra(at); file && !collects)
+                look_for_manifest(*known_.find(file->manifest));
             decide({at, collects, status ? *status : file_status{}, status && status->links > 1});
         });
+    }
+
+    void look_for_manifest(known_content& c) {
+        if (!c.entries.empty() || !may_be_purged(c)) return;
+        c.lacks_manifest = !context_.node.is_packed(c.manifest);
+        has_purged_file_ = has_purged_file_ || c.lacks_manifest;
     }
 
     struct judgement {
@@ -156,6 +170,7 @@ private:
                                  .is_listed = c.list != 0,
                                  .is_in_tree = !c.entries.empty(),
                                  .is_shared = j.is_shared,
+                                 .has_missed_purge = has_missed_purge(c),
                                  .has_packed = j.has_packed};
         if (!j.collects) return facts;
         facts.judged_at = collection_->scrubs ? detail::occasion::scrub : detail::occasion::collection;
@@ -231,7 +246,7 @@ private:
 
     void keep(const judgement& j, const known_content& c, bool has_garbage) {
         if (j.collects) {
-            collection_->left_garbage = collection_->left_garbage || has_garbage;
+            if (has_garbage) leave_garbage(has_missed_purge(c));
             return end();
         }
         if (j.at.in != area::staging) return end();
@@ -257,6 +272,10 @@ private:
         const auto purges = context_.node.committed().purges();
         return !purges.empty() && c.version < purges.back().index;
     }
+    /// A purge takes the manifest, also if it cannot reach the file.
+    bool has_missed_purge(const known_content& c) const {
+        return c.lacks_manifest && c.entries.empty() && may_be_purged(c);
+    }
 
     void remove(const judgement& j, const known_content& c, const chunk_list& chunks) {
         const sync::retired_file old{j.at.volume, j.at.name, c.hash, c.manifest, c.size};
@@ -272,10 +291,10 @@ private:
         const bool is_twin = !j.collects && is_last && !may_be_purged(c) && context_.mirror.adopt_twin(old);
         context_.run(
             lane::files, [j, is_twin](files& disk) { return is_twin ? result<>() : remove_seen(disk, j); },
-            [this, j](const result<>& removed) {
+            [this, j, is_purged = has_missed_purge(c)](const result<>& removed) {
                 context_.vanishing.erase(j.at);
                 if (removed.error() == errc::busy) inventory_.sweep_all_soon();
-                if (j.collects && !removed) collection_->left_garbage = true;
+                if (j.collects && !removed) leave_garbage(is_purged);
                 end();
             });
     }
@@ -283,6 +302,7 @@ private:
     /// The file that was to stand in for this one may have been retired to the same name meanwhile. Blocking.
     static result<> remove_seen(files& disk, const judgement& j) {
         const auto now = status_of(disk, j.at);
+        if (lockstep::detail::is_shortage(now.error())) return now.error();
         if (now && (now->inode != j.seen.inode || now->links != j.seen.links)) return make_error_code(errc::busy);
         return disk.remove(j.at, j.collects);
     }
@@ -309,6 +329,7 @@ private:
     time_point count_at_{};
     time_point retire_at_{};
     bool is_working_ = false;
+    bool has_purged_file_ = false;  ///< a file that has missed a purge waits for a collection
 };
 
 }  // namespace lockstep::spares

@@ -60,8 +60,8 @@ public:
     }
 
     void turn() {
-        if (note_ == note_state::unread) recall();
-        if (note_ == note_state::idle && std::exchange(has_changed_, false)) remember();
+        if (note_ == note_state::unread && note_at_ <= context_.now()) recall();
+        if (note_ == note_state::idle && note_at_ <= context_.now() && std::exchange(has_changed_, false)) remember();
         const time_point began = context_.now();
         if (files_.empty() || !context_.mirror.works() || began < look_at_) return;
         if (std::erase_if(files_, [this](const auto& file) { return is_replaced(file.first, file.second); }) != 0)
@@ -73,6 +73,7 @@ public:
 private:
     static constexpr std::string_view file_name = "damaged";
     static constexpr duration check_pause_min = std::chrono::seconds(1);
+    static constexpr duration retry_after = std::chrono::seconds(1);
     static constexpr int rest_factor = 10;  ///< repeated work takes a tenth of the time at most
 
     enum class note_state : std::uint8_t { unread, reading, idle, writing };
@@ -125,6 +126,7 @@ private:
         context_.run(
             lane::reads, [](files& disk) { return disk.read_note(file_name); },
             [this](const result<byte_buffer>& bytes) {
+                if (lockstep::detail::is_shortage(bytes.error())) return retry_from(note_state::unread);
                 note_ = note_state::idle;
                 for (byte_reader in(bytes ? byte_view(*bytes) : byte_view()); in.left() != 0;) {
                     const session_id session{node_id(in.number<std::uint64_t>()), in.number<std::uint64_t>()};
@@ -146,7 +148,17 @@ private:
         }
         context_.run(
             lane::chunks, [bytes](files& disk) { return disk.write_note(file_name, bytes); },
-            [this](const result<>&) { note_ = note_state::idle; });
+            [this](const result<>& written) {
+                note_ = note_state::idle;
+                if (written) return;
+                has_changed_ = true;
+                retry_from(note_state::idle);
+            });
+    }
+
+    void retry_from(note_state state) {
+        note_ = state;
+        note_at_ = context_.now() + retry_after;
     }
 
     context& context_;
@@ -154,6 +166,7 @@ private:
     std::uint64_t found_ = 0;
     entry_id last_checked_;
     duration round_took_{};  ///< the checks up to `last_checked_`
+    time_point note_at_{};   ///< the note is not read or written before
     time_point look_at_{};
     time_point check_at_{};
     note_state note_ = note_state::unread;

@@ -83,6 +83,7 @@ public:
         if (!names_.contains(part)) strays_.try_emplace(part, context_.now());
     }
 
+    bool has_strays() const noexcept { return !strays_.empty(); }
     /// Removes the incomplete drafts that nobody has wanted for this long.
     void remove_idle(duration idle) {
         const time_point now = context_.now();

@@ -6,6 +6,7 @@
 // 2. Only a collection takes a chunk for garbage, and never one of a content that is in the tree or in use.
 // 3. One judgement packs chunks at most once, so it ends on a full disk too.
 // 4. If a scrub keeps a file with garbage, the verdict says so. A purge then tries again.
+// 5. The garbage of a file that a purge has missed never enters the packs, and any collection erases it.
 #pragma once
 
 #include <lockstep/base/assert.hpp>
@@ -31,6 +32,7 @@ struct file_facts {
     bool is_in_use = false;             ///< somebody has relied on the content since the collection began
     bool is_live = false;               ///< the collection keeps the manifest
     bool is_shared = false;             ///< a user can write to the file through another hard link
+    bool has_missed_purge = false;      ///< it may have, on an absent disk or in the directory
     bool has_packed = false;            ///< this judgement has tried to pack chunks
     bool are_others_confirmed = false;  ///< the files that stand in for this one were found unchanged, and are durable
 };
@@ -63,7 +65,7 @@ constexpr bool is_needed(const file_facts& file, const chunk_facts& chunk) noexc
     return file.judged_at == occasion::retirement || file.is_in_tree || chunk.is_live;
 }
 
-/// A file stays whole if more than half of it has no other place, unless a user can change it or a scrub must erase it.
+/// A file stays whole if more than half of it has no other place, unless a user can change it or it must be erased.
 inline file_verdict verdict_on(const file_facts& file, std::span<const chunk_facts> chunks) {
     if (!file.allows_thin_files) return {file_step::remove};
     if (!depends_on_chunks(file)) return {file_step::keep, !file.is_in_tree};
@@ -80,9 +82,11 @@ inline file_verdict verdict_on(const file_facts& file, std::span<const chunk_fac
     }
     const bool collects = file.judged_at != occasion::retirement;
     LOCKSTEP_ASSERT(!verdict.has_garbage || (collects && !file.is_in_tree && !file.is_in_use));
-    const bool must_go = (collects && file.is_shared) || (file.judged_at == occasion::scrub && verdict.has_garbage);
+    const bool erases = file.judged_at == occasion::scrub || file.has_missed_purge;
+    const bool must_go = (collects && file.is_shared) || (erases && verdict.has_garbage);
+    const bool may_pack = !file.has_packed && (collects || !file.has_missed_purge);
     if (verdict.sole.empty()) verdict.next = file.are_others_confirmed ? file_step::remove : file_step::confirm;
-    else if (!file.has_packed && (must_go || sole_bytes <= bytes / 2)) verdict.next = file_step::pack;
+    else if (may_pack && (must_go || sole_bytes <= bytes / 2)) verdict.next = file_step::pack;
     return verdict;
 }
 

@@ -56,7 +56,8 @@ public:
 
     virtual result<std::unique_ptr<source_file>> open(const place& file) = 0;
     /// The names of the regular files in an area of the node. Fails with not_found if its disk is absent.
-    virtual result<std::vector<std::string>> list(const place& folder) = 0;
+    /// With `syncs`, the names are durable.
+    virtual result<std::vector<std::string>> list(const place& folder, bool syncs) = 0;
     virtual result<std::uint64_t> free_bytes(const place& folder) = 0;
     /// Does no I/O.
     virtual std::shared_ptr<draft_file> new_draft(const place& file) = 0;

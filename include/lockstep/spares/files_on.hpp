@@ -25,7 +25,7 @@ public:
         return std::unique_ptr<source_file>(new source(fs_, std::move(*opened)));
     }
 
-    result<std::vector<std::string>> list(const place& folder) override {
+    result<std::vector<std::string>> list(const place& folder, bool syncs) override {
         auto opened = open_folder(folder);
         if (!opened) return opened.error();
         auto items = fs_.list(*opened);
@@ -33,6 +33,7 @@ public:
         std::vector<std::string> names;
         for (directory_item& item : *items)
             if (item.type == lockstep::file_type::regular) names.push_back(std::move(item.name));
+        if (syncs && !names.empty()) LOCKSTEP_TRY(synced(fs_.sync_directory(*opened)));
         return names;
     }
 
@@ -106,7 +107,7 @@ public:
     result<byte_buffer> read_note(std::string_view name) override {
         auto state = open_own_directory(fs_, state_);
         if (!state) return state.error();
-        return storage::read_file(fs_, *state, name);
+        return storage::detail::read_file_retrying(fs_, *state, name);
     }
 
     result<> write_note(std::string_view name, byte_view bytes) override {
@@ -213,7 +214,7 @@ public:
     std::size_t resume(std::span<const content::chunk_ref> chunks) override {
         if (builder_.bytes() == 0 && !builder_.resume()) return 0;
         std::size_t kept = 0;
-        while (kept < chunks.size() && builder_.keep_if(chunks[kept])) ++kept;
+        while (kept < chunks.size() && builder_.rewrite_if(chunks[kept])) ++kept;
         return kept;
     }
 
@@ -234,14 +235,10 @@ public:
         return *checksum;
     }
 
-    void remove() override { builder_.remove(); }
+    void remove() override { (void)builder_.remove(); }  // or else a sweep finds it
 
 private:
-    result<> checked(const result<>& written) {
-        if (!builder_.sync_failed()) return written;
-        builder_.remove();  // the next run would resume behind bytes that only the page cache has
-        return synced(written);
-    }
+    result<> checked(const result<>& written) { return builder_.sync_failed() ? synced(written) : written; }
 
     files_on disk_;
     place at_;

@@ -36,7 +36,10 @@ public:
     bool is_loaded() const noexcept { return is_loaded_; }
     /// False for a moment after recovery or a mount, which may bring drafts back.
     bool knows_drafts() const noexcept { return has_swept_all_since(outdated_at_); }
-    bool is_cutting() const noexcept { return !to_cut_.empty(); }
+    /// Whether the disk may have old files that the sweeps since this catalog::tick() have not added to the catalog.
+    bool may_have_missed_since(std::uint64_t tick) const noexcept {
+        return !to_cut_.empty() || std::max(missed_at_, outdated_at_) > tick;
+    }
     /// Whether a sweep of everything has ended that began after this catalog::tick().
     bool has_swept_all_since(std::uint64_t tick) const noexcept { return swept_all_at_ > tick; }
     bool is_listing() const noexcept { return listing_ != 0 || !known_.fresh.to_list.empty(); }
@@ -61,6 +64,10 @@ public:
             std::erase_if(context_.clones, [](const auto& volume) { return !volume.second; });
             known_.fresh.needs_sweep = true;
         }
+        if (retry_at_ <= context_.now()) {
+            retry_at_ = never;
+            sweep_all_soon();
+        }
         if (known_.fresh.needs_sweep && !is_sweeping_) sweep();
         if (context_.mirror.works()) forget_unused();
     }
@@ -78,12 +85,14 @@ public:
 
 private:
     static constexpr std::size_t listing_max = 64;
+    static constexpr duration retry_after = std::chrono::milliseconds(200);
     /// A file may be retired, or enter the local tree, some time after its content seemed unused.
     static constexpr duration remembered_for = std::chrono::seconds(60);
 
     struct listing {
         std::set<place> files;
-        std::set<place> unread;  ///< the folders that may have other files too
+        std::set<place> read;                ///< folders
+        std::map<place, error_code> unread;  ///< the folders that may have other files too
         std::map<std::string, error_code> clones;
         std::map<std::string, std::uint64_t> free_bytes;
     };
@@ -100,6 +109,7 @@ private:
     // --- sweeps ---
 
     /// Runs on the lane of the mirror's writes, so that it sees no file on its way.
+    /// A file that it finds counts as a durable copy, and the last run may have ended before it synced the name.
     void sweep() {
         is_sweeping_ = true;
         known_.fresh.needs_sweep = false;
@@ -113,14 +123,16 @@ private:
             if (context_.is_active && context_.limits.budget != all_spares && !context_.clones.contains(volume))
                 untried.insert(volume);
         }
-        auto job = [folders, untried](files& disk) -> result<listing> {
+        auto job = [folders, untried, synced = synced_](files& disk) -> result<listing> {
             listing found;
             for (const place& folder : folders) {
-                const auto names = disk.list(folder);
-                if (!names && names.error() != errc::not_found) found.unread.insert(folder);
+                const auto names = disk.list(folder, /*syncs=*/!synced.contains(folder));
+                if (names.error() == failed_sync) return names.error();
+                if (!names && names.error() != errc::not_found) found.unread[folder] = names.error();
                 if (folder.in == area::staging && untried.contains(folder.volume))
                     found.clones[folder.volume] = disk.try_clone(folder.volume).error();
                 if (!names) continue;
+                found.read.insert(folder);
                 if (const auto free = disk.free_bytes(folder)) found.free_bytes[folder.volume] = *free;
                 for (const std::string& name : *names) found.files.insert({folder.in, folder.volume, name});
             }
@@ -130,6 +142,7 @@ private:
             is_sweeping_ = false;
             for (const auto& [volume, why] : found->clones) context_.tried_clone(volume, why);
             context_.free_bytes = found->free_bytes;
+            synced_.merge(found->read);
             swept(*found, is_full, began);
         });
     }
@@ -149,14 +162,24 @@ private:
             if (at.in > area::staging && !is_full) break;
             const bool may_exist = found.files.contains(at) || found.unread.contains({at.in, at.volume});
             if (!may_exist && file.what != role::lent && file.noted_at < began) gone.push_back(at);
+            const bool is_unlisted = is_private(file.what) && known_.find(file.manifest)->list == 0;
+            if (is_full && is_unlisted) known_.fresh.to_list.insert(file.manifest);
         }
         for (const place& at : gone) known_.remove_extra(at);
-        if (is_full) swept_all_at_ = began;
+        for (const auto& [folder, why] : found.unread) missed(why);
+        const auto is_repeated = [](const auto& folder) { return lockstep::detail::is_shortage(folder.second); };
+        if (is_full && std::ranges::none_of(found.unread, is_repeated)) swept_all_at_ = began;
         if (!context_.follows_mirror || std::exchange(has_cut_directory_, true)) return;
         // The snapshot may have replaced the versions that the last run left in the directory.
         for (const content_hash& hash : known_.unknown_files())
             for (const catalog::user_file& file : known_.user_files(hash))
                 if (!file.read_at) cut_soon(file.at, std::nullopt);
+    }
+
+    /// Call when a folder or a private file could not be read.
+    void missed(error_code why) {
+        if (lockstep::detail::is_transient(why)) missed_at_ = known_.tick();
+        if (lockstep::detail::is_shortage(why)) retry_at_ = std::min(retry_at_, context_.now() + retry_after);
     }
 
     void note(const place& at) {
@@ -220,6 +243,7 @@ private:
             if (read && !state->hash) return cut_on(at, state);
             const std::optional<role> what = to_cut_.extract(at).mapped();
             if (read) was_cut(at, what, *state);
+            else if (what) missed(read.error());
             if (!to_cut_.empty()) cut_on(to_cut_.begin()->first, std::make_shared<cutting>(context_.limits.cuts));
         });
     }
@@ -231,6 +255,7 @@ private:
         weigh(c, found.chunks, /*must_list=*/true);
         if (what && !context_.vanishing.contains(at)) known_.add_extra(at, c, *what);
         // A purge may have taken its manifest while its disk was absent.
+        c.lacks_manifest = !context_.node.is_packed(c.manifest);
         if (what) context_.out.wants_collection = true;
     }
 
@@ -255,6 +280,9 @@ private:
     std::pair<std::set<std::string>, bool> swept_for_;  ///< the volumes, and whether the mirror worked
     std::uint64_t swept_all_at_ = 0;
     std::uint64_t outdated_at_ = 0;
+    std::uint64_t missed_at_ = 0;
+    time_point retry_at_ = never;
+    std::set<place> synced_;  ///< the folders whose names from earlier runs are durable
     std::size_t listing_ = 0;
     std::vector<place> parts_;
     std::map<place, std::optional<role>> to_cut_;  ///< with the role of a private copy

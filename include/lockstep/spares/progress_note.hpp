@@ -17,10 +17,11 @@ class progress_note {
 public:
     explicit progress_note(context& shared) : context_(shared) {}
 
-    void recall(cluster_id cluster, unique_function<void(std::vector<log_position>)> done) {
+    void recall(cluster_id cluster, unique_function<void(result<std::vector<log_position>>)> done) {
         context_.run(
             lane::files, [](files& disk) { return disk.read_note(file_name); },
             [this, cluster, then = std::move(done)](const result<byte_buffer>& bytes) {
+                if (lockstep::detail::is_shortage(bytes.error())) return then(bytes.error());
                 if (bytes) wanted_ = written_ = decode(*bytes, cluster);
                 std::vector<log_position> all;
                 for (const auto& [of_term, index] : written_.committed) all.push_back({index, of_term});

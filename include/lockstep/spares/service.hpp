@@ -21,7 +21,8 @@ public:
     /// Call once, when the committed tree is that of the snapshot.
     virtual void open(std::shared_ptr<files> disk) = 0;
     /// Call before the consensus core starts. `done` gets the positions that earlier runs knew as committed.
-    virtual void recall(cluster_id cluster, unique_function<void(std::vector<log_position>)> done) = 0;
+    /// It gets an error only for a lack of descriptors or memory.
+    virtual void recall(cluster_id cluster, unique_function<void(result<std::vector<log_position>>)> done) = 0;
     virtual void close() = 0;
     /// Call once, before the first turn in which the host allows thin files. `salt` is a random number.
     virtual void activate(std::uint64_t salt) = 0;

@@ -34,13 +34,14 @@ public:
     void start_from(std::string path) { old_path_ = std::move(path); }
 
     const std::string& name() const noexcept { return name_; }
+    const std::string& volume() const noexcept { return volume_; }
     std::uint64_t bytes() const noexcept { return written_; }
     bool began_as_clone() const noexcept { return began_as_clone_; }
     /// Whether the last end_piece() failed in fsync. It is then unknown which data is durable.
     bool sync_failed() const noexcept { return sync_failed_; }
 
     /// Opens the existing file of this name, instead of replacing it. Call before the first add(). After an error the
-    /// builder starts with an empty file. Precondition: no fsync of the file has ever failed.
+    /// builder starts with an empty file. If an fsync of the file may have failed, use only rewrite_if().
     result<> resume() {
         auto root = open_root(fs_, root_);
         if (!root) return root.error();
@@ -56,8 +57,13 @@ public:
 
     /// Counts the next bytes of a resumed file as added, if they are this chunk. Otherwise returns false, now and in
     /// all later calls. The next add(), or the last end_piece(), cuts off the bytes that were not kept.
-    bool keep_if(const content::chunk_ref& chunk) {
-        return keep_or_refuse(read_rest(chunk.bytes) && sha256(byte_view(old_block_)) == chunk.hash);
+    bool keep_if(const content::chunk_ref& chunk) { return keep_or_refuse(is_next(chunk)); }
+    /// Like keep_if(), for bytes that only the page cache may have. See storage/write_again.hpp.
+    bool rewrite_if(const content::chunk_ref& chunk) {
+        if (!is_next(chunk)) return keep_or_refuse(false);
+        const auto data = write_with_holes(fs_, *file_, written_, old_block_);
+        if (data) unsynced_ += *data;
+        return keep_or_refuse(data.has_value());
     }
     /// Like keep_if(), but several times as fast. The caller must check the bytes with had_content().
     bool keep_unchecked(std::size_t bytes) { return keep_or_refuse(read_rest(bytes)); }
@@ -125,11 +131,12 @@ public:
         return written_ == size_ ? std::optional(sum_.finish()) : std::nullopt;
     }
 
-    void remove() {
+    result<> remove() {
         file_.reset();
         auto root = open_root(fs_, root_);
-        if (!root) return;
-        if (auto staging = open_staging(fs_, *root, volume_)) (void)fs_.remove_file(*staging, name_);
+        if (!root) return root.error();
+        auto staging = open_staging(fs_, *root, volume_);
+        return staging ? fs_.remove_file(*staging, name_) : staging.error();
     }
 
 private:
@@ -161,6 +168,9 @@ private:
         old_block_.resize(bytes);
         const auto got = fs_.read_at(*file_, written_, std::span<std::byte>(old_block_));
         return got && *got == bytes;
+    }
+    bool is_next(const content::chunk_ref& chunk) {
+        return read_rest(chunk.bytes) && sha256(byte_view(old_block_)) == chunk.hash;
     }
     bool keep_or_refuse(bool keeps) {
         if (keeps) {

@@ -322,8 +322,12 @@ private:
     void end_turn(const building& b) { queue_.remove(b.what.entry); }
     /// Deletes the build's file from staging. Jobs of a lane run in order, so pending writes to the file end first.
     void remove(std::shared_ptr<builder_type> file) {
-        context_.rt.offload(
-            lane::large, [builder = std::move(file)] { builder->remove(); }, [] {});
+        auto done = [this, volume = file->volume(), name = file->name()](const result<>& removed) {
+            if (detail::is_transient(removed.error())) context_.sweeper.add_failed(volume, name);
+        };
+        offload(
+            context_.rt, lane::large, [builder = std::move(file)] { return builder->remove(); },
+            alive_.guard(std::move(done)));
     }
     void drop(building_at at) {
         if (at->second.drafting) context_.node.thin->cancel(*at->second.drafting);

@@ -116,7 +116,9 @@ private:
         const sync::twin_file file = release(number);
         in_staging(
             file.volume, [name = file.name](auto& fs, auto& staging) { return fs.remove_file(staging, name); },
-            [](const result<>&) {});
+            [this, volume = file.volume, name = file.name](const result<>& removed) {
+                if (detail::is_transient(removed.error())) context_.sweeper.add_failed(volume, name);
+            });
     }
 
     /// Runs `job(fs, staging)`, and passes its `result` to `done`.

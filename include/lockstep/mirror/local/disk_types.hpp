@@ -84,7 +84,7 @@ struct disk_request {
     std::string volume{};
     entry_id volume_entry{};          ///< the top directory of `volume`
     std::uint64_t volume_number = 0;  ///< identifies `volume` (volume_identity.hpp); 0: unknown
-    bool leaves_removed = false;      ///< the caller deletes disk_result::left_in_staging
+    bool leaves_removed = false;      ///< removed files go to disk_result::left_in_staging
     folder::metadata_scope scope{};
 };
 
@@ -93,7 +93,7 @@ struct disk_result {
     error_code fatal;       ///< an fsync failed, so it is unknown what is durable: the node must stop
     std::string detail;
     std::vector<disk_outcome> outcomes;          ///< one for each action
-    std::vector<std::string> left_in_staging{};  ///< removed files that are unchanged and closed
+    std::vector<std::string> left_in_staging{};  ///< for the caller to delete; no user has changed them
 };
 
 }  // namespace lockstep::sync

@@ -22,7 +22,6 @@
 #include <lockstep/mirror/write/prior_reads.hpp>
 #include <lockstep/mirror/write/publications.hpp>
 #include <lockstep/mirror/write/record_syncs.hpp>
-#include <lockstep/mirror/write/staging_sweeper.hpp>
 #include <lockstep/mirror/write/step_scans.hpp>
 #include <lockstep/mirror/write/taken_names.hpp>
 #include <lockstep/mirror/write/unwritable.hpp>
@@ -207,7 +206,7 @@ public:
     error_code disk_trouble() const noexcept { return unwritable_.disk(); }
     const write_obstacles& obstacles() const noexcept { return obstacles_; }
     detail::record_syncs<Context>& records() noexcept { return records_; }
-    bool idle() const { return backlog_.empty() && sweeper_.idle(); }
+    bool idle() const { return backlog_.empty() && context_.sweeper.idle(); }
 
     void fill(mirror_status& status) const {
         status.to_write = backlog_.size();
@@ -416,7 +415,7 @@ private:
         request.scope = context_.rights.metadata;
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
         if (const auto top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
-        request.leaves_removed = backlog_.size() > options_.batch_actions_max && sweeper_.has_room(volume_);
+        request.leaves_removed = backlog_.size() > options_.batch_actions_max && context_.sweeper.has_room(volume_);
         auto copy = std::make_shared<std::vector<sync::disk_action>>();
         context_.own_renames.clear();
         for (const auto& action : request.actions) {
@@ -442,7 +441,7 @@ private:
             for (const auto& action : actions) context_.unconfirmed.add_again(action);
             return {.root_error = result.root_error};
         }
-        sweeper_.add(result.left_in_staging);
+        context_.sweeper.add(volume_, result.left_in_staging);
         using status = sync::disk_outcome::status;
         std::set<entry_id> unfinished;
         for (std::size_t i = 0; i < actions.size(); ++i)
@@ -600,7 +599,6 @@ private:
     detail::write_turns<Context> turns_{context_, backlog_};
     sync::publications publications_{committed_, tracker_.local(), backlog_, context_.link_targets};
     detail::record_syncs<Context> records_{context_};
-    detail::staging_sweeper<Context> sweeper_{context_};
     step_scans<Context> scans_{context_};
     prior_reads<Context> reads_{context_, large_reader_};
     std::vector<entry_id> lost_;

@@ -19,7 +19,7 @@ public:
         context_.disk = std::move(disk);
         node_.committed().for_each([this](const folder::entry& e) { added(&e); });
     }
-    void recall(cluster_id cluster, unique_function<void(std::vector<log_position>)> done) override {
+    void recall(cluster_id cluster, unique_function<void(result<std::vector<log_position>>)> done) override {
         progress_.recall(cluster, std::move(done));
     }
     void close() override { context_.alive.end(); }
@@ -214,7 +214,9 @@ public:
     }
     void collect(std::vector<content_hash> live, bool scrubs, unique_function<void(bool)> done) override {
         if (scrubs) context_.mirror.drop_twins();
-        files_.collect(std::move(live), scrubs, std::move(done));
+        files_.collect(std::move(live), scrubs, [this, then = std::move(done)](bool left_garbage) {
+            then(left_garbage || drafts_.has_strays());
+        });
         node_.turn_soon();
     }
 

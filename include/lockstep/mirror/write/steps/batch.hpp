@@ -97,7 +97,11 @@ struct disk_batch {
     void drop(const disk_step& step) {
         if (step.action.what == disk_action::kind::make_directory)
             (void)fs.remove_directory(*staging, step.staged.name);
-        else discard_built(fs, *staging, step.staged.name);
+        else discard(step.staged.name);
+    }
+    void discard(const std::string& built) {
+        const bool is_left = discard_built(fs, *staging, built);
+        if (is_left) out.left_in_staging.push_back(built);
     }
     void drop_and_fail(disk_step& step, error_code why) {
         drop(step);

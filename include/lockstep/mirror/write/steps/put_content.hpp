@@ -39,7 +39,7 @@ result<> exchange(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
             batch.stop(back.error(), step.action.path);
             return back;
         }
-        batch.drop(step);
+        discard_built(fs, staging, staged);  // never later: the old file takes this name
     }
     step.staged.holds_old = true;
     if (auto kept = fs.rename(staging, old, staging, staged, to_staged_name); !kept) {

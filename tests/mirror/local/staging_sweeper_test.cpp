@@ -1,0 +1,22 @@
+// The deletion of files in staging beside the batches.
+#include <tests/mirror/disk_fixture.hpp>
+
+#include <lockstep/mirror/local/staging_sweeper.hpp>
+
+TEST_CASE("a failed deletion in staging is reported and repeated") {
+    using namespace sync_test;
+    const sim::fs_call failing = GENERATE(sim::fs_call::open_directory, sim::fs_call::remove_file);
+    disk_world w;
+    w.write(".lockstep/staging/new-1", "old");
+    w.box().set_call_faults([failing](const sim::pending_call& call) {
+        return call.kind == failing ? make_error_code(errc::io_error) : error_code();
+    });
+    lockstep::detail::staging_sweeper sweeper(w.box().system()->runtime, w.fs(), w.root());
+    sweeper.add({}, {"new-1"});
+    w.wait(std::chrono::seconds(5));
+    CHECK(sweeper.is_stuck());
+    w.box().set_call_faults({});
+    w.wait(std::chrono::seconds(5));
+    CHECK_FALSE(sweeper.is_stuck());
+    CHECK(w.staging().empty());
+}
