@@ -7,6 +7,8 @@
 #include <sim/groups/group_place.hpp>
 #include <sim/world.hpp>
 
+#include <lockstep/concepts/file_system.hpp>
+
 #include <algorithm>
 #include <cstdint>
 #include <functional>
@@ -65,7 +67,9 @@ public:
     void was_read(log_index from, const std::vector<log_record>& records, const storage_error& error) {
         if (is_unknown_) return;
         world_.judged(checker_id::acknowledged_bytes);
-        const bool is_excused = is_damaged() && error.code == errc::corrupt;
+        // Only the simulator causes a shortage. The member must read again, or else the run does not settle.
+        const bool is_excused =
+            lockstep::detail::is_shortage(error.code) || (is_damaged() && error.code == errc::corrupt);
         if (records.empty() && !is_excused && from > dropped_ && log_.at(from))
             wrong("cannot read index " + std::to_string(from.value) + ": " + error.code.message());
         for (const log_record& r : records) {
