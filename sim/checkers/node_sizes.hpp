@@ -25,7 +25,13 @@ void add_sizes_of(const raft::core& core, const Transport& transport, const tuna
     const std::uint64_t bulk =
         tuned.messages ? tuned.frames.bulk_queue_bytes_max : tuned.transport.bulk_queue_bytes_max;
     const std::uint64_t control_max = std::max<std::uint64_t>(control, o.append_bytes_max + entry_bytes_max);
-    const std::uint64_t bulk_max = std::max<std::uint64_t>(bulk, tuned.node.piece_bytes + entry_bytes_max);
+    constexpr std::uint64_t bytes_besides_chunk = 8;
+    const content::pull_options& pulls = tuned.node.pulls;
+    const std::uint64_t answer =
+        std::min<std::uint64_t>(pulls.query_bytes_max, pulls.query_chunks_max * tuned.node.cuts.max) +
+        pulls.query_chunks_max * bytes_besides_chunk;
+    const std::uint64_t bulk_max =
+        std::max(bulk, std::max<std::uint64_t>(tuned.node.piece_bytes, answer) + entry_bytes_max);
     sizes.push_back({id, "uncommitted_bytes_max", core.uncommitted_bytes(), o.uncommitted_bytes_max + entry_bytes_max});
     sizes.push_back({id, "apply_bytes_max", core.applying_bytes(), o.apply_bytes_max + entry_bytes_max});
     // Entries that are not yet durable must stay in memory, so they may exceed the bound.
