@@ -7,6 +7,7 @@
 #include <lockstep/cluster/state/founding_guard.hpp>
 #include <lockstep/cluster/state/machine_directory.hpp>
 #include <lockstep/groups/older_log.hpp>
+#include <lockstep/node/state/state_directory.hpp>
 
 #include <functional>
 
@@ -100,5 +101,22 @@ TEST_CASE("no failed call hides that the log of a host is older than its groups"
     fail_each_call(&stored_member::store, [](stored_member& m) {
         const auto ahead = lockstep::detail::doubt_older_log(m.fs(), "/host", {{group_id(1), node_id(1)}}, {});
         CHECK((!ahead || ahead->contains(group_id(1))));
+    });
+}
+
+TEST_CASE("no failed call makes a node without records delete an edit in staging") {
+    const auto leave_edit = [](stored_member& m) {
+        auto staging = storage::make_directories(m.fs(), m.path + "/.lockstep/staging").value();
+        REQUIRE(sync::write_small_file(m.fs(), staging, "new-1-1", "an edit"));
+    };
+    fail_each_call(leave_edit, [](stored_member& m) {
+        node_options options;
+        options.id = node_id(1);
+        options.directory = m.path;
+        const state_request request{node_id(1), disk_id::from(3, 3), false,
+                                    [](const node_identity&) { return start_result{}; }};
+        const auto open = [&] { return state_directory<sim_file_system>::open(m.fs(), options, request).failure; };
+        if (open().code) REQUIRE(open().text.empty());
+        CHECK(m.box.disk().find(m.path + "/.lockstep/staging/kept-1-1"));
     });
 }

@@ -122,3 +122,12 @@ TEST_CASE("a copied file that is newer than the records is identified by its com
     REQUIRE(known.find(id(2)));         // so that it is removed here, too
     CHECK_FALSE(known.find(id(3)));     // it is proposed again
 }
+
+TEST_CASE("a file that cannot be looked up for lack of descriptors keeps its record") {
+    copied_world w;
+    w.write("f", "text");
+    sync::journal_state state;
+    state.synced.put(w.before_copy("f", 1));
+    w.box().fail_at_call(GENERATE(3u, 4u), errc::too_many_open_files, &sim::is_any);
+    CHECK_THROWS_AS(w.relocate(state), sync::detail::shortage);
+}

@@ -2,6 +2,7 @@
 // Directories must not be renamed meanwhile. Blocking: runs on a lane.
 #pragma once
 
+#include <lockstep/mirror/local/shortage.hpp>
 #include <lockstep/mirror/local/staging.hpp>
 
 #include <optional>
@@ -18,16 +19,16 @@ public:
     /// Lifetime: `fs` and `root` must outlive this object.
     path_statuses(FileSystem& fs, directory& root) : fs_(fs), root_(root) {}
 
-    /// The stat result of `path`, or nothing on any error.
+    /// The stat result of `path`, or nothing if it is missing or out of reach. Throws detail::shortage.
     std::optional<file_status> find(const std::string& path) {
         const split_path at(path);
         if (!parent_ || parent_path_ != at.parent) {
-            auto opened = fs_.open_directory_at(root_, at.parent);
+            auto opened = detail::conclusive(fs_.open_directory_at(root_, at.parent));
             if (!opened) return std::nullopt;
             parent_.emplace(std::move(*opened));
             parent_path_ = at.parent;
         }
-        auto status = fs_.status_at(*parent_, at.name);
+        auto status = detail::conclusive(fs_.status_at(*parent_, at.name));
         return status ? std::optional(*status) : std::nullopt;
     }
 

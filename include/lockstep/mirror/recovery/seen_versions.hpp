@@ -7,6 +7,7 @@
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/mirror/local/local_tree.hpp>
 #include <lockstep/mirror/local/path_statuses.hpp>
+#include <lockstep/mirror/local/root.hpp>
 
 #include <algorithm>
 #include <map>
@@ -137,5 +138,16 @@ private:
     local_tree local_;
     path_statuses<FileSystem> paths_;
 };
+
+/// Runs seen_files on the replicated directory. Blocking.
+template <file_system FileSystem>
+result<local_tree> match_seen_files(FileSystem& fs, const root_location& where, local_tree local,
+                                    const folder::tree& committed, const seen_versions& seen) try {
+    auto opened = open_root(fs, where);
+    if (!opened) return opened.error();
+    return seen_files<FileSystem>(fs, opened->root, std::move(local)).run(committed, seen);
+} catch (const detail::shortage& met) {
+    return met.why;
+}
 
 }  // namespace lockstep::sync

@@ -14,7 +14,15 @@
 
 namespace lockstep::sync {
 
-/// Renames a file in staging from `new-*` to `kept-*`, which the node never deletes. Returns false if that failed.
+namespace detail {
+/// Ends the job after an error that may pass. A later step would succeed, and delete the file.
+inline void require_answer(error_code why) {
+    if (why == errc::no_space || lockstep::detail::is_transient(why)) throw shortage{why};
+}
+}  // namespace detail
+
+/// Durably renames a file in staging from `new-*` to `kept-*`, which the node never deletes. Returns false if the disk
+/// refuses that. Throws detail::shortage.
 template <file_system FileSystem>
 bool keep_for_administrator(FileSystem& fs, typename FileSystem::directory& staging, const std::string& staged) {
     constexpr std::uint64_t names_max = 1000;
@@ -22,7 +30,9 @@ bool keep_for_administrator(FileSystem& fs, typename FileSystem::directory& stag
     for (std::uint64_t counter = 0; counter < names_max; ++counter) {
         const std::string name = counter == 0 ? stem : stem + "-" + std::to_string(counter);
         const auto moved = fs.rename(staging, staged, staging, name, rename_mode::no_replace);
-        if (moved || moved.error() != errc::already_exists) return moved.has_value();
+        if (moved.error() == errc::already_exists) continue;
+        detail::require_answer(moved ? fs.sync_directory(staging).error() : moved.error());
+        return moved.has_value();
     }
     return false;
 }
@@ -41,9 +51,11 @@ std::vector<std::string> keep_stray_files(FileSystem& fs, typename FileSystem::d
     std::vector<std::string> places;
     for (const std::string& volume : volumes) {
         const std::string path = folder::join(folder::join(volume, control_directory), staging_name);
-        auto staging = own_directory(fs, detail::conclusive(fs.open_directory_at(root, path)));
+        auto staging = own_directory(fs, fs.open_directory_at(root, path));
+        detail::require_answer(staging.error());
         if (!staging) continue;
-        const auto items = detail::conclusive(fs.list(*staging));
+        const auto items = fs.list(*staging);
+        detail::require_answer(items.error());
         if (!items) continue;
         // Recovery visits only volumes that are in the local tree. On other volumes, preserve files with an intent too.
         const bool is_recorded = volume_of(known.synced, volume) == volume;
@@ -52,9 +64,7 @@ std::vector<std::string> keep_stray_files(FileSystem& fs, typename FileSystem::d
             if (item.type == file_type::directory || !item.name.starts_with(staged_prefix)) continue;
             if (!is_recorded || !explained.contains(item.name)) kept |= keep_for_administrator(fs, *staging, item.name);
         }
-        if (!kept) continue;
-        (void)fs.sync_directory(*staging);
-        places.push_back(path);
+        if (kept) places.push_back(path);
     }
     return places;
 }

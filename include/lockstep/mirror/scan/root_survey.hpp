@@ -20,7 +20,7 @@ struct root_survey {
 
 /// Leaves out entries that are already held or in staging, and those on other disks, which `rsync -x` spares.
 template <file_system FileSystem>
-root_survey survey_root(FileSystem& fs, typename FileSystem::directory& root, const local_tree& local) {
+result<root_survey> survey_root(FileSystem& fs, typename FileSystem::directory& root, const local_tree& local) try {
     struct place {
         entry_id id;
         std::string path;
@@ -51,6 +51,8 @@ root_survey survey_root(FileSystem& fs, typename FileSystem::directory& root, co
     // `find -type f -delete` leaves the directories, so they count only in a tree without files.
     if ((files != 0 ? files_present : out.present) != 0) out.emptied.clear();
     return out;
+} catch (const detail::shortage& met) {
+    return met.why;
 }
 
 }  // namespace lockstep::sync

@@ -66,10 +66,11 @@ public:
         auto job = [&fs = fs_, state = state_, root, disk = recorded_, changes = changes_, tree = committed,
                     older = records_are_older_, seen = seen_, state_path = member_.options().directory,
                     is_reader = member_.kind() == member_kind::reader]() mutable {
-            if (older)
-                if (auto opened = sync::open_root(fs, root))
-                    disk.synced =
-                        sync::seen_files<FileSystem>(fs, opened->root, std::move(disk.synced)).run(tree, seen);
+            if (older) {
+                auto matched = sync::match_seen_files(fs, root, std::move(disk.synced), tree, seen);
+                if (!matched) return attempt{sync::failed_recovery(matched.error()), root.native_path};
+                disk.synced = std::move(*matched);
+            }
             changes.now = tree;
             changes.is_reader = is_reader;
             auto recovered = sync::run_recovery(fs, root, std::move(disk), std::move(changes));

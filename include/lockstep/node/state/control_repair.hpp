@@ -37,7 +37,9 @@ public:
             const bool is_whole = is_locked(*found->control) && has_control_files(fs_, *found->control, state_path());
             return is_whole ? std::nullopt : std::optional(control_damage{});
         }
-        control_damage damage{true, sync::survey_root(fs_, found->root, local)};
+        auto survey = sync::survey_root(fs_, found->root, local);
+        if (!survey) return std::nullopt;  // the next check tries again
+        control_damage damage{true, std::move(*survey)};
         // `.lockstep` was moved away with all files. It may hold edits, so wait for its return.
         const auto is_elsewhere = sync::has_marker(fs_, *locks().control(), where_.marker);
         if (!damage.survey.emptied.empty() && is_elsewhere && *is_elsewhere) return std::nullopt;

@@ -70,13 +70,14 @@ public:
                 s.locks_.about_root(staging ? marks.error() : staging.error(), ": .lockstep cannot be written: "));
         s.marks_ = std::make_shared<directory>(std::move(*marks));
         if (auto why = s.try_file_system(*root, *staging, out.warnings); why.code) return failed(std::move(why));
+        if (s.is_new_) s.keep_strays(*root, out);
         if (auto why = s.is_new_ ? s.store_identity() : start_result{}; why.code) return failed(std::move(why));
         if (auto why = s.adopt_rescued(out.copied); why.code) return failed(std::move(why));
         if (auto why = s.remember(*root); why.code) return failed(std::move(why));
         if (auto why = s.mark(); why.code) return failed(std::move(why));
         if (auto why = s.handle_copy(options, request.fresh, out.copied); why.code) return failed(std::move(why));
         const std::optional<std::int64_t> old_journal_ns = s.mtime_of_first_format_journal();
-        if (auto why = s.open_journal(options, out); why.code) return failed(std::move(why));
+        if (auto why = s.open_journal(options, *root, out); why.code) return failed(std::move(why));
         out.newest_version = newest_version_in(out.disk.synced);
         if (old_journal_ns) sync::mark_absent_bind_mounts(fs, *root, out.disk.synced, *old_journal_ns);
         s.check_boot(out.disk);
@@ -92,7 +93,7 @@ public:
                                   " was restored from a backup: files that differ from the cluster's version " +
                                   (s.is_reader() ? "go aside" : "are kept as conflict copies");
         }
-        if (s.is_new_ || s.is_copy_ || s.rescued_ || out.disk.damaged) s.keep_strays(*root, out);
+        if (s.is_copy_ || s.identity_.unmatched) s.keep_strays(*root, out);
         if (out.disk.damaged || s.identity_.unmatched || put_back) sync::forget_last_run(out.disk);
         else s.complete_proposals(out.disk);
         if (auto why = s.read_snapshot(out.snapshot); why.code) return failed(std::move(why));
@@ -203,7 +204,9 @@ private:
     result<> survey(sync::recovered_disk& recovered) const {
         auto root = fs_.open_directory(locks_.root_path());
         if (!root) return root.error();
-        recovered.emptied = sync::survey_root(fs_, *root, recovered.state.synced).emptied;
+        auto found = sync::survey_root(fs_, *root, recovered.state.synced);
+        if (!found) return found.error();
+        recovered.emptied = std::move(found->emptied);
         if (recovered.emptied.empty()) (void)fs_.remove_file(control(), unmarked_name);
         return {};
     }
@@ -334,6 +337,7 @@ private:
 
     /// Preserves files in staging that the journal does not list, since they may contain users' edits. Such files occur
     /// if the journal is new, restored from a backup, or damaged. Adds a warning if there are any.
+    /// Call while the disk still shows that cause, since the start may end at any call.
     void keep_strays(directory& root, opened& out) {
         std::string places;
         for (const std::string& path : sync::keep_stray_files(fs_, root, out.disk))
@@ -405,7 +409,7 @@ private:
 
     /// Opens the journal, replacing it if it is damaged. After a replacement, the node compares all its files with the
     /// committed tree, as it does when it joins a cluster with a non-empty directory.
-    start_result open_journal(const node_options& options, opened& out) {
+    start_result open_journal(const node_options& options, directory& root, opened& out) {
         auto dir = fs_.open_directory_at(home(), "");
         if (!dir) return locks_.about_state(dir.error());
         journal_ = std::make_shared<journal_type>(fs_, std::move(*dir), std::string(journal_file_name),
@@ -420,6 +424,7 @@ private:
             out.warnings.push_back(
                 records.error.detail + ": " + records.error.code.message() +
                 ". Created a new journal. This node compares all its files with the cluster's versions again");
+            keep_strays(root, out);
             if (auto begun = journal_->rewrite(sync::compact_journal(out.disk)); !begun)
                 return locks_.about_state(begun.error(), "/" + std::string(journal_file_name) + ": ");
         } else if (records.error.code) {
