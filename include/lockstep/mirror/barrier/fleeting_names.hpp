@@ -37,24 +37,34 @@ public:
     /// May call `done` before it returns. A failed fsync stops the node instead.
     void make_durable(unique_function<void()> done) {
         if (directories_.empty() && syncs_ == 0) return done();
-        std::set paths(directories_.begin(), directories_.end());
+        unsynced_.insert(directories_.begin(), directories_.end());
         directories_.clear();
         ++syncs_;
+        sync_all(unsynced_, std::move(done));
+    }
+
+private:
+    void sync_all(const std::set<std::string>& paths, unique_function<void()> done) {
         offload(
             context_.rt, lane::files,
-            [&fs = context_.fs, root = context_.root, paths = std::move(paths)] {
-                return sync::sync_names(fs, root, paths);
-            },
-            alive_.guard([this, done = std::move(done)](const result<>& synced) mutable {
+            [&fs = context_.fs, root = context_.root, paths] { return sync::sync_names(fs, root, paths); },
+            alive_.guard([this, paths, done = std::move(done)](const result<>& synced) mutable {
+                if (is_shortage(synced.error())) return retry_later(paths, std::move(done));
                 --syncs_;
+                for (const std::string& path : paths) unsynced_.erase(path);
                 if (synced) done();
                 else if (synced.error() != errc::halted) context_.reports.write_failed("a directory", synced.error());
             }));
     }
 
-private:
+    void retry_later(const std::set<std::string>& paths, unique_function<void()> done) {
+        auto retry = [this, paths, then = std::move(done)]() mutable { sync_all(paths, std::move(then)); };
+        context_.rt.schedule(context_.now() + context_.options.retry_after, alive_.guard(std::move(retry)));
+    }
+
     Context& context_;
     std::vector<std::string> directories_;  ///< the latest is last
+    std::set<std::string> unsynced_;        ///< a later barrier syncs them too, since it may overtake a retry
     std::size_t syncs_ = 0;                 ///< in progress
     lifetime alive_;
 };

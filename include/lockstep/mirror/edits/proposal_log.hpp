@@ -58,24 +58,27 @@ public:
         if (records_.empty()) return;
         ++writes_;
         const auto records = std::make_shared<const std::vector<byte_buffer>>(std::exchange(records_, {}));
+        const std::set<std::string> directories = std::exchange(directories_, {});
         offload(
             rt_, lane::files,
-            [&fs = fs_, root = root_, directories = std::exchange(directories_, {}), journal = journal_, records,
+            [&fs = fs_, root = root_, directories, journal = journal_, records,
              is_synced = std::exchange(needs_sync_, false)] {
                 const result<> names = sync::sync_names(fs, root, directories);
-                return std::pair(names, names ? append(*journal, *records, is_synced) : result<>());
+                const bool goes_on = names || detail::is_shortage(names.error());
+                return std::pair(names, goes_on ? append(*journal, *records, is_synced) : result<>());
             },
-            alive_.guard(
-                [this, records, commands = std::exchange(commands_, {})](const std::pair<result<>, result<>>& results) {
-                    const auto& [names, written] = results;
-                    if (names.error() == errc::halted) return;
-                    if (!names) return reports_.write_failed("a directory", names.error());
-                    if (!reports_.journal_goes_on(written)) return;
-                    if (!written || !held_commands_.empty()) hold(*records, commands);
-                    else
-                        for (const folder::command& command : commands) node_.submit(command);
-                    if (--writes_ == 0) flush();
-                }));
+            alive_.guard([this, records, directories,
+                          commands = std::exchange(commands_, {})](const std::pair<result<>, result<>>& results) {
+                const auto& [names, written] = results;
+                if (names.error() == errc::halted) return;
+                if (detail::is_shortage(names.error())) directories_.insert(directories.begin(), directories.end());
+                else if (!names) return reports_.write_failed("a directory", names.error());
+                if (!reports_.journal_goes_on(written)) return;
+                if (!names || !written || !held_commands_.empty()) hold(*records, commands);
+                else
+                    for (const folder::command& command : commands) node_.submit(command);
+                if (--writes_ == 0) flush();
+            }));
     }
 
 private:
@@ -89,7 +92,7 @@ private:
         return write();
     }
 
-    /// Keeps commands and their proposals until the disk has room. Other notes could be outdated by then.
+    /// Keeps commands and their proposals until there are room and descriptors. Other notes could be outdated by then.
     void hold(const std::vector<byte_buffer>& records, const std::vector<folder::command>& commands) {
         if (commands.empty()) return;
         if (held_commands_.empty()) retry_later();

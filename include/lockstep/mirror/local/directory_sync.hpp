@@ -32,17 +32,14 @@ result<> sync_directory_at(FileSystem& fs, typename FileSystem::directory& root,
 }
 
 /// Fsyncs directories and all above them.
-/// Fails only if an fsync may have failed. Scans deal with a missing root, and with a lack of descriptors.
+/// Fails if an fsync may have failed, or with a shortage, after which the caller retries. Scans deal with a missing root.
 template <file_system FileSystem>
 result<> sync_names(FileSystem& fs, const root_location& where, std::set<std::string> directories) {
     if (directories.empty()) return {};
     auto root = open_root(fs, where);
-    if (!root) return {};
+    if (!root) return lockstep::detail::is_shortage(root.error()) ? result<>(root.error()) : result<>();
     add_ancestors(directories);
-    for (const std::string& path : directories) {
-        const result<> synced = sync_directory_at(fs, root->root, path);
-        if (!synced && synced.error() != errc::too_many_open_files) return synced;
-    }
+    for (const std::string& path : directories) LOCKSTEP_TRY(sync_directory_at(fs, root->root, path));
     return {};
 }
 

@@ -63,10 +63,11 @@ private:
         auto opened = fs.open_directory_at(root, path);
         const auto items = opened ? fs.list(*opened) : result<std::vector<directory_item>>(opened.error());
         is_incomplete_ = items ? by_inode_.size() + items->size() > mount_point_names_max
-                               : items.error() == errc::too_many_open_files;
+                               : lockstep::detail::is_shortage(items.error());
         if (!items || is_incomplete_) return;
         for (const directory_item& item : *items) {
             const auto status = fs.status_at(*opened, item.name);
+            if (lockstep::detail::is_shortage(status.error())) is_incomplete_ = true;
             if (!status) continue;
             by_inode_.emplace(status->inode, *status);
             if (status->type == file_type::directory) {

@@ -125,7 +125,8 @@ public:
     /// Whether the directory `id` has changed since a scan last found all its known children. `now` is its stat result.
     bool was_changed(entry_id id, result<file_status> now) {
         for (;;) {
-            if (!now) return true;
+            // Running out of descriptors or memory says nothing about the directory.
+            if (!now) return !lockstep::detail::is_shortage(now.error());
             if (id == root_entry) return changed_since(local_.root().listed_ns, *now);
             const known_record known = local_.find(id);
             if (!known) return true;
@@ -137,9 +138,7 @@ public:
             const auto path = local_.path_of(id);
             auto above =
                 path ? fs_.open_directory_at(*root_, *path) : result<directory>(make_error_code(errc::not_found));
-            // Running out of file descriptors says nothing about the directory.
-            if (!above) return above.error() != errc::too_many_open_files;
-            now = fs_.status(*above);
+            now = above ? fs_.status(*above) : result<file_status>(above.error());
         }
     }
 

@@ -276,8 +276,9 @@ private:
         const bool has_older_ctime = known && status->ctime_ns < known->disk.ctime_ns;
         // An earlier ctime suggests that the disk was rolled back. But renaming a directory can also bring a different,
         // older file to this path. So for a different inode, the parent's ctime must be earlier too.
-        found.older = has_older_ctime && known->disk.ctime_ns <= fs_.clock_ns() &&
-                      (same_inode(known->disk, *status) || evidence_.is_older_copy(*known, fs_.status(parent)));
+        found.older =
+            has_older_ctime && known->disk.ctime_ns <= fs_.clock_ns() &&
+            (same_inode(known->disk, *status) || evidence_.is_older_copy(*known, handles_.checked(fs_.status(parent))));
         if (known) {
             const hold between = evidence_.why_hidden_by_mount(*known, path, *status);
             if (between != hold::none) {
@@ -285,7 +286,8 @@ private:
                 return note_missing_mount(path, known->id, between);
             }
             const bool replaced = known->type == folder::entry_type::directory && status->type != file_type::directory;
-            const hold why = replaced ? evidence_.why_missing(*known, path, fs_.status(parent)) : hold::none;
+            const hold why =
+                replaced ? evidence_.why_missing(*known, path, handles_.checked(fs_.status(parent))) : hold::none;
             if (why != hold::none) return note_missing(path, known->id, why, how.grace_over);
             // An edit would replace the last visible copy of the moved file. Have the new file kept beside it instead.
             found.older = found.older || evidence_.is_successor_of_stranded(*known, *status);
@@ -535,7 +537,7 @@ private:
     }
 
     void vanished(directory& parent, const std::string& path, entry_id id, const scan_target& how) {
-        const auto parent_now = fs_.status(parent);
+        const auto parent_now = handles_.checked(fs_.status(parent));
         finding found;
         found.what = finding::kind::vanished;
         found.still = is_still(parent_now);

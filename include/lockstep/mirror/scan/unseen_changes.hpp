@@ -4,6 +4,7 @@
 
 #include <lockstep/mirror/local/local_tree.hpp>
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/mirror/local/scan_types.hpp>
 
 #include <string>
 #include <utility>
@@ -11,13 +12,15 @@
 
 namespace lockstep::sync {
 
-/// Paths of the files whose stat result differs from their local record, or whose timestamps are too recent to be
-/// trusted. Omits missing files and directories, since events report those.
+/// Scans of the files whose stat result differs from their local record, or whose timestamps are too recent to be
+/// trusted. Omits missing files and directories, since events report those. Includes all that a failed call hides.
 template <file_system FileSystem>
-std::vector<std::string> unseen_changes(FileSystem& fs, const root_location& where, const local_tree& known,
+std::vector<scan_target> unseen_changes(FileSystem& fs, const root_location& where, const local_tree& known,
                                         std::int64_t grain_ns) {
-    std::vector<std::string> changed;
+    using lockstep::detail::is_transient;
+    std::vector<scan_target> changed;
     auto root = open_root(fs, where);
+    if (is_transient(root.error())) changed.push_back(whole_directory());
     if (!root) return changed;
     const std::int64_t now_ns = fs.clock_ns();
     std::vector<std::pair<entry_id, std::string>> directories{{root_entry, {}}};
@@ -25,6 +28,7 @@ std::vector<std::string> unseen_changes(FileSystem& fs, const root_location& whe
         const auto [id, path] = std::move(directories.back());
         directories.pop_back();
         auto opened = fs.open_directory_at(root->root, path);
+        if (is_transient(opened.error())) changed.push_back({.path = path, .inside = true, .deep = true});
         if (!opened) continue;
         for (entry_id child : known.children(id)) {
             const local_record record = *known.find(child);
@@ -36,7 +40,8 @@ std::vector<std::string> unseen_changes(FileSystem& fs, const root_location& whe
             if (record.type != folder::entry_type::file) continue;
             const bool tells = record.stamps_trusted || stamps_reveal_writes(record.disk, now_ns, grain_ns);
             const auto now = status_at(fs, *opened, record.where.name, tells ? &record.disk : nullptr);
-            if (now && !(tells && same_state(*now, record.disk))) changed.push_back(std::move(name));
+            const bool may_differ = now ? !(tells && same_state(*now, record.disk)) : is_transient(now.error());
+            if (may_differ) changed.push_back({.path = std::move(name)});
         }
     }
     return changed;

@@ -7,7 +7,6 @@
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/scan/unseen_changes.hpp>
 
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -33,9 +32,9 @@ private:
             [&fs = context_.fs, root = context_.root, known = context_.tracker.local()] {
                 return sync::unseen_changes(fs, root, known, sync::scan_request{}.racy_ns);
             },
-            alive_.guard([this, callers = std::exchange(waiting_, {})](const std::vector<std::string>& paths) mutable {
+            alive_.guard([this, callers = std::exchange(waiting_, {})](std::vector<sync::scan_target> scans) mutable {
                 is_running_ = false;
-                for (const auto& path : paths) context_.scans.add({.path = path}, context_.generation);
+                for (auto& target : scans) context_.scans.add(std::move(target), context_.generation);
                 for (auto& done : callers) done();
                 if (!waiting_.empty() && !is_running_) begin();
             }));
