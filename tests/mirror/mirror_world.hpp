@@ -33,7 +33,8 @@ using disk_type = testing::faulty_file_system<os::posix_file_system>;
 
 struct no_watcher {
     template <class Directory>
-    bool add(const std::string&, Directory&) {
+    bool add(const std::string& path, Directory&) {
+        has_root = has_root || path.empty();
         return false;
     }
     void remove(const std::string&) {}
@@ -47,6 +48,7 @@ struct no_watcher {
     watcher_counters counters() const { return {}; }
     testing::manual_runtime* rt = nullptr;
     std::function<void()> everything;
+    bool has_root = false;
 };
 
 class world;

@@ -124,6 +124,7 @@ public:
         context_.committed_index = index;
         if (command.what == folder::operation::move && outcome.kind == folder::outcome_kind::refused)
             context_.reports.refused_move(command, committed_);
+        if (sync::detail::yields_to_cluster(command)) whole_at_ = index;
         tracker_.decided(index, command, outcome, committed_);
         names_.changed_by_this_node(outcome.entry, context_.now());
         collect();
@@ -170,9 +171,12 @@ public:
     bool has_undeleted_files() const noexcept { return context_.sweeper.is_stuck(); }
     /// Call for a file that differs from its record, although its timestamps do not. The mirror reads it again. It keeps
     /// damaged bytes in a conflict copy, or aside on a reader, and writes the committed version.
-    void distrust(const sync::local_record& record) {
+    /// Returns false if it takes the bytes for an edit instead, as on tmpfs.
+    bool distrust(const sync::local_record& record) {
         distrusted_.push_back(record.id);
         turn_soon();
+        const auto path = tracker_.local().path_of(record.id);
+        return context_.options.is_reader || !path || !reader_.expects_unstamped_write(*path);
     }
 
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
@@ -213,6 +217,14 @@ public:
     /// Like first_behind(), but passes over the entries that wait for a person, and adds those to `passed`.
     std::optional<log_index> first_awaited(std::set<entry_id>& passed) const {
         return awaits_first_scan_ ? log_index{1} : writer_.first_awaited(passed);
+    }
+    /// The log index with which the cluster's versions replace all torn files. Nothing while the node is still reading
+    /// or proposing a file that may be torn. Linear in the number of edits under way.
+    std::optional<log_index> whole_at() const {
+        const auto yields = [](const auto& edit) { return sync::detail::yields_to_cluster(edit.second.command); };
+        if (large_reader_.may_read_torn_file() || std::ranges::any_of(tracker_.proposals(), yields))
+            return std::nullopt;
+        return whole_at_;
     }
     /// Calls f(const displaced_item&) for each replaced file that stays because a program may have it open.
     template <class F>
@@ -612,6 +624,7 @@ private:
 
     ignore_keeper ignore_{committed_, tracker_, context_.node, context_.options.is_reader};
     temporary_names names_;
+    log_index whole_at_;
     detail::rights_keeper<context_type> rights_{context_};
     detail::fleeting_names<context_type> fleeting_{context_};
     doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_, context_.node.thin};

@@ -17,8 +17,8 @@ public:
     void checked(const sync::local_record& record, error_code why) {
         if (!why && files_.erase(record.id) != 0) has_changed_ = true;
         if (!shows_damage(why) || !record.stamps_trusted) return;
-        add(record, why);
-        context_.mirror.distrust(record);
+        const bool is_damage = context_.mirror.distrust(record);
+        if (is_damage || why == errc::io_error) add(record, why);
     }
 
     /// `good` has the hash that the file should have.

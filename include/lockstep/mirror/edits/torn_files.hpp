@@ -2,6 +2,7 @@
 // systems store a new inode and a later ctime before the bytes, so neither proves a whole file. Does no I/O.
 #pragma once
 
+#include <lockstep/folder/command.hpp>
 #include <lockstep/mirror/local/journal_records.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
 
@@ -11,6 +12,12 @@
 #include <utility>
 
 namespace lockstep::sync::detail {
+
+/// Whether the command keeps torn or damaged bytes as a conflict copy, so that the cluster's version returns.
+inline bool yields_to_cluster(const folder::command& command) noexcept {
+    const bool overwrites = command.what == folder::operation::write || command.what == folder::operation::replace;
+    return overwrites && command.content_base == log_index{};
+}
 
 class torn_files {
 public:

@@ -72,6 +72,7 @@ public:
         r.generation = generation;
         r.scanned_in = found.scanned_in;
         r.is_open = found.has_writer;
+        r.may_be_torn = !context_.scanned_once && known && known->doubted;
         r.number = ++last_reading_;
         std::optional<content_hash> expected;
         if (staged.empty() && known && is_worth_comparing(*known, found)) expected = known->hash;
@@ -119,6 +120,9 @@ public:
     bool any_read(F f) const {
         return std::ranges::any_of(
             readings_, [&](const auto& r) { return f(r.second.disk) || (r.second.again && f(r.second.again_disk)); });
+    }
+    bool may_read_torn_file() const {
+        return std::ranges::any_of(readings_, [](const auto& r) { return r.second.may_be_torn; });
     }
     /// Whether a file at or below a directory is being read.
     bool any_read_in(const std::string& directory) const {
@@ -170,6 +174,7 @@ private:
         std::vector<content_hash> lists;  ///< hashes of the pieces of the chunk list, and last of the manifest
         std::uint64_t number = 0;
         bool is_open = false;         ///< a program has the file open for writing
+        bool may_be_torn = false;     ///< the first scan after a boot has found the file
         bool in_order = false;        ///< all chunks so far were new, and peers were told their numbers
         bool cutting = false;         ///< a job is using the cutter
         bool cut = false;             ///< the whole file is split into chunks

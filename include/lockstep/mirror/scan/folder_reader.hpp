@@ -86,9 +86,12 @@ public:
         }
     }
 
-    /// Requests a full scan. Also watches the root again, since its inode may have changed.
+    /// Requests a full scan. Also watches the root again, since its inode may have changed. If the root cannot be
+    /// opened, all scans fail until the next call: no event would report the edits after them.
     void scan_everything() {
-        if (auto opened = sync::open_root(context_.fs, context_.root)) context_.watcher.add("", opened->root);
+        auto opened = sync::open_root(context_.fs, context_.root);
+        why_unwatched_ = opened.error();
+        if (opened) context_.watcher.add("", opened->root);
         request_scan(sync::whole_directory());
     }
 
@@ -136,6 +139,9 @@ public:
         if (large_.any_read_in(path) || queue_.has_much_in(path, counts)) return sync::unread::much;
         return has_changes_in(path) ? sync::unread::little : sync::unread::nothing;
     }
+
+    /// Whether other bytes with the same timestamps would be an edit of this file, and not damage.
+    bool expects_unstamped_write(const std::string& path) const { return unstamped_.explains(path); }
 
     /// Whether saves of some file wait for their turn (save_pace.hpp).
     bool paces_saves() const { return saves_.is_pacing(context_.now()); }
@@ -333,9 +339,9 @@ private:
     scan_done scanned(sync::scan_result<directory> result, std::vector<sync::scan_target> targets,
                       std::uint64_t generation, bool in_background) {
         const std::uint64_t on_the_way = in_background ? sync::scan_queue::background : generation;
-        if (result.root_error) {
+        if (const error_code why = result.root_error ? result.root_error : why_unwatched_) {
             for (auto& target : targets) queue_.add(std::move(target), on_the_way);
-            return {.root_error = result.root_error};
+            return {.root_error = why};
         }
         drop_outdated_listings(result.complete);
         if (context_.now() >= open_more_at_) open_max_ = std::min(open_max_ + 1, sync::open_directories_max);
@@ -520,7 +526,7 @@ private:
     void tell_tracker(sync::finding found, std::uint64_t generation) {
         const sync::known_record known = tracker_.local().find(found.entry);
         found.was_damaged = known && context_.node.thin && context_.node.thin->is_damaged(*known);
-        if (known && sync::is_damage(found, *known) && unstamped_.explains(found)) {
+        if (known && sync::is_damage(found, *known) && unstamped_.explains(found.path)) {
             found.was_damaged = false;
             tracker_.may_be_written(known->id);
         } else if (known && sync::is_damage(found, *known)) {
@@ -575,6 +581,7 @@ private:
     scan_records<Context> records_{context_};
     sync::stale_listings listings_;
     sync::detail::unstamped_writes unstamped_{tracker_, queue_};
+    error_code why_unwatched_;  ///< of the root
     sync::detail::closing_files closing_;
     sync::open_file_pace open_files_{options_.open_file_rate};
     sync::save_pace saves_{{options_.open_file_interval, options_.open_file_rate, options_.settle}};

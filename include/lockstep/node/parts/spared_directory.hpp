@@ -19,7 +19,7 @@ public:
     std::vector<sync::retired_file> displaced() const override {
         return works() ? node_->mirror()->large_displaced() : std::vector<sync::retired_file>();
     }
-    void distrust(const sync::local_record& record) override { node_->mirror()->distrust(record); }
+    bool distrust(const sync::local_record& record) override { return node_->mirror()->distrust(record); }
     void standing_of(const std::string& path, unique_function<void(path_standing)> done) override {
         node_->mirror()->standing_of(path, std::move(done));
     }

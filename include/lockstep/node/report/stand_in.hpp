@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace lockstep {
@@ -41,7 +42,11 @@ public:
     void check() {
         if (!node_.works()) return;
         if (stage_ == stage::doubtful && !is_out_of_touch()) ask_leader();
-        if (stage_ == stage::writing && !misses_files() && has_written()) stage_ = stage::current;
+        if (stage_ != stage::writing || misses_files()) return;
+        const std::optional<log_index> whole_at = node_.mirror() ? node_.mirror()->whole_at() : needed_;
+        if (!whole_at) return;
+        needed_ = std::max(needed_, *whole_at);
+        if (has_written()) stage_ = stage::current;
     }
 
     /// The end of the sentence "this node waits for …". Empty if the node can stand in.

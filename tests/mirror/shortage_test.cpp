@@ -1,0 +1,75 @@
+// A call that fails for lack of descriptors delays the mirror's work. It never cancels a watch, an fsync or a scan.
+#include <tests/catch.hpp>
+#include <tests/mirror/mirror_world.hpp>
+
+namespace {
+
+using namespace sync_test;
+
+struct short_world : world {
+    short_world() : world(1) {
+        write(1, "d/f", "text");
+        settle();
+        (*this)[1].watch.everything = [] {};
+    }
+    site::sync_type& mirror() { return *(*this)[1].sync; }
+    void fail_call(std::uint64_t n) { disk().fail_at(disk().calls() + n, errc::too_many_open_files); }
+    void report_removal(const std::string& name) { mirror().hinted({{hint::kind::name, name, false, true}}); }
+
+    void pass_barrier() {
+        bool has_passed = false;
+        mirror().flush([&] { has_passed = true; });
+        for (int second = 0; second < 10 && !has_passed; ++second) {
+            pass_seconds(1);
+            deliver(1);
+        }
+        REQUIRE(has_passed);
+    }
+};
+
+}  // namespace
+
+TEST_CASE("a root that could not be opened for its watch gets one later") {
+    short_world w;
+    w.fail_call(1);
+    w.look(1);
+    w[1].watch.has_root = false;
+    w.fail_call(1);
+    w.pass_seconds(5);
+    CHECK(w[1].watch.has_root);
+}
+
+TEST_CASE("no failed call hides an edit without an event from a barrier") {
+    short_world w;
+    w.write(1, "d/f", "longer text");
+    const std::size_t logged = w.log().size();
+    w.fail_call(GENERATE(1u, 5u, 6u, 7u));  // in the search for unseen changes
+    w.pass_barrier();
+    CHECK(w.log().size() == logged + 1);
+}
+
+TEST_CASE("no failed call lets a barrier pass before a fleeting name is durably gone") {
+    short_world w;
+    w.report_removal("d/fleeting");
+    w.pass_seconds(1);
+    const std::uint64_t syncs = w.disk().syncs();
+    w.fail_call(GENERATE(1u, 5u));
+    w.pass_barrier();
+    CHECK(w.disk().syncs() >= syncs + 2);
+}
+
+TEST_CASE("no failed call lets a removal leave the node before its directory is synced") {
+    for (std::uint64_t call = 1;; ++call) {
+        CAPTURE(call);
+        short_world w;
+        const std::uint64_t calls = w.disk().calls(), syncs = w.disk().syncs();
+        native::remove(w.path(1, "d/f"));
+        w.fail_call(call);
+        w.report_removal("d/f");
+        for (int second = 0; second < 30 && w.log().back().what != folder::operation::remove; ++second)
+            w.pass_seconds(1);
+        REQUIRE(w.log().back().what == folder::operation::remove);
+        CHECK(w.disk().syncs() >= syncs + 2);
+        if (w.disk().calls() < calls + call) return;
+    }
+}
