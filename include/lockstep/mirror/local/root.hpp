@@ -64,7 +64,8 @@ template <file_system FileSystem>
 result<> write_small_file(FileSystem& fs, typename FileSystem::directory& directory, std::string_view name,
                           std::string_view text) {
     const std::string building = std::string(name) + ".new";
-    (void)fs.remove_file(directory, building);
+    if (auto removed = fs.remove_file(directory, building); !removed && removed.error() != errc::not_found)
+        return removed;
     {
         auto file = fs.open_file(directory, building, open_mode::create_new, 0600);
         if (!file) return file.error();
