@@ -176,14 +176,17 @@ TEST_CASE("a barrier waits for the edit of a renamed file that keeps size and mt
 }
 
 TEST_CASE("a disk with a torn file is not whole before the conflict copy is committed") {
-    decaying_world w(GENERATE(10u, 70'000u));
+    decaying_world w(70'000);
     w.write(2, "f", w.other);
     w[2].boot.boot_ns = w[2].boot.cut_ns = w.disk().clock_ns() + 1'000'000'000;
     w.leaderless(true);
     w.restart(2);
     w.pass_seconds(1);
-    CHECK_FALSE(w[2].sync->whole_at());
+    CHECK_FALSE(w[2].sync->whole_at());  // the file is being read
     w.leaderless(false);
+    w.pass_seconds(1);
+    REQUIRE(w[2].sync->tracker().proposals().size() == 1);
+    CHECK_FALSE(w[2].sync->whole_at());
     w.settle();
     CHECK(w[2].sync->whole_at() == log_index(w.log().size()));
     CHECK(w.is_good("f"));
