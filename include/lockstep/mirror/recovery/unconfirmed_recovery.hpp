@@ -177,7 +177,8 @@ private:
         const bool is_new = is_new_inode(now, states);
         const bool had_mode = any_state(states, [&](const local_record& s) { return s.disk.mode == now.mode; });
         const bool has_lost_bytes = now.ctime_ns == record.disk.ctime_ns && now.size < record.size;
-        const bool may_be_old_mode = is_untouched || has_lost_bytes || had_mode || (is_new && is_wider(now, record));
+        const bool may_be_old_mode = is_untouched || is_superseded(now, states) || has_lost_bytes || had_mode ||
+                                     (is_new && is_wider(now, record));
         if (now.mode != record.disk.mode && may_be_old_mode && !was_narrowed(now, record) &&
             !has_newer_inode(now, record, states)) {
             record.mode = recorded_mode(record, now.mode);
@@ -201,9 +202,8 @@ private:
     void take_lost_metadata(local_record& record, const sighting& found, const entry_states& states) {
         const file_status& now = found.disk;
         if (has_newer_inode(now, record, states)) return;
-        const bool is_new = is_new_inode(now, states);
-        if (now.ctime_ns <=
-            (is_new ? std::max(disk_.out.state.boot.boot_ns, record.disk.ctime_ns) : record.disk.ctime_ns)) {
+        const bool is_unknown = is_new_inode(now, states) || is_superseded(now, states);
+        if (now.ctime_ns <= record.disk.ctime_ns || (is_unknown && now.ctime_ns <= disk_.out.state.boot.boot_ns)) {
             record.seen = {};
             return;
         }
@@ -213,9 +213,16 @@ private:
         forget_remains(disk_, found.path, record, versions);
     }
 
+    /// Whether the power failure has brought a replaced inode back. After `mv a b; chmod 666 b; echo new > a`, its
+    /// attributes are not meant for this entry.
+    bool is_superseded(const file_status& now, const entry_states& states) const {
+        return !same_inode(states.back()->disk, now) && now.ctime_ns <= disk_.out.state.boot.boot_ns;
+    }
+
     /// Whether the disk has kept a later change than `record`. A file's mode reaches the disk with its ctime and size.
     bool has_newer_inode(const file_status& now, const local_record& record, const entry_states& states) const {
         if (record.type != folder::entry_type::file || now.ctime_ns > disk_.out.state.boot.boot_ns) return false;
+        if (is_superseded(now, states)) return false;
         if (now.ctime_ns != record.disk.ctime_ns) return now.ctime_ns > record.disk.ctime_ns;
         return !any_state(
             states, [&](const local_record& state) { return same_inode(state.disk, now) && state.size >= now.size; });
@@ -243,13 +250,17 @@ private:
         if (!parent) return;
         auto file = conclusive(fs.open_file(*parent, at.name, open_mode::read, 0));
         const auto hash = conclusive(hash_of(fs, *parent, at.name, now));
-        if (!file || !hash || *hash == record.hash) return;
+        if (!file || !hash) return;
+        if (*hash == record.hash) {
+            if (is_superseded(now, states)) record.mtime_ns = record.disk.mtime_ns = now.mtime_ns;
+            return;
+        }
         const bool is_old = any_state(states, [&](const local_record& s) { return s.hash == *hash; });
         // No record tells what the inode held between two scans, but such an mtime suggests that those bytes are back.
         const bool has_mtime_between = now.mtime_ns < record.disk.mtime_ns &&
                                        (is_new_inode(now, states) || now.mtime_ns >= states.front()->disk.ctime_ns);
-        const bool may_be_old = is_old || (has_mtime_between && !is_unwritten);
-        if (may_be_old && now.ctime_ns > disk_.out.state.boot.boot_ns) {
+        const bool may_be_old = has_mtime_between && !is_unwritten && !was_read(record.id, *hash);
+        if (is_old ? now.ctime_ns > disk_.out.state.boot.boot_ns : may_be_old) {
             // A user has saved an old version again, or has only touched or moved it. A conflict copy is safe for both.
             record.content_version = {};
             return;
