@@ -32,8 +32,8 @@ public:
     void set_purged(log_index index) noexcept { purged_ = index; }
     /// Whether the last collection had to keep a purged content, as for a transfer that is still under way.
     bool needs_purged() const noexcept { return needs_purged_; }
-    /// Whether the latest purges of this run have named the content.
-    bool has_just_purged(const content_hash& hash) const { return last_purged_ && last_purged_->covers(hash); }
+    /// Whether the latest purges have named the content. After a start, that is assumed.
+    bool has_just_purged(const content_hash& hash) const { return !last_purged_ || last_purged_->covers(hash); }
 
     /// The warnings about limits that may be mistakes.
     LOCKSTEP_DECL std::vector<std::string> doubts() const;

@@ -72,6 +72,7 @@ public:
             if (!committed_.find(r.id)) writer_.add(r.id, log_index{1});
         });
         reader_.hold_removals(recovered.emptied);
+        for (const auto& [volume, names] : recovered.undeleted) context_.sweeper.add(volume, names);
         if (recovered.has_retired) context_.staged(context_.root.thin_bytes_min);
         started_ = true;
         rights_.start();

@@ -27,6 +27,7 @@ struct recovered_disk {
     std::vector<displaced_item> displaced;
     std::vector<entry_id> emptied;  ///< entries that vanished together with the root's marker
     bool has_retired = false;       ///< staging holds a retired file
+    std::map<std::string, std::vector<std::string>> undeleted{};  ///< unfinished files in staging, by volume
 };
 
 template <file_system FileSystem>
@@ -90,9 +91,11 @@ struct recovering_disk {
         out.state.synced.put(record);
     }
 
-    void discard(const std::string& staged, file_type type) {
-        if (type == file_type::directory) (void)fs.remove_directory(*staging, staged);
-        else discard_built(fs, *staging, staged);
+    /// Returns whether a file is still to be deleted.
+    bool discard(const std::string& staged, file_type type) {
+        if (type != file_type::directory) return discard_built(fs, *staging, staged);
+        (void)fs.remove_directory(*staging, staged);
+        return false;
     }
 
     result<directory> open(const std::string& path) { return detail::conclusive(fs.open_directory_at(*root, path)); }

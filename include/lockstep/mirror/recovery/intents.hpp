@@ -35,7 +35,10 @@ public:
         if (!in_staging && in_staging.error() != errc::not_found) return wait_for_disk(std::move(intent), volume);
         const bool nothing_happened = in_staging && !intent.removal && same_inode(*in_staging, intent.built);
         sometimes(probe::intent_never_began, nothing_happened);
-        if (nothing_happened) return disk_.discard(intent.staged, in_staging->type);
+        if (nothing_happened) {
+            disk_.discard(intent.staged, in_staging->type);
+            return;
+        }
         const auto at_path = disk_.status_of(intent.path);
         disk_.unsynced.insert(split_path(intent.path).parent);
         const known_record known = records_.find(intent.record.id);

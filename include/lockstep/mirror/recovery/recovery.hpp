@@ -201,7 +201,8 @@ private:
                 continue;
             }
             sometimes(probe::staging_cleared);
-            disk_.discard(item.name, item.type);
+            const bool is_left = disk_.discard(item.name, item.type);
+            if (is_left) disk_.out.undeleted[disk_.staging_volume].push_back(item.name);
         }
     }
 
