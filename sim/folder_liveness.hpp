@@ -194,8 +194,11 @@ private:
 
     std::string purged_remains() {
         if (run_.are_some_left_out()) return {};
-        for (const node_id id : members().present())
-            if (const std::string what = of_.purged.remains_on(id); !what.empty()) return "a " + what + "; ";
+        for (const node_id id : members().present()) {
+            const bool keeps_files = running(id) && running(id)->status().kept_files != 0;
+            if (const std::string what = of_.purged.remains_on(id, keeps_files); !what.empty())
+                return "a " + what + "; ";
+        }
         return {};
     }
 

@@ -51,10 +51,11 @@ std::function<void(const history::purge_result&, const std::set<node_id>&)> purg
     };
 }
 
-std::string purged_files::remains_on(node_id node) {
+std::string purged_files::remains_on(node_id node, bool keeps_files) {
     for (const folder::purge& purge : owed_.past().purges()) {
         if (purge.index <= cleared_[node]) continue;
-        if (const auto found = search(node, purge, {}); !found.empty()) return in_words(found.front());
+        if (const auto found = search(node, purge, {.replaced_files = keeps_files}); !found.empty())
+            return in_words(found.front());
         cleared_[node] = purge.index;
     }
     return {};
@@ -108,6 +109,7 @@ std::vector<purged_files::remnant> purged_files::search(node_id node, const fold
         const std::string& path = file.first;
         if (has_text(path, "/aside/") || (exempt.staging && has_text(path, "/staging/"))) return true;
         if (exempt.hidden_disks && has_text(path, ".away/")) return true;
+        if (exempt.replaced_files && has_text(path, "/staging/new-")) return true;
         if (names_disk_of(exempt.answer, path)) return true;
         return !folder::is_within(path, box.options().state) && !has_text(path, "/.lockstep/");
     });

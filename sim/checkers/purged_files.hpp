@@ -29,8 +29,8 @@ public:
     /// Call when a user asks for a purge. The returned function takes the answer, and the members that the answering
     /// node knows.
     std::function<void(const history::purge_result&, const std::set<node_id>&)> asked(std::string path);
-    /// Empty once no disk of the node has a purged version.
-    std::string remains_on(node_id node);
+    /// Empty once no disk of the node has a purged version. `keeps_files`: its status has files that may be open.
+    std::string remains_on(node_id node, bool keeps_files = false);
     void at_end(world&) override;
 
 private:
@@ -45,6 +45,7 @@ private:
     struct exemptions {
         bool hidden_disks = false;
         bool staging = false;
+        bool replaced_files = false;
         std::string_view answer{};
     };
 
