@@ -217,7 +217,9 @@ recovered_disk run_recovery(FileSystem& fs, root_location where, journal_state s
     try {
         return disk_recovery<FileSystem>(fs, std::move(where), std::move(state), std::move(changes)).run();
     } catch (const detail::shortage& met) {
-        return failed_recovery(met.why);
+        recovered_disk none;
+        none.root_error = met.why;
+        return none;
     }
 }
 
