@@ -60,6 +60,17 @@ def mapped_writes_on_tmpfs_are_edits(nodes: Cluster) -> None:
     assert counters_on(other).get("large") == "4", "an edit wins against a removal"
 
 
+def verify_on_tmpfs_reports_no_damage(nodes: Cluster) -> None:
+    mount_for_next_node(nodes, "-t", "tmpfs", "tmpfs")
+    node = nodes.add("--watcher", "polling")
+    node.save("counter", "0")
+    settle(node)
+    count_up(node.directory / "counter")
+    node.ask("verify")
+    assert node.ask("cat", "counter") == "1"
+    assert json.loads(node.ask("status", "--json"))["counters"]["damages_found"] == 0
+
+
 def overwrites_on_xfs_reach_the_drive(nodes: Cluster) -> None:
     machine = Machine(nodes, "xfs", has_state=False)
     node = machine.node
@@ -130,6 +141,7 @@ def small_step_of_an_mtime_reaches_bindfs(nodes: Cluster) -> None:
 
 run_with_own_mounts(
     mapped_writes_on_tmpfs_are_edits,
+    verify_on_tmpfs_reports_no_damage,
     overwrites_on_xfs_reach_the_drive,
     unreadable_file_stays_damaged_until_it_is_replaced,
     small_step_of_an_mtime_reaches_bindfs,

@@ -30,6 +30,12 @@ struct recovered_disk {
     std::map<std::string, std::vector<std::string>> undeleted{};  ///< unfinished files in staging, by volume
 };
 
+inline recovered_disk failed_recovery(error_code why) {
+    recovered_disk none;
+    none.root_error = why;
+    return none;
+}
+
 template <file_system FileSystem>
 struct recovering_disk {
     using directory = typename FileSystem::directory;

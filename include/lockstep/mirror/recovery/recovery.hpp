@@ -217,9 +217,7 @@ recovered_disk run_recovery(FileSystem& fs, root_location where, journal_state s
     try {
         return disk_recovery<FileSystem>(fs, std::move(where), std::move(state), std::move(changes)).run();
     } catch (const detail::shortage& met) {
-        recovered_disk none;
-        none.root_error = met.why;
-        return none;
+        return failed_recovery(met.why);
     }
 }
 

@@ -6,12 +6,6 @@
 
 namespace lockstep::sync {
 
-inline recovered_disk failed_recovery(error_code why) {
-    recovered_disk none;
-    none.root_error = why;
-    return none;
-}
-
 template <file_system FileSystem>
 recovered_disk run_recovery(FileSystem& fs, root_location where, journal_state state, committed_changes changes);
 
