@@ -27,9 +27,10 @@ public:
 
     /// Call in each turn of the member.
     void turn() {
-        if (!node_.works()) {
-            needed_ = member_.log().applied_index();  // a start has its own read barrier
-        } else if (!is_reader() && is_out_of_touch()) {
+        // A start has its own read barrier, which holds until the node loses touch.
+        if (!node_.works()) needed_ = member_.log().applied_index();
+        has_had_leader_ = has_had_leader_ || member_.leader() != no_node;
+        if (has_had_leader_ && !is_reader() && is_out_of_touch()) {
             stage_ = stage::doubtful;
             question_.begin_anew();
         } else if (misses_files() && stage_ >= stage::writing) {
@@ -94,6 +95,7 @@ private:
     const Condition& node_;
     stage stage_ = stage::writing;
     log_index needed_;  ///< while writing: the disk must have all edits up to here
+    bool has_had_leader_ = false;
     lifetime question_;
 };
 
