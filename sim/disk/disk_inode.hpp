@@ -45,7 +45,7 @@ struct disk_inode {
     }
     ~disk_inode() {
         pool->used_bytes -= content.size();
-        pool->free.insert(number);
+        if (birth_ns != pool->power_lost_ns) pool->free.insert(number);
     }
     disk_inode(const disk_inode&) = delete;
     disk_inode& operator=(const disk_inode&) = delete;

@@ -54,6 +54,8 @@ struct volume {
     std::uint64_t device = 0;  ///< changes at each boot if the machine has several file systems
     /// Free inode numbers, reused lowest first; a number is freed as soon as its inode is unreferenced.
     std::set<std::uint64_t> free;
+    /// No machine boots within one tick of its clock. So an inode that was born in this tick keeps its number for itself.
+    std::int64_t power_lost_ns = -1;
     std::uint64_t next = 2;
     std::uint64_t used_bytes = 0;   ///< total size of all contents
     std::uint64_t descriptors = 0;  ///< number of open descriptors

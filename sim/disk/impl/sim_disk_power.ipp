@@ -149,6 +149,8 @@ LOCKSTEP_DECL void sim_disk::lose_contents(const inode_ptr& inode) {
 LOCKSTEP_DECL void sim_disk::lose_power() {
     finish_closes();
     ++power_losses_;
+    root_->pool->power_lost_ns = clock_ns();
+    for (const inode_ptr& top : volumes_) top->pool->power_lost_ns = clock_ns();
     boot_ns_ = std::max(clock_ns(), clock_ ? clock_->wall_ns() : world_.wall_ns());
     for (auto& [f, d] : descriptors_) {
         --d.inode->open;
