@@ -254,7 +254,9 @@ private:
         a.is_torn = true;
         add(file, aspect::torn, edit_history::key(file.content));
         const credit torn = a.credits.back();
-        const bool looks_whole = !file.content.empty() && file.content.back() != std::byte{0};
+        constexpr std::size_t telling_zeros = 16;
+        const byte_view end = byte_view(file.content).last(std::min(file.content.size(), telling_zeros));
+        const bool looks_whole = std::ranges::any_of(end, [](std::byte b) { return b != std::byte{0}; });
         if (has_stopped_ && looks_whole) return add(file, aspect::content, torn.value);
         if (!a.closed.contains(torn.value)) return tears_.push_back(torn);
         // The file is an earlier, whole version. An unsent rename may have survived, and then brings that version.

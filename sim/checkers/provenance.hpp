@@ -1,7 +1,7 @@
 // Checks that each committed change stems from a call of a user on the node that proposed it, and that each call counts
 // once. So a node without users proposes nothing, whatever happens to it.
 // - Bytes that a power failure has torn may only become a conflict copy or a new file. After a clean stop, that
-//   holds only if they are empty or end in a zero.
+//   holds only if they are empty or end in 16 zeros.
 // - A command that changes nothing needs a call too, but does not use it up. A node may offer a committed file again
 //   if its recovery could not see that file.
 // - A removal is committed before the next barrier on its node passes, or never.
