@@ -1,12 +1,15 @@
 // Checks that successive edits on one node never conflict with each other, however its process was stopped in between.
 // A file that only one program saves must have no conflict copies from that node, and must end up with the last save.
-// Only the bytes that a power failure leaves in the file may become a conflict copy.
+// Only the bytes that a power failure leaves in the file may become a conflict copy, and saves that build on them
+// before the node has put the committed version back.
 // Source: docs/operating/replication.md, "Conflicts".
 #pragma once
 
 #include <sim/workload/saver.hpp>
 
+#include <algorithm>
 #include <functional>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -32,13 +35,20 @@ public:
             const std::string name = s->name();
             // Another node may legitimately make a conflict copy of data that a power failure left in its replica.
             const std::string own = ".conflict-n" + std::to_string(s->node().value) + "-";
+            std::map<std::string, byte_view> copies;
             for (const auto& [other, inode] : top->entries)
-                if (other.starts_with(name + ".") && other.find(own) != other.npos &&
-                    !s->was_interrupted(inode->content) && !excused_(s->node(), inode->content))
+                if (other.starts_with(name + ".") && other.find(own) != other.npos) copies[other] = inode->content;
+            bool is_last_a_copy = false;
+            for (const auto& copy : copies) {
+                const byte_view content = copy.second;
+                const auto precedes = [&](const auto& earlier) { return s->builds_on(content, earlier.second); };
+                if (std::ranges::any_of(copies, precedes)) is_last_a_copy |= as_text(content) == s->last();
+                else if (!s->was_interrupted(content) && !excused_(s->node(), content))
                     w.fail(exit_class::correctness,
-                           "node " + std::to_string(s->node().value) + " is in conflict with itself: " + other,
+                           "node " + std::to_string(s->node().value) + " is in conflict with itself: " + copy.first,
                            "in conflict with itself");
-            if (!s->is_sure()) continue;
+            }
+            if (!s->is_sure() || is_last_a_copy) continue;
             const auto there = top->entries.find(name);
             if (there == top->entries.end() || as_text(there->second->content) != s->last())
                 w.fail(exit_class::correctness, name + " does not contain the last save: " + s->last(),
