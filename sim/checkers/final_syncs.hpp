@@ -3,7 +3,10 @@
 // Source: docs/operating/disks.md; Rebello et al., Can applications recover from fsync failures?, 2020.
 #pragma once
 
+#include <sim/checkers/disk_chunks.hpp>
 #include <sim/faults/call_faults.hpp>
+
+#include <lockstep/mirror/local/thin_files.hpp>
 
 #include <algorithm>
 #include <array>
@@ -24,9 +27,9 @@ public:
         m.set_call_failed([this, &m](const pending_call& call) {
             if (call.kind != fs_call::sync_file && call.kind != fs_call::sync_directory) return;
             std::string path = m.disk().path_of(call.fd);
-            if (!holds_data(class_of_file(path, m.options().state))) return;
+            if (!is_data_at_stake(m, path, *m.disk().inode_of(call.fd))) return;
             world_.judged(checker_id::final_syncs);
-            failed_.push_back({m.system()->who, std::move(path), world_.now(), time_to_stop(m)});
+            failed_.push_back({&m, m.system()->who, std::move(path), world_.now(), m.jobs().stalled});
         });
     }
 
@@ -36,17 +39,18 @@ public:
             return !f.who->alive || faults_.troubles(f.who->node, f.at, {pause, slow, slow_disk, stall_disk});
         });
         for (const failed_sync& f : failed_)
-            if (w.now() > f.at + f.allowed)
+            if (w.now() > f.at + time_to_stop(f))
                 w.fail(exit_class::correctness,
                        "node " + std::to_string(f.who->node.value) + " goes on after a failed sync of " + f.path);
     }
 
 private:
     struct failed_sync {
+        machine* box;
         life who;
         std::string path;
         time_point at;
-        duration allowed;
+        std::uint64_t stalled_jobs;  ///< before the failure
     };
 
     static bool holds_data(std::string_view file) {
@@ -54,11 +58,21 @@ private:
         return file.empty() || file.ends_with("/synced") ||
                std::ranges::any_of(parts, [file](const char* part) { return file.find(part) != file.npos; });
     }
+    /// A node may do without a new `.lockstep`, a twin, or the removal or retirement of an old file.
+    static bool is_data_at_stake(machine& m, const std::string& path, const disk_inode& inode) {
+        const std::string kind = class_of_file(path, m.options().state);
+        if (!inode.is_directory()) return holds_data(kind);
+        const std::string& name = m.system()->file_system.at_hand().second;
+        if (kind.empty()) return name != ".lockstep";
+        const auto entry = inode.entries.find(name);
+        if (entry == inode.entries.end() || entry->second->is_directory()) return false;
+        return holds_data(kind + "/" + name) && !disk_chunks::is_twin(name) && !name.starts_with(sync::retired_prefix);
+    }
     /// Enough for the failed job and a few more.
-    static duration time_to_stop(machine& m) {
-        const auto& o = m.options().runtime;
-        const duration stalls = o.stall_one_in == 0 ? duration::zero() : 2 * o.stall_max;
-        return std::chrono::milliseconds(200) + 20 * o.job_time_max + 1000 * o.call_time + stalls;
+    static duration time_to_stop(const failed_sync& f) {
+        const auto& o = f.box->options().runtime;
+        const duration stalls = f.box->jobs().stalled == f.stalled_jobs ? duration::zero() : 2 * o.stall_max;
+        return std::chrono::milliseconds(20) + 10 * o.job_time_max + 1000 * o.call_time + stalls;
     }
 
     world& world_;

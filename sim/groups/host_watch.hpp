@@ -88,6 +88,9 @@ public:
     /// Also checks the groups that will not start.
     void host_started(const log_type& log) {
         has_started_ = true;
+        if (damaged_at_ == time_point{} && keeps_damaged_segment())
+            world_.fail(exit_class::correctness,
+                        "host " + std::to_string(id().value) + " finds damage in its log that no fault has done");
         for (auto& [group, checkers] : groups_) {
             const group_remains left = remains_of(group, log);
             checkers.erasure.check(left);
@@ -107,7 +110,11 @@ public:
     void admitted(group_id group, const log_type& log) { of(group).erasure.admitted(remains_of(group, log)); }
 
     void erased(group_id group, const log_type& log) {
-        of(group).erasure.erasure_succeeded(remains_of(group, log));
+        group_remains left = remains_of(group, log);
+        // A power failure would bring back a directory whose removal is not durable.
+        const inode_ptr groups = machine_.disk().find(lockstep::detail::groups_path(host_path));
+        left.renamed_directory |= !machine_.disk().is_durable_name(*groups, "erased-" + std::to_string(group.value));
+        of(group).erasure.erasure_succeeded(left);
         of(group).bytes.erased();
         space_.erased(group);
     }
@@ -116,6 +123,11 @@ public:
     group_id group_at_work = first_group;
 
 private:
+    bool keeps_damaged_segment() const {
+        const inode_ptr log = machine_.disk().find(lockstep::detail::host_log_path(host_path) + "/wal");
+        return log && std::ranges::any_of(log->entries, [](const auto& e) { return e.first.starts_with("damaged-"); });
+    }
+
     group_remains remains_of(group_id group, const log_type& log) const {
         const auto exists = [&](const std::string& prefix) {
             const std::string name = prefix + std::to_string(group.value);

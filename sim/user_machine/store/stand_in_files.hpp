@@ -24,6 +24,7 @@ public:
     /// Returns the number of the image: 0 in a new directory, and nothing if a file is damaged.
     std::optional<std::uint64_t> read(const sim_disk& disk) const {
         const inode_ptr state = disk.find(directory_ + "/state"), rest = disk.find(directory_ + "/more/rest");
+        if (has_missed_disk(state) || has_missed_disk(rest)) return std::nullopt;
         if (rest && rest->content != content(0, part::rest)) return std::nullopt;
         if (!state) return rest ? std::nullopt : std::optional(std::uint64_t{0});
         const auto image = byte_reader(state->content).number<std::uint64_t>();
@@ -48,6 +49,11 @@ public:
 private:
     enum class part : std::uint8_t { commit, checkpoint, rest };
     static constexpr std::size_t file_bytes = 2 * sector_bytes;
+
+    /// After a failed sync, the bytes last only as long as the page cache keeps them.
+    static bool has_missed_disk(const inode_ptr& file) {
+        return file && file->durable && *file->durable != file->content;
+    }
 
     static byte_buffer content(std::uint64_t image, part which) {
         random_generator random(mix64(image) + static_cast<std::uint64_t>(which));
