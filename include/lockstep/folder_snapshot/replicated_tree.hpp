@@ -67,7 +67,8 @@ public:
                   {options.cuts, options.piece_bytes, [this] { return callbacks_.root(); },
                    [this](const tree_snapshot* coming, unique_function<void()> done) {
                        coming ? history_.prepare_for(*coming, std::move(done)) : history_.save(std::move(done));
-                   }},
+                   },
+                   [this](unique_function<void()> done) { history().recording().complete_save(std::move(done)); }},
                   callbacks_for_keeper()),
           gate_(exchange(), [this](raft::message m) { member_.step(std::move(m)); }),
           copies_(rt, fs, exchange(), {options.cuts, options.piece_bytes, [this] { return callbacks_.root(); }}),

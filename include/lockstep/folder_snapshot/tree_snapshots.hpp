@@ -30,6 +30,8 @@ struct tree_snapshots_options {
     std::function<sync::root_location()> root;  ///< the replicated directory; not called before the member has started
     /// Saves what the history needs before the log is dropped. `coming` is null, or the snapshot of another node.
     std::function<void(const tree_snapshot* coming, unique_function<void()> done)> save_history;
+    /// Repeats that for the records if it has failed. The snapshot may have waited for room since.
+    std::function<void(unique_function<void()> done)> complete_history;
 };
 
 /// `Member` is a lockstep::member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
@@ -132,10 +134,10 @@ private:
     }
 
     void write(tree_snapshot& into, unique_function<void(std::string)> done) {
-        trees_.write(into.tree, [&into, then = std::move(done)](std::optional<shared_bytes> manifest) {
+        trees_.write(into.tree, [this, &into, then = std::move(done)](std::optional<shared_bytes> manifest) mutable {
             if (!manifest) return then("the snapshot could not be written to the chunk store");
             into.manifest = std::move(*manifest);
-            then({});
+            options_.complete_history([last = std::move(then)] { last({}); });
         });
     }
 

@@ -35,8 +35,10 @@ public:
     LOCKSTEP_DECL void prepare_for(log_index index, const folder::tree& tree, unique_function<void()> done);
     /// Call before the snapshot `tree` replaces the committed tree.
     LOCKSTEP_DECL void installing(log_index index, const folder::tree& tree);
-    /// Makes the records up to the applied index durable, if the disk allows.
+    /// Makes the records up to the applied index durable, if the disk allows. Otherwise it keeps trying after `done`.
     LOCKSTEP_DECL void save(unique_function<void()> done);
+    /// Repeats the last save() now if that has failed. `done` may run inside the call.
+    LOCKSTEP_DECL void complete_save(unique_function<void()> done);
     /// Call at an orderly stop. Writes the last records, unless a job has the archive. Blocking.
     LOCKSTEP_DECL void finish();
 
@@ -100,6 +102,7 @@ private:
     /// A failed call at a start or before a snapshot would cost all records. It delays the node by a second at most.
     static constexpr unsigned retries_max = 10;
     static constexpr duration retry_after = std::chrono::milliseconds(100);
+    static constexpr duration save_again_after = std::chrono::seconds(1);
 
     struct job_report {
         extent range;
@@ -109,7 +112,9 @@ private:
 
     LOCKSTEP_DECL void try_open(log_index log_end, unsigned retries, unique_function<void(log_index)> done);
     LOCKSTEP_DECL void go_on_from(archive::opened found);
-    LOCKSTEP_DECL void persist(std::function<result<>(archive&)> job, unsigned retries, unique_function<void()> done);
+    LOCKSTEP_DECL void persist(std::function<result<>(archive&)> job, unsigned retries,
+                               unique_function<void(bool)> done);
+    LOCKSTEP_DECL void sync(unsigned retries, unique_function<void()> done);
     LOCKSTEP_DECL point point_now() const;
     LOCKSTEP_DECL std::int64_t time_of(const folder::command& command);
     LOCKSTEP_DECL stored_record next_record(point at, const folder::tree& tree);
@@ -122,6 +127,8 @@ private:
     host& host_;
     std::shared_ptr<archive> archive_;
     bool is_open_ = false;
+    bool is_saved_ = true;  ///< the last sync has succeeded
+    bool will_save_again_ = false;
     point end_;
     std::optional<folder::tree> ahead_;  ///< the tree at `end_`, until the node has applied more than that
     std::vector<stored_record> queued_;

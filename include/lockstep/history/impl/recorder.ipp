@@ -65,7 +65,7 @@ LOCKSTEP_DECL void recorder::prepare_for(log_index index, const folder::tree& tr
         gap.edits = edits_between(old, tree);
         return a.prepare_gap(from, gap);
     };
-    persist(std::move(job), retries_max, std::move(done));
+    persist(std::move(job), retries_max, [then = std::move(done)](bool) { then(); });
 }
 
 LOCKSTEP_DECL void recorder::installing(log_index index, const folder::tree& tree) {
@@ -93,14 +93,35 @@ LOCKSTEP_DECL void recorder::save(unique_function<void()> done) {
         unchanged.index = host_.applied();
         queued_.push_back(next_record(unchanged, host_.committed()));
     }
-    persist([](archive& a) { return a.sync(); }, retries_max, std::move(done));
+    sync(retries_max, std::move(done));
+}
+
+LOCKSTEP_DECL void recorder::complete_save(unique_function<void()> done) {
+    if (is_saved_) done();
+    else sync(/*retries=*/0, std::move(done));
+}
+
+/// A start drops all records if they do not reach the snapshot. So a failed sync must not wait for the next edit.
+LOCKSTEP_DECL void recorder::sync(unsigned retries, unique_function<void()> done) {
+    auto ended = [this, then = std::move(done)](bool is_synced) {
+        is_saved_ = is_synced;
+        if (!is_saved_ && !will_save_again_) {
+            will_save_again_ = true;
+            host_.schedule(host_.now() + save_again_after, alive_.guard([this] {
+                will_save_again_ = false;
+                complete_save([] {});
+            }));
+        }
+        then();
+    };
+    persist([](archive& a) { return a.sync(); }, retries, std::move(ended));
 }
 
 /// It does not wait for a full disk, which may need the snapshot to get room.
 LOCKSTEP_DECL void recorder::persist(std::function<result<>(archive&)> job, unsigned retries,
-                                     unique_function<void()> done) {
+                                     unique_function<void(bool)> done) {
     run(job, [this, job, retries, then = std::move(done)](const result<>& stored) mutable {
-        if (stored || stored.error() == errc::no_space || retries == 0) return then();
+        if (stored || stored.error() == errc::no_space || retries == 0) return then(stored.has_value());
         auto again = [this, job, retries, last = std::move(then)]() mutable {
             persist(job, retries - 1, std::move(last));
         };
