@@ -51,7 +51,10 @@ public:
         offset_ = offset;
         if (is_starting_) steps_at_start_ = steps_;
         if (!was_full_within(room_noticed_within)) return;
-        may_lack_records_ = may_lack_records_ || was_full_within(tick_max);
+        if (was_full_within(tick_max)) {
+            may_lack_records_ = true;
+            has_written_ = false;
+        }
         for (log_index i = std::max(applied_, full_up_to_) + 1; i <= newest_; ++i) got_when_full_.insert(i);
         full_up_to_ = newest_;
     }
@@ -69,9 +72,11 @@ public:
         return got_when_full_.contains(began) || ended <= full_up_to_;
     }
 
-    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
+    void changed(const disk_inode& directory, event_kind, bool, std::uint32_t, std::string_view) override {
+        if (directory.name == "history") has_written_ = true;
+    }
     void synced(const disk_inode& inode) override {
-        if (inode.name == "history" && !was_full_within(tick_max)) may_lack_records_ = false;
+        if (inode.name == "history" && has_written_ && !was_full_within(tick_max)) may_lack_records_ = false;
     }
 
 private:
@@ -107,6 +112,7 @@ private:
     bool is_starting_ = true;
     /// A full disk may have taken a snapshot, but not the records that lead back from it.
     bool may_lack_records_ = false;
+    bool has_written_ = false;  ///< since the disk was full; a sync of the whole volume proves nothing without that
 };
 
 }  // namespace lockstep::sim
