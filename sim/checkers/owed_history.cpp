@@ -86,8 +86,7 @@ bool owed_history::may_be_purged(node_id node, log_index index, entry_id file) c
         const log_index known = next == recorded.end() ? past_.newest() : *next;
         // A concurrent edit may have brought the file back since.
         const auto is_removed_in_gap = [&](const committed_past::version& v) {
-            return index < v.ended && v.ended <= known && !recorded.contains(v.ended) &&
-                   !past_.tree_at(v.ended).find(file);
+            return v.ended <= known && !recorded.contains(v.ended) && !past_.tree_at(v.ended).find(file);
         };
         return std::ranges::any_of(past_.files().at(file).versions, is_removed_in_gap) ||
                past_.named_by(purge, known).contains(file);
