@@ -110,6 +110,7 @@ std::vector<purged_files::remnant> purged_files::search(node_id node, const fold
         if (has_text(path, "/aside/") || (exempt.staging && has_text(path, "/staging/"))) return true;
         if (exempt.hidden_disks && has_text(path, ".away/")) return true;
         if (exempt.replaced_files && has_text(path, "/staging/new-")) return true;
+        if (path.starts_with(box.options().state + "/ignore")) return true;  // former rules may still count
         if (names_disk_of(exempt.answer, path)) return true;
         return !folder::is_within(path, box.options().state) && !has_text(path, "/.lockstep/");
     });
