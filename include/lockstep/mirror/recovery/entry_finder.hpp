@@ -35,6 +35,12 @@ public:
         return parent ? std::optional(folder::join(*parent, where.name)) : std::nullopt;
     }
 
+    /// Has the directory of a name fsynced. If a user has removed that directory, its removal must become durable instead.
+    void sync_parent(const folder::placement& where) {
+        const auto parent = path_of_directory(where.parent);
+        disk_.unsynced.insert(parent ? *parent : recorded_.last_path_of(where.parent).value_or(""));
+    }
+
     /// The file or directory that has the record's name, whatever its inode.
     std::optional<sighting> occupant(const local_record& record) {
         if (!record.parked) return look_at(path_of(record.where));

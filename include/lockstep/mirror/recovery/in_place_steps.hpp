@@ -39,7 +39,7 @@ public:
             if (!step.removal) {
                 find_attributes(step.record, *record);
             } else if (finder_.has_left(*record)) {
-                sync_parent(*record);
+                finder_.sync_parent(record->where);
                 records_.erase(record->id);
             }
         }
@@ -62,8 +62,8 @@ private:
         if (!was_taken && source && source->path != target->path && target->disk.links > from.disk.links)
             return remove_second_name(target->path);
         sometimes(probe::move_done_unrecorded);
-        sync_parent(from);
-        sync_parent(to);
+        finder_.sync_parent(from.where);
+        finder_.sync_parent(to.where);
         disk_.put(to);
     }
 
@@ -99,10 +99,6 @@ private:
         }
         disk_.sync_later(found->path, found->disk.type);
         disk_.put(record);
-    }
-
-    void sync_parent(const local_record& record) {
-        if (const auto path = finder_.path_of(record.where)) disk_.unsynced.insert(split_path(*path).parent);
     }
 
     recovering_disk<FileSystem>& disk_;

@@ -64,8 +64,7 @@ private:
 
     void request_syncs(const entry_states& states) {
         for (const known_record& state : states)
-            if (const auto path = state ? finder_.path_of(state->where) : std::nullopt)
-                disk_.unsynced.insert(split_path(*path).parent);
+            if (state) finder_.sync_parent(state->where);
         if (const auto found = states.back() ? finder_.find(*states.back()) : std::nullopt)
             disk_.sync_later(found->path, found->disk.type);
     }

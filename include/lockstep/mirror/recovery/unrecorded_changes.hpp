@@ -124,7 +124,7 @@ private:
             return forget_if_replaced(record);
         sometimes(probe::removed_elsewhere_while_down);
         // Otherwise a power failure could bring the name back, without a record.
-        if (const auto path = finder_.path_of(record.where)) disk_.unsynced.insert(split_path(*path).parent);
+        finder_.sync_parent(record.where);
         records_.erase(record.id);
     }
 
