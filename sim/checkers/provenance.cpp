@@ -88,6 +88,7 @@ private:
     std::string new_content() {
         if (after_.find(own_id())) return new_file().empty() || claim_torn_original() ? "" : "a conflict copy";
         if (!before_.find(command_.entry)) return new_file();
+        if (before_.find(command_.entry)->hash == command_.hash && claim(aspect::torn, content())) return {};
         if (!claim(aspect::content, content()))
             return credits_.find(command_.path, aspect::torn, content()) ? "torn bytes as an edit" : "an edit";
         claim_along(aspect::mtime, mtime());  // a power failure may keep the bytes of a write without its time
