@@ -105,9 +105,12 @@ public:
             if (c.what == spent.what && c.call < spent.call) c.outdated_at.insert(path);
         limit(spent, [&](const credit& c) { return c.what == spent.what && c.call == spent.call; });
     }
-    /// A rename credits a removal and a new file too. A node that has proposed it as a move needs neither.
-    void spend_call(const credit& spent) {
-        limit(spent, [&](const credit& c) { return c.call == spent.call; });
+    /// A rename credits a removal and a new file too. A node that has proposed it as a move needs neither, unless the
+    /// file has a content that the moved entry never had.
+    void spend_call(const credit& spent, const std::set<std::uint64_t>& contents_of_entry) {
+        limit(spent, [&](const credit& c) {
+            return c.call == spent.call && (c.what != aspect::content || contents_of_entry.contains(c.value));
+        });
     }
 
     /// Whether a directory at this path has had the mode at or after a call.

@@ -62,11 +62,12 @@ public:
         return {};
     }
 
-    void spend() {
+    void spend(const std::set<std::uint64_t>& contents_of_entry) {
         if (before_.entries_digest() == after_.entries_digest()) return;
         for (const edit_credits::credit& c : claimed_) {
             credits_.spend(c, command_.path);
-            if (command_.what == folder::operation::move && after_.find(command_.entry)) credits_.spend_call(c);
+            if (command_.what == folder::operation::move && after_.find(command_.entry))
+                credits_.spend_call(c, contents_of_entry);
         }
     }
 
@@ -238,7 +239,9 @@ void provenance::applied(log_index index, const folder::command& command, const 
     if (const std::string change = books.unfounded_metadata(); !change.empty()) return fail(change, command.path);
     if (const std::string path = books.directory_with_other_mode(directories_); !path.empty())
         return fail("a change of a returning directory's mode", path);
-    books.spend();
+    if (const folder::entry* const old = before.find(command.entry))
+        contents_[old->id].insert(edit_history::key(old->hash));
+    books.spend(contents_[command.entry]);
     if (const folder::entry* const old = before.find(command.entry); old && old->type == folder::entry_type::directory)
         directories_[old->id] = after.find(old->id) ? *after.find(old->id) : *old;
 }

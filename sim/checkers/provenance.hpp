@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 namespace lockstep::sim {
@@ -55,9 +56,10 @@ private:
     bool has_old_formats_ = false;
     std::map<node_id, std::unique_ptr<edit_credits>> credits_;
     log_index judged_;
-    folder::tree tree_;                                ///< at `judged_`
-    std::map<entry_id, folder::entry> directories_;    ///< the last state of each, also after its removal
-    std::map<entry_id, std::string> temporary_names_;  ///< the last one of each entry that was moved from one
+    folder::tree tree_;                                     ///< at `judged_`
+    std::map<entry_id, folder::entry> directories_;         ///< the last state of each, also after its removal
+    std::map<entry_id, std::set<std::uint64_t>> contents_;  ///< all that each entry has had
+    std::map<entry_id, std::string> temporary_names_;       ///< the last one of each entry that was moved from one
 };
 
 }  // namespace lockstep::sim
