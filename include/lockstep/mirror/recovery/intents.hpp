@@ -5,6 +5,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/local/keep.hpp>
 #include <lockstep/mirror/local/local_attributes.hpp>
+#include <lockstep/mirror/local/time_grain.hpp>
 #include <lockstep/mirror/recovery/entry_finder.hpp>
 
 #include <string>
@@ -64,11 +65,18 @@ private:
         const bool is_there = at_path && same_inode(*at_path, intent.built);
         auto found = is_there ? detail::sighting{intent.path, *at_path} : finder_.search(intent.built);
         if (!is_there && found && detail::entry_finder<FileSystem>::is_in_staging(found->path)) found.reset();
+        if (!is_there && found && may_be_another(found->disk, intent.built)) found.reset();
         const bool was_taken = is_taken(disk_.out.state, intent) && !disk_.out.state.rebooted;
         sometimes(probe::intent_done_unrecorded, is_there);
         if (found && intent.record.type == folder::entry_type::directory) place_directory(intent, *found);
         else if (is_there) place(intent, *at_path);
         else if (found || has_exchanged || was_taken) place(intent, intent.built);
+    }
+
+    /// A failed step deletes its file. A user's new one may get that inode number, and within a second its birth time too.
+    static bool may_be_another(const file_status& found, const file_status& built) {
+        return found.type == file_type::regular && may_be_coarse(built.birth_ns) &&
+               (found.size != built.size || found.mtime_ns != built.mtime_ns);
     }
 
     /// Searches the staging directories of all volumes for the old file of `intent`. Its path suggests the volume
@@ -104,7 +112,7 @@ private:
     /// Recovers an interrupted replacement on file systems without RENAME_EXCHANGE. There, the old file is moved to
     /// staging before the new one takes its place. Returns true if the replacement was abandoned, which ends the
     /// intent.
-    bool undo_half_replacement(const intent_record& intent) {
+    bool undo_half_replacement(intent_record intent) {
         const std::string old = replaced_name(intent.staged);
         const auto replaced = disk_.status_in_staging(old);
         if (!replaced) return false;
@@ -122,12 +130,15 @@ private:
             disk_.unsynced.insert(split_path(intent.path).parent);
             return true;
         }
-        (void)fs_.rename(*disk_.staging, old, *disk_.staging, intent.staged, rename_mode::no_replace);
-        if (is_new_one_there) return false;
+        if (is_new_one_there) {
+            (void)fs_.rename(*disk_.staging, old, *disk_.staging, intent.staged, rename_mode::no_replace);
+            return false;
+        }
+        intent.staged = old;  // under the new file's name, it would tell the next start that the step was taken
         // The old file could not return to its path. If the path is inaccessible, erase the local record, so that the
         // committed file is written later. If a user created a file there, the record stays, and a scan finds an edit.
         if (!at_path) records_.erase(intent.record.id);
-        if (intent.expected) examine(intent);
+        if (intent.expected) examine(std::move(intent));
         return true;
     }
     bool put_back(const std::string& staged, const std::string& path) {
