@@ -289,8 +289,7 @@ private:
     void look_after_held() {
         for (auto& m : machines()) {
             node_type* const node = node_of(*m);
-            const bool has_mounts = node && what_.tuned.mounts != 0;
-            const std::size_t restored = has_mounts ? settle_mounts(*node, m->id(), mounts_, w_.now()) : 0;
+            const std::size_t restored = node ? settle_mounts(*node, m->id(), mounts_, w_.now()) : 0;
             if (restored != 0) provenance_.lost_records(m->id());
             // A node holds the removal of its last files if `.lockstep` vanished at the same time.
             const bool holds_removals = m->clock_was_set_back() || directories_.has_lost_control(m->id());
