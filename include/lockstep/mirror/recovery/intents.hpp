@@ -56,7 +56,7 @@ public:
             records_.erase(known->id);
         }
         intent.path = announced;
-        if (in_staging && intent.expected) examine(std::move(intent));
+        if (in_staging && intent.expected) examine(intent);
     }
 
 private:
@@ -112,7 +112,7 @@ private:
     /// Recovers an interrupted replacement on file systems without RENAME_EXCHANGE. There, the old file is moved to
     /// staging before the new one takes its place. Returns true if the replacement was abandoned, which ends the
     /// intent.
-    bool undo_half_replacement(intent_record intent) {
+    bool undo_half_replacement(const intent_record& intent) {
         const std::string old = replaced_name(intent.staged);
         const auto replaced = disk_.status_in_staging(old);
         if (!replaced) return false;
@@ -134,11 +134,11 @@ private:
             (void)fs_.rename(*disk_.staging, old, *disk_.staging, intent.staged, rename_mode::no_replace);
             return false;
         }
-        intent.staged = old;  // under the new file's name, it would tell the next start that the step was taken
         // The old file could not return to its path. If the path is inaccessible, erase the local record, so that the
         // committed file is written later. If a user created a file there, the record stays, and a scan finds an edit.
         if (!at_path) records_.erase(intent.record.id);
-        if (intent.expected) examine(std::move(intent));
+        // Until the journal is written, only the name `old` tells the next start that the step was not taken.
+        if (intent.expected) remember(item_of(intent, old));
         return true;
     }
     bool put_back(const std::string& staged, const std::string& path) {
@@ -186,18 +186,23 @@ private:
         disk_.put(record);
     }
 
-    void examine(intent_record intent) {
+    displaced_item item_of(const intent_record& intent, const std::string& staged) const {
+        displaced_item item{staged, intent.path, *intent.expected};
+        item.parent_modes = intent.parent_modes;
+        // In staging, `doubted` means that a reboot has closed the file, and may have torn it. The intent's flag may be
+        // older than the move to staging.
+        item.expected.doubted = disk_.out.state.rebooted;
+        return item;
+    }
+
+    void examine(const intent_record& intent) {
         const auto state = check_displaced(fs_, *disk_.staging, intent.staged, *intent.expected);
         if (state == displaced_state::gone) return;
         if (state == displaced_state::expected &&
             retire(fs_, disk_.where, *disk_.staging, intent.staged, *intent.expected))
             return;
         sometimes(probe::intent_left_an_edit);
-        displaced_item item{intent.staged, intent.path, *intent.expected};
-        item.parent_modes = intent.parent_modes;
-        // For a file in staging, `doubted` means that a reboot has closed it. Here the flag may be older than the move
-        // to staging, so the file may still be open.
-        item.expected.doubted = false;
+        displaced_item item = item_of(intent, intent.staged);
         if (state == displaced_state::maybe_open) item = keep_unchanged(fs_, *disk_.staging, std::move(item));
         remember(std::move(item));
     }
