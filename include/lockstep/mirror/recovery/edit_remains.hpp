@@ -41,6 +41,8 @@ public:
             !has_newer_inode(now, record, states)) {
             record.mode = recorded_mode(record, now.mode);
             record.disk.mode = now.mode;
+            // The ACLs are as old as the mode. A ctime that a write or a new name has set is no sign of a setfacl.
+            if (record.seen && now.ctime_ns == now.mtime_ns) record.seen = record.seen->only(~acls_part);
         }
         record.listed_ns = 0;
         if (record.type != folder::entry_type::file) return record;
