@@ -7,7 +7,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <set>
 #include <string>
 
@@ -47,13 +46,9 @@ public:
     /// Whether a power failure left these bytes in one of the saved files, or their timestamp is not after the boot.
     bool was_interrupted(byte_view content) const { return interrupted_.contains(std::string(as_text(content))); }
 
-    /// Whether a row of saves has led from `earlier` to `content`, with no version from the node between them.
-    bool builds_on(byte_view content, byte_view earlier) const {
-        // Torn bytes can equal a later save, and close a cycle.
-        auto at = replaced_.find(std::string(as_text(content)));
-        for (std::size_t steps = 0; at != replaced_.end() && steps < saves_; ++steps, at = replaced_.find(at->second))
-            if (at->second == as_text(earlier)) return true;
-        return false;
+    /// Whether `content` was saved after a power failure had left `torn`, and before the node next wrote the file.
+    bool builds_on(byte_view content, byte_view torn) const {
+        return saves_on_.contains({std::string(as_text(content)), std::string(as_text(torn))});
     }
 
 private:
@@ -78,8 +73,11 @@ private:
     void save_in(sim_disk::fd root) {
         const std::string text =
             "save " + std::to_string(saves_ + 1) + " of node " + std::to_string(node_.value) + "\n";
-        if (const inode_ptr old = disk_.find(root_ + "/" + name()); old && as_text(old->content) != text)
-            replaced_[text] = as_text(old->content);
+        if (const inode_ptr old = disk_.find(root_ + "/" + name())) {
+            if (!written_.contains(old->serial)) unrepaired_.clear();
+            else if (was_interrupted(old->content)) unrepaired_.emplace(as_text(old->content));
+        }
+        for (const std::string& torn : unrepaired_) saves_on_.emplace(text, torn);
         const bool renames = random_.one_in(2);
         const std::string at = renames ? name() + ".new" : name();
         const auto file = disk_.open_file(sim_disk::user, root, at, open_mode::create_or_open, 0644);
@@ -113,7 +111,8 @@ private:
     std::string last_;
     std::set<std::uint64_t> written_;  ///< the serials of the saved files
     std::set<std::string> interrupted_;
-    std::map<std::string, std::string> replaced_;  ///< the content that each save has found
+    std::set<std::string> unrepaired_;  ///< those that saves have replaced since the node last wrote the file
+    std::set<std::pair<std::string, std::string>> saves_on_;
     std::uint64_t root_serial_ = 0;
     std::uint64_t saves_ = 0;
     bool goes_on_ = false;
