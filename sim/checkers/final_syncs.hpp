@@ -1,5 +1,6 @@
-// Checks that a failed sync of users' data, the log or the journal ends the process. A node that goes on relies on bytes
+// Checks that a failed sync of users' data or of the journal ends the process. A node that goes on relies on bytes
 // that its disk may lack. Other checkers see that only if the power fails, and the peers lack those bytes too.
+// The log may report its failure only at the next append, so ack_durability judges it.
 // Source: docs/operating/disks.md; Rebello et al., Can applications recover from fsync failures?, 2020.
 #pragma once
 
@@ -54,7 +55,7 @@ private:
     };
 
     static bool holds_data(std::string_view file) {
-        constexpr std::array parts{"/staging", "/contents", "/aside", "/pack-", "/wal-"};
+        constexpr std::array parts{"/staging", "/contents", "/aside", "/pack-"};
         return file.empty() || file.ends_with("/synced") ||
                std::ranges::any_of(parts, [file](const char* part) { return file.find(part) != file.npos; });
     }
