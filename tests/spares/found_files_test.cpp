@@ -75,6 +75,15 @@ TEST_CASE("a resumed download writes its bytes again, since their sync may have 
     CHECK(written == old_text);
 }
 
+TEST_CASE("an unfinished clone that cannot be deleted does not pass for a disk without clones") {
+    lone_service node;
+    node.box().set_call_faults([](const sim::pending_call& call) {
+        return call.kind == sim::fs_call::remove_file ? make_error_code(errc::io_error) : error_code();
+    });
+    (void)node.own_files()->try_clone({});
+    CHECK(node.own_files()->try_clone({}).error() == errc::io_error);
+}
+
 TEST_CASE("a record of commits that cannot be opened now does not count as empty") {
     lone_service node;
     node.start();

@@ -87,7 +87,7 @@ private:
     const sync::local_tree& local() const override { return local_; }
     log_index synced() const override { return {}; }
     std::vector<sync::retired_file> displaced() const override { return {}; }
-    void distrust(const sync::local_record&) override {}
+    bool distrust(const sync::local_record&) override { return false; }
     void standing_of(const std::string&, unique_function<void(path_standing)>) override {}
     std::string waiting_for() const override { return {}; }
     bool adopt_twin(const sync::retired_file&) override { return false; }

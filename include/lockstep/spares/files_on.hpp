@@ -191,7 +191,8 @@ private:
     }
 
     result<file_type> clone_to([[maybe_unused]] file_type& from, directory& folder, const std::string& name) {
-        (void)fs_.remove_file(folder, name);
+        const auto removed = fs_.remove_file(folder, name);
+        if (!removed && removed.error() != errc::not_found) return removed.error();
         if constexpr (clones_files<FileSystem>) {
             auto to = fs_.open_file(folder, name, open_mode::create_new, 0600);
             if (to) LOCKSTEP_TRY(fs_.clone(from, *to));
