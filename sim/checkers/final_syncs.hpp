@@ -1,6 +1,5 @@
-// Checks that a failed sync of users' data or of the journal ends the process. A node that goes on relies on bytes
-// that its disk may lack. Other checkers see that only if the power fails, and the peers lack those bytes too.
-// The log may report its failure only at the next append, so ack_durability judges it.
+// Checks that a failed sync of users' data ends the process, and that one of the journal ends its records. Otherwise the
+// node relies on bytes that its disk may lack. Other checkers see that only if the power fails, and no peer makes up for it.
 // Source: docs/operating/disks.md; Rebello et al., Can applications recover from fsync failures?, 2020.
 #pragma once
 
@@ -12,6 +11,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,6 +31,10 @@ public:
             if (!is_data_at_stake(m, path, *m.disk().inode_of(call.fd))) return;
             world_.judged(checker_id::final_syncs);
             failed_.push_back({&m, m.system()->who, std::move(path), world_.now(), m.jobs().stalled});
+            const inode_ptr synced = m.disk().inode_of(call.fd), journal = m.disk().find(m.options().state + "/synced");
+            if (!journal || (synced != journal && synced != m.disk().find(m.options().state))) return;
+            failed_.back().journal = journal;
+            failed_.back().journal_bytes = journal->content.size();
         });
     }
 
@@ -40,7 +44,7 @@ public:
             return !f.who->alive || faults_.troubles(f.who->node, f.at, {pause, slow, slow_disk, stall_disk});
         });
         for (const failed_sync& f : failed_)
-            if (w.now() > f.at + time_to_stop(f))
+            if (goes_on(f))
                 w.fail(exit_class::correctness,
                        "node " + std::to_string(f.who->node.value) + " goes on after a failed sync of " + f.path);
     }
@@ -52,7 +56,16 @@ private:
         std::string path;
         time_point at;
         std::uint64_t stalled_jobs;  ///< before the failure
+        std::weak_ptr<disk_inode> journal{};
+        std::size_t journal_bytes = 0;  ///< 0: the sync was of another file
     };
+
+    /// A failed journal refuses all records, so an idle node may stop only at its next one.
+    bool goes_on(const failed_sync& f) const {
+        if (f.journal_bytes == 0) return world_.now() > f.at + time_to_stop(f);
+        const inode_ptr journal = f.journal.lock();
+        return journal && journal->content.size() > f.journal_bytes;
+    }
 
     static bool holds_data(std::string_view file) {
         constexpr std::array parts{"/staging", "/contents", "/aside", "/pack-"};
