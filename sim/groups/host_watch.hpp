@@ -88,7 +88,7 @@ public:
     /// Also checks the groups that will not start.
     void host_started(const log_type& log) {
         has_started_ = true;
-        if (damaged_at_ == time_point{} && keeps_damaged_segment())
+        if (damaged_at_ == time_point{} && replacements_ == 0 && keeps_damaged_segment())
             world_.fail(exit_class::correctness,
                         "host " + std::to_string(id().value) + " finds damage in its log that no fault has done");
         for (auto& [group, checkers] : groups_) {
