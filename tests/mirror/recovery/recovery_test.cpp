@@ -289,6 +289,24 @@ TEST_CASE("recovery records no cycle when a directory and its parent have change
     }
 }
 
+TEST_CASE("an unmounted disk does not count as having the last commit before a power failure") {
+    mounted_world w;
+    journal_state state = w.start().state;
+    state.rebooted = GENERATE(false, true);
+    folder::entry committed = committed_file("new");
+    committed.id = w.file.id;
+    w.write("media/f", "new");
+    state.proposed[w.file.id].push_back(
+        {lost.session, 1, folder::operation::write, w.file.id, log_index(1), {}, w.record_at("media/f", 2, id(1))});
+    committed_changes changes{.ended = {{lost.session.number, 1}}};
+    changes.now.put(committed);
+    REQUIRE(w.disk().unmount(w.card));
+
+    const known_record record = run_recovery(w.fs(), w.root(), state, changes).state.synced.find(w.file.id);
+    REQUIRE(record);
+    CHECK(record->content_version == (state.rebooted ? log_index{} : committed.content_version));
+}
+
 TEST_CASE("an edit of a displaced file is found once its disk is mounted again") {
     mounted_world w;
     const displaced_item displaced{"new-1-0", "media/f", w.file};

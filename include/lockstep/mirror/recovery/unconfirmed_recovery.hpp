@@ -28,6 +28,8 @@ public:
         for (const auto& [id, states] : edited) records_.erase(id);
         for (const auto& [id, states] : edited)
             if (states.back()) claim(*states.back());
+        for (const auto& [id, states] : edited)
+            if (disk_.out.state.rebooted && is_away(states)) doubt_unseen(id, states.front());
         std::erase_if(edited, [this](const auto& each) { return is_away(each.second); });
         for (const auto& [id, states] : edited) note_whole(states);
         if (disk_.out.state.rebooted) find_remains(edited);
@@ -51,6 +53,16 @@ private:
     }
     void claim(const local_record& record) {
         if (!has_lost_name(record)) disk_.put(record);
+    }
+
+    /// An unmounted disk may have lost a new file or new bytes. Without a version, whatever a scan finds there can neither
+    /// replace nor remove the committed file.
+    void doubt_unseen(entry_id id, const known_record& durable) {
+        known_record record = records_.find(id);
+        if (!record || record->type == folder::entry_type::directory) return;
+        if (durable && durable->hash == record->hash && same_inode(durable->disk, record->disk)) return;
+        record->content_version = {};
+        records_.put(*record);
     }
 
     /// A file that has left its name may have another one by now. The run after a power failure may not have found it.
