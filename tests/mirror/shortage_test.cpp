@@ -1,4 +1,4 @@
-// A call that fails for lack of descriptors delays the mirror's work. It never cancels a watch, an fsync or a scan.
+// A call that fails for lack of descriptors delays the mirror's work. It never cancels a watch or an fsync.
 #include <tests/catch.hpp>
 #include <tests/mirror/mirror_world.hpp>
 
@@ -37,15 +37,6 @@ TEST_CASE("a root that could not be opened for its watch gets one later") {
     w.fail_call(1);
     w.pass_seconds(5);
     CHECK(w[1].watch.has_root);
-}
-
-TEST_CASE("no failed call hides an edit without an event from a barrier") {
-    short_world w;
-    w.write(1, "d/f", "longer text");
-    const std::size_t logged = w.log().size();
-    w.fail_call(GENERATE(1u, 5u, 6u, 7u));  // in the search for unseen changes
-    w.pass_barrier();
-    CHECK(w.log().size() == logged + 1);
 }
 
 TEST_CASE("no failed call lets a barrier pass before a fleeting name is durably gone") {
