@@ -76,6 +76,10 @@ private:
         for (const known_record& state : states)
             if (state) versions.push_back(*state->seen);
         forget_remains(disk_, found.path, record, versions);
+        // A write or a new name since the boot hides the age of the parts that the edits have changed.
+        if (now.ctime_ns != now.mtime_ns) return;
+        for (const file_metadata& version : versions)
+            record.seen = record.seen->only(~version.differences(*record.seen));
     }
 
     /// Whether the power failure has brought a replaced inode back. After `mv a b; chmod 666 b; echo new > a`, its
