@@ -6,7 +6,10 @@
 
 #include <tests/history/recorded_log.hpp>
 
-namespace lockstep::history::test {
+using namespace lockstep;
+using namespace lockstep::history;
+using namespace lockstep::history::test;
+
 namespace {
 
 /// A node with an empty tree, no store and no peers.
@@ -74,4 +77,3 @@ TEST_CASE("a save that has met a full disk is completed without another edit") {
 }
 
 }  // namespace
-}  // namespace lockstep::history::test

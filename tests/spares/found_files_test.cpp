@@ -1,7 +1,8 @@
 // The files that an earlier run or a returning disk has left, while calls fail.
 #include <tests/spares/lone_service.hpp>
 
-namespace sync_test {
+using namespace sync_test;
+
 namespace {
 
 constexpr std::string_view old_text = "an old version";
@@ -95,4 +96,3 @@ TEST_CASE("a record of commits that cannot be opened now does not count as empty
 }
 
 }  // namespace
-}  // namespace sync_test

@@ -28,13 +28,13 @@ public:
     using collection_type = collection<keeper, manual_runtime, exchange_type, store_type>;
 
     keeper(exchange_world& w, std::uint64_t number, compaction_options c = {}, collection_options k = {})
-        : net(w), box(w[number]),
-          snapshots(*this, *this, w.loop(), box.files, *box.exchange,
-                    {cuts, 1000,
-                     [this] {
-                         return sync::root_location{directory.path(), "m"};
-                     },
-                     [](const tree_snapshot*, const unique_function<void()>& done) { done(); }}),
+        : net(w), box(w[number]), snapshots(*this, *this, w.loop(), box.files, *box.exchange,
+                                            {cuts, 1000,
+                                             [this] {
+                                                 return sync::root_location{directory.path(), "m"};
+                                             },
+                                             [](const tree_snapshot*, const unique_function<void()>& done) { done(); },
+                                             [](const unique_function<void()>& done) { done(); }}),
           compact(*this, *this, w.loop(), snapshots, c),
           catching(*this, *this, w.loop(), *box.exchange, snapshots,
                    [this](log_position at) { installed.push_back(at.index); }),
