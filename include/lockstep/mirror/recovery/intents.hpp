@@ -63,9 +63,7 @@ private:
     /// Records the new file or directory, if it has reached its path. A scan finds what a user has done to it since.
     void find_built(const intent_record& intent, const std::optional<file_status>& at_path, bool has_exchanged) {
         const bool is_there = at_path && same_inode(*at_path, intent.built);
-        auto found = is_there ? detail::sighting{intent.path, *at_path} : finder_.search(intent.built);
-        if (!is_there && found && detail::entry_finder<FileSystem>::is_in_staging(found->path)) found.reset();
-        if (!is_there && found && may_be_another(found->disk, intent.built)) found.reset();
+        const auto found = is_there ? detail::sighting{intent.path, *at_path} : find_moved(intent.built);
         const bool was_taken = is_taken(disk_.out.state, intent) && !disk_.out.state.rebooted;
         sometimes(probe::intent_done_unrecorded, is_there);
         if (found && intent.record.type == folder::entry_type::directory) place_directory(intent, *found);
@@ -73,10 +71,14 @@ private:
         else if (found || has_exchanged || was_taken) place(intent, intent.built);
     }
 
-    /// A failed step deletes its file. A user's new one may get that inode number, and within a second its birth time too.
-    static bool may_be_another(const file_status& found, const file_status& built) {
-        return found.type == file_type::regular && may_be_coarse(built.birth_ns) &&
-               (found.size != built.size || found.mtime_ns != built.mtime_ns);
+    /// Finds a new file or directory that a user has moved away from its path.
+    std::optional<detail::sighting> find_moved(const file_status& built) {
+        auto found = finder_.search(built);
+        if (!found || detail::entry_finder<FileSystem>::is_in_staging(found->path)) return std::nullopt;
+        // A failed step deletes its file. A user's new one may get that inode number, and within a second its birth time.
+        const bool differs = found->disk.size != built.size || found->disk.mtime_ns != built.mtime_ns;
+        if (differs && built.type == file_type::regular && may_be_coarse(built.birth_ns)) return std::nullopt;
+        return found;
     }
 
     /// Searches the staging directories of all volumes for the old file of `intent`. Its path suggests the volume
@@ -122,15 +124,15 @@ private:
             (void)fs_.remove_file(*disk_.staging, old);  // the old file never left its place
             return false;
         }
-        const bool is_new_one_there = at_path && same_inode(*at_path, intent.built);
-        if (built && !is_new_one_there) disk_.discard(intent.staged, built->type);
-        if (built && is_new_one_there) (void)fs_.remove_file(*disk_.staging, intent.staged);
-        if (!at_path && put_back(old, intent.path)) {
+        const bool was_placed = (at_path && same_inode(*at_path, intent.built)) || find_moved(intent.built);
+        if (built && !was_placed) disk_.discard(intent.staged, built->type);
+        if (built && was_placed) (void)fs_.remove_file(*disk_.staging, intent.staged);
+        if (!was_placed && !at_path && put_back(old, intent.path)) {
             sometimes(probe::half_replacement_undone);
             disk_.unsynced.insert(split_path(intent.path).parent);
             return true;
         }
-        if (is_new_one_there) {
+        if (was_placed) {
             (void)fs_.rename(*disk_.staging, old, *disk_.staging, intent.staged, rename_mode::no_replace);
             return false;
         }
