@@ -88,9 +88,8 @@ public:
     /// Also checks the groups that will not start.
     void host_started(const log_type& log) {
         has_started_ = true;
-        if (damaged_at_ == time_point{} && replacements_ == 0 && keeps_damaged_segment())
-            world_.fail(exit_class::correctness,
-                        "host " + std::to_string(id().value) + " finds damage in its log that no fault has done");
+        if (keeps_damaged_segment())
+            lone_failures::found_damage(world_, id(), damaged_at_ != time_point{} || replacements_ != 0);
         for (auto& [group, checkers] : groups_) {
             const group_remains left = remains_of(group, log);
             checkers.erasure.check(left);

@@ -1,10 +1,13 @@
 // Tests the faults that choose their own moments.
 #include <tests/catch.hpp>
 
+#include <sim/checkers/final_syncs.hpp>
 #include <sim/faults/call_faults.hpp>
 #include <sim/simulation.hpp>
 
+#include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 using namespace lockstep;
@@ -72,4 +75,34 @@ TEST_CASE("a stop waits for a rare moment, and a crash for the next start") {
                                         "at 1.9s when meets start crash it power down 10ms");
     CHECK(count_of(r.faults, fault_kind::hand_over) == 1);
     CHECK(count_of(r.faults, fault_kind::crash) == 1);
+}
+
+TEST_CASE("a failed sync of a user's file must end the process") {
+    world w(1);
+    links cables(w);
+    sim_network network(w, cables);
+    machine box(w, cables, network, nullptr, node_id(1));
+    const fault_log faults(w);
+    final_syncs syncs(w, faults);
+    syncs.watch(box);
+    box.set_program([](node_system&) { return std::make_shared<int>(0); });
+    box.set_call_faults([](const pending_call& call) {
+        return call.kind == fs_call::sync_file ? make_error_code(errc::io_error) : error_code();
+    });
+    REQUIRE(box.start());
+    {
+        auto& fs = box.system()->file_system;
+        auto top = fs.open_directory("/");
+        REQUIRE(fs.make_directory(*top, "data", 0755));
+        auto data = fs.open_directory("/data");
+        auto file = fs.open_file(*data, "f", open_mode::create_or_open, 0644);
+        REQUIRE_FALSE(fs.sync_file(*file));
+    }
+    const bool stops = GENERATE(false, true);
+    if (stops) box.crash(crash_kind::process);
+    w.after(std::chrono::seconds(1), trace_kind::user, nullptr, 0, [] {});
+    w.run_until(w.now() + std::chrono::seconds(2));
+    REQUIRE(w.failed().has_value() == !stops);
+    if (stops) return;
+    CHECK(w.failed()->checker == "final_syncs");
 }

@@ -47,6 +47,13 @@ public:
             world_.fail(exit_class::correctness, place_.name() + ": " + what);
     }
 
+    /// Call when a host has found damage in its log. `was_hit`: a fault has damaged or replaced that log.
+    static void found_damage(world& w, node_id host, bool was_hit) {
+        if (!was_hit)
+            w.fail(exit_class::correctness,
+                   "host " + std::to_string(host.value) + " finds damage in its log that no fault has done");
+    }
+
 private:
     world& world_;
     group_place place_;

@@ -143,9 +143,11 @@ TEST_CASE_METHOD(checked_group, "a group must stop only for a reason of its own"
     const std::string no_space = error_code(errc::no_space).message();
     member.stopped(member.planted().what(), {}, false);
     member.stopped(no_space, {.for_room = 1}, false);
+    lone_failures::found_damage(w, place.host, /*was_hit=*/true);
     REQUIRE(checker().empty());
     SECTION("a neighbour's exception") { member.stopped(neighbour.planted().what(), {}, false); }
     SECTION("a disk that was never full") { member.stopped(no_space, {.for_io = 1}, false); }
+    SECTION("a log that no fault has hit") { lone_failures::found_damage(w, place.host, /*was_hit=*/false); }
     CHECK(checker() == "lone_failures");
 }
 
