@@ -82,6 +82,7 @@ TEST_CASE("a failed sync of a user's file must end the process") {
     links cables(w);
     sim_network network(w, cables);
     machine box(w, cables, network, nullptr, node_id(1));
+    box.set_state("/state");
     const fault_log faults(w);
     final_syncs syncs(w, faults);
     syncs.watch(box);
