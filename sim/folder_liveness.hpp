@@ -4,6 +4,7 @@
 
 #include <sim/checkers/contained_damage.hpp>
 #include <sim/checkers/granted_rights.hpp>
+#include <sim/checkers/provenance.hpp>
 #include <sim/checkers/purged_files.hpp>
 #include <sim/checkers/stored_contents.hpp>
 #include <sim/checkers/taken_names.hpp>
@@ -42,6 +43,7 @@ public:
         contained_damage& damage;
         stored_contents<node_type>& contents;
         purged_files& purged;
+        provenance& origins;
     };
 
     folder_liveness(const run_type& run, const scenario& what, parts of)
@@ -207,9 +209,11 @@ private:
         if (run_.are_some_left_out() || w_.now() < std::max(workload_ended_, replaced_at_) + replace_after) return;
         replaced_at_ = w_.now();
         const node_status s = node.status();
-        for (const std::string& path : of_.contents.destroyed_versions(data_nodes()))
-            if (std::ranges::count(s.unwritable.first, path, &skipped_path::path) != 0)
-                of_.users[s.id.value - 1]->user.start({{{}, s.id, --last_edit_, 0, {edit_verb::write, path, {}, 100}}});
+        for (const std::string& path : of_.contents.destroyed_versions(data_nodes())) {
+            if (std::ranges::count(s.unwritable.first, path, &skipped_path::path) == 0) continue;
+            of_.origins.replaces_destroyed(path);
+            of_.users[s.id.value - 1]->user.start({{{}, s.id, --last_edit_, 0, {edit_verb::write, path, {}, 100}}});
+        }
     }
 
     /// A damaged file that nothing reads would differ for ever, so a user touches it. Returns false if there is none.

@@ -91,7 +91,7 @@ public:
         };
         liveness_.emplace(*this, what_,
                           detail::folder_liveness::parts{site_, faults_->atlas(), users_, locks_, admin_, copies_,
-                                                         *trees_, rights_, damage_, contents_, purged_});
+                                                         *trees_, rights_, damage_, contents_, purged_, provenance_});
         for (const auto& u : users_)
             if (u->log) log_files_->add(*u->log);
         faults_->set_directory(directories_);

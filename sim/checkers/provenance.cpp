@@ -234,6 +234,7 @@ void provenance::applied(log_index index, const folder::command& command, const 
     }
     const bool is_merged = command.what == folder::operation::create && after.size() == before.size();
     if (is_merged && credits_.at(id)->was_unseen(command.path)) return;
+    if (command.what == folder::operation::remove && destroyed_.erase(command.path) != 0) return;
     audit books(*credits_.at(id), command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) return fail(change, command.path);
     if (const std::string change = books.unfounded_metadata(); !change.empty()) return fail(change, command.path);

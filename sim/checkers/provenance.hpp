@@ -45,6 +45,8 @@ public:
     /// Call once a node has had to send a command in an old log format. In those, an edit sets both mode and mtime, and
     /// each directory returns with the mode 0755.
     void allow_old_formats() noexcept { has_old_formats_ = true; }
+    /// Call before a user saves a file anew whose content no node has. That save removes the old entry.
+    void replaces_destroyed(const std::string& path) { destroyed_.insert(path); }
     /// Call for each barrier that covers all edits from before `asked`.
     void barrier_passed(node_id id, time_point asked);
     /// Call whenever a node has applied a command.
@@ -55,6 +57,7 @@ private:
     std::string root_;
     bool has_old_formats_ = false;
     std::map<node_id, std::unique_ptr<edit_credits>> credits_;
+    std::set<std::string> destroyed_;                       ///< paths that may be removed once
     log_index judged_;
     folder::tree tree_;                                     ///< at `judged_`
     std::map<entry_id, folder::entry> directories_;         ///< the last state of each, also after its removal

@@ -189,6 +189,14 @@ TEST_CASE("a node that has lost its records may propose each file once more", "[
     CHECK_FALSE(n.accepts(n.file(operation::create, "a", "old")));
 }
 
+TEST_CASE("a save in place of a destroyed version justifies the removal of that path only", "[provenance]") {
+    for (const char* destroyed : {"a", "b"}) {
+        audited_node n;
+        n.checker.replaces_destroyed(destroyed);
+        CHECK(n.accepts(n.about(operation::remove, "a")) == (destroyed == std::string("a")));
+    }
+}
+
 TEST_CASE("a save that a power failure has emptied may only become a conflict copy", "[provenance]") {
     int emptied = 0;
     for (std::uint64_t number = 1; number <= 20; ++number) {
