@@ -74,7 +74,7 @@ public:
                                std::optional<std::uint64_t> content = {}) const {
         const auto places = paths_.places_of(path);
         const auto rank = [&](const credit& c) {
-            const bool is_other_file = content && !account_of(c.inode).closed.contains(*content);
+            const bool is_other_file = content && !was_closed_with(c, *content);
             return std::tuple(is_other_file, c.path != path, !places.contains(c.at), c.call);
         };
         std::optional<credit> best;
@@ -121,6 +121,10 @@ public:
             return a.mode == mode ||
                    (a.modes_until.contains(mode) && (may_be_opened || a.modes_until.at(mode) >= since));
         });
+    }
+
+    bool was_closed_with(const credit& c, std::uint64_t content) const {
+        return account_of(c.inode).closed.contains(content);
     }
 
     bool stores(const metadata_piece& piece) const noexcept { return (piece.part & parts_) != 0; }

@@ -79,11 +79,19 @@ private:
 
     std::string new_file() {
         // The credit of a user who has moved the torn file since must stay.
-        if (!claim(aspect::torn, content()) && !claim(aspect::content, content())) return "a new file";
+        if (!claim(aspect::torn, content()) && !claim(aspect::content, content()) && !claim_with_its_directory())
+            return "a new file";
         claim_along(aspect::arrival, type());
         claim_along(aspect::mode, command_.mode);
         claim_along(aspect::mtime, mtime());
         return {};
+    }
+
+    /// A write may be committed before the move of its directory. If another node then removes the old path, the moved
+    /// directory and its files are new.
+    bool claim_with_its_directory() {
+        return command_.what == folder::operation::create && command_.where.parent.session == command_.session &&
+               claim(aspect::arrival, type(), content()) && credits_.was_closed_with(claimed_.back(), content());
     }
 
     std::string new_content() {

@@ -197,6 +197,22 @@ TEST_CASE("a save in place of a destroyed version justifies the removal of that 
     }
 }
 
+TEST_CASE("a file that was sent before its directory's move may be new in the moved directory", "[provenance]") {
+    for (const char* text : {"newer", "other"}) {
+        audited_node n;
+        n.make("/data", "d");
+        n.commit(n.directory("d", 0755));
+        n.write("/data/d", "f", "old");
+        n.commit(n.file(operation::create, "d/f", "old"));
+        n.rename("/data", "d", "/data", "e");
+        n.write("/data/e", "f", "newer");
+        n.commit(n.file(operation::write, "d/f", "newer"));
+        n.restart();
+        n.commit(n.directory("e", 0755));
+        CHECK(n.accepts(n.file(operation::create, "e/f", text)) == (text == std::string("newer")));
+    }
+}
+
 TEST_CASE("a save that a power failure has emptied may only become a conflict copy", "[provenance]") {
     int emptied = 0;
     for (std::uint64_t number = 1; number <= 20; ++number) {
