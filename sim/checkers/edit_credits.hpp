@@ -141,10 +141,11 @@ public:
                                    [this](std::uint64_t inode) { return account_of(inode).departed_at.has_value(); });
     }
 
-    /// Whether an inode at this path was unmounted, covered or denied when the node recovered.
+    /// Whether the directory of this path, or an inode at it, was unmounted, covered or denied when the node recovered.
     bool was_unseen(std::string_view path) const {
-        return std::ranges::any_of(paths_.inodes_at(path),
-                                   [this](std::uint64_t inode) { return account_of(inode).was_unseen; });
+        known_paths::serials inodes = paths_.inodes_at(path);
+        for (const known_paths::place& at : paths_.places_of(path)) inodes.insert(at.first);
+        return std::ranges::any_of(inodes, [this](std::uint64_t inode) { return account_of(inode).was_unseen; });
     }
 
     /// Call while the node is down. Commands of its last session may still be on their way, and must not use these credits.
@@ -152,7 +153,8 @@ public:
     void stopped_cleanly() noexcept { has_stopped_ = true; }
     /// Call once no command of the node's earlier processes can be committed.
     void session_opened() {
-        if (recovered_boots_ != disk_.power_losses()) credit_unmounted();
+        const bool has_lost_power = recovered_boots_ != disk_.power_losses();
+        if (has_lost_power || !has_stopped_) credit_unmounted(has_lost_power);
         if (std::exchange(lacks_records_, false)) credit_all();
         note_unseen(*root_, /*is_unseen=*/false);
         disk_.for_each_hidden([this](const disk_inode& top) { note_unseen(top, /*is_unseen=*/true); });
@@ -182,6 +184,7 @@ private:
         bool is_torn = false;
         bool was_unseen = false;
         std::optional<time_point> departed_at, acls_set_at;
+        time_point placed_at{};  ///< when the node last gave it a name
         bool is_linked = false;  ///< a user has given it a second name
         std::optional<std::uint32_t> mode;
         std::map<std::uint32_t, std::uint64_t> modes_until;  ///< for each former mode, the call that ended it
@@ -236,16 +239,22 @@ private:
     }
 
     void placed(const disk_inode& inode) {
+        accounts_[inode.serial].placed_at = world_.now();
         if (inode.type == file_type::regular && !account_of(inode.serial).may_tear)
             accounts_[inode.serial].closed.insert(edit_history::key(inode.content));
     }
 
     /// Recovery cannot see what the node had last placed on these disks. That may return beside the cluster's version.
-    void credit_unmounted() {
+    /// Without a power failure, only the last batch lacks its records.
+    void credit_unmounted(bool has_lost_power) {
         ++calls_;
-        disk_.for_each_hidden([this](const disk_inode& top) {
-            for_each_file(top, [this](const disk_inode& file) {
-                if (!account_of(file.serial).may_tear) add(file, aspect::torn, edit_history::key(file.content));
+        disk_.for_each_hidden([&](const disk_inode& top) {
+            time_point last{};
+            for_each_file(top, [&](const disk_inode& file) { last = std::max(last, account_of(file.serial).placed_at); });
+            for_each_file(top, [&](const disk_inode& file) {
+                const account& a = account_of(file.serial);
+                if (!a.may_tear && (has_lost_power || a.placed_at == last))
+                    add(file, aspect::torn, edit_history::key(file.content));
             });
         });
     }

@@ -240,8 +240,8 @@ void provenance::applied(log_index index, const folder::command& command, const 
             return;
         if (old && lasting_name(old->where.name) != old->where.name) temporary_names_[old->id] = old->where.name;
     }
-    const bool is_merged = command.what == folder::operation::create && after.size() == before.size();
-    if (is_merged && credits_.at(id)->was_unseen(command.path)) return;
+    const bool is_about_name = command.what == folder::operation::create || command.what == folder::operation::remove;
+    if (is_about_name && after.size() == before.size() && credits_.at(id)->was_unseen(command.path)) return;
     if (command.what == folder::operation::remove && destroyed_.erase(command.path) != 0) return;
     audit books(*credits_.at(id), command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) return fail(change, command.path);

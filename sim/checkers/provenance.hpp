@@ -2,8 +2,8 @@
 // once. So a node without users proposes nothing, whatever happens to it.
 // - Bytes that a power failure has torn may only become a conflict copy or a new file. After a clean stop, that
 //   holds only if they are empty or end in 16 zeros.
-// - A command that changes nothing needs a call too, but does not use it up. A node may offer a committed file again
-//   if its recovery could not see that file.
+// - A command that changes nothing needs a call too, but does not use it up. A node may repeat a committed creation or
+//   removal without effect if its recovery could not see that path.
 // - A removal is committed before the next barrier on its node passes, or never.
 // - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
 // - A new entry has an owner, ACLs and attributes that the author's disk had. A node changes none that it does not store,
