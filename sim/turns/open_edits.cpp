@@ -171,7 +171,8 @@ bool open_edits::allows(const std::string& path, const item& found) const {
     const bool is_file = found.type == item_type::file;
     const bool has_remained = is_file && has_bytes_of(remains_ | ranges::views::values, found);
     if (is_copy(path)) return has_remained;
-    const past of = paths_.contains(path) ? paths_.at(path) : past{{item{}}};
+    static const past untouched{std::vector<item>(1)};
+    const past& of = paths_.contains(path) ? paths_.at(path) : untouched;
     if (of.has(found)) return true;
     // A file from another path that was empty once, and has been written since, is torn if it is empty again.
     const auto was_empty_then = [&](const item& it) { return it.bytes.empty() && it.mtime_ns == found.mtime_ns; };
