@@ -250,7 +250,8 @@ private:
         ++calls_;
         disk_.for_each_hidden([&](const disk_inode& top) {
             time_point last{};
-            for_each_file(top, [&](const disk_inode& file) { last = std::max(last, account_of(file.serial).placed_at); });
+            for_each_file(top,
+                          [&](const disk_inode& file) { last = std::max(last, account_of(file.serial).placed_at); });
             for_each_file(top, [&](const disk_inode& file) {
                 const account& a = account_of(file.serial);
                 if (!a.may_tear && (has_lost_power || a.placed_at == last))

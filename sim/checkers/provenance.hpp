@@ -57,7 +57,7 @@ private:
     std::string root_;
     bool has_old_formats_ = false;
     std::map<node_id, std::unique_ptr<edit_credits>> credits_;
-    std::set<std::string> destroyed_;                       ///< paths that may be removed once
+    std::set<std::string> destroyed_;  ///< paths that may be removed once
     log_index judged_;
     folder::tree tree_;                                     ///< at `judged_`
     std::map<entry_id, folder::entry> directories_;         ///< the last state of each, also after its removal
