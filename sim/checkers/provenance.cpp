@@ -91,7 +91,7 @@ private:
     /// directory and its files are new.
     bool claim_with_its_directory() {
         return command_.what == folder::operation::create && command_.where.parent.session == command_.session &&
-               claim(aspect::arrival, type(), content()) && credits_.was_closed_with(claimed_.back(), content());
+               claim(aspect::departure, type(), content()) && credits_.was_closed_with(claimed_.back(), content());
     }
 
     std::string new_content() {
