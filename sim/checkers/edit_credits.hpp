@@ -141,11 +141,12 @@ public:
                                    [this](std::uint64_t inode) { return account_of(inode).departed_at.has_value(); });
     }
 
-    /// Whether the directory of this path, or an inode at it, was unmounted, covered or denied when the node recovered.
+    /// Whether an inode at or above this path was unmounted, covered or denied when the node recovered.
     bool was_unseen(std::string_view path) const {
-        known_paths::serials inodes = paths_.inodes_at(path);
-        for (const known_paths::place& at : paths_.places_of(path)) inodes.insert(at.first);
-        return std::ranges::any_of(inodes, [this](std::uint64_t inode) { return account_of(inode).was_unseen; });
+        const std::size_t slash = path.rfind('/');
+        if (slash != path.npos && was_unseen(path.substr(0, slash))) return true;
+        return std::ranges::any_of(paths_.inodes_at(path),
+                                   [this](std::uint64_t inode) { return account_of(inode).was_unseen; });
     }
 
     /// Call while the node is down. Commands of its last session may still be on their way, and must not use these credits.
