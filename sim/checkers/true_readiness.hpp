@@ -76,7 +76,9 @@ private:
 
     void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
     void altering(const disk_inode& file, alteration) override {
-        if (disk_.actor() == sim_disk::user) given_up_.insert(edit_history::key(file.content));
+        if (disk_.actor() != sim_disk::user) return;
+        given_up_.insert(edit_history::key(file.content));
+        if (file.before_loss) given_up_.insert(edit_history::key(*file.before_loss));
     }
 
     void wrong(const std::string& what, const std::string& detail = {}) {
