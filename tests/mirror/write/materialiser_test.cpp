@@ -403,6 +403,28 @@ TEST_CASE("a user's edit at any point of a batch survives in place or in staging
     }
 }
 
+TEST_CASE("a file that a user creates between the two renames of a replacement is no edit of the new version") {
+    for (std::uint64_t killed_after = 0; killed_after <= 20; ++killed_after) {
+        INFO("killed " << killed_after << " calls later");
+        batch_world w(1, 0755, /*exchanges=*/false);
+        bool has_raced = false;
+        w.box().set_before_call([&](sim::fs_call) {
+            if (w.picture().contains("a")) return;
+            w.write("a", "a user's");
+            w.box().crash_at_call(killed_after, crash_kind::process);
+            has_raced = true;
+        });
+        (void)w.materialise({w.actions.front()});
+        w.box().set_before_call({});
+        w.box().crash_at_call(0, crash_kind::process);
+        REQUIRE(has_raced);
+        const auto recovered = w.restart();
+        CHECK(recovered.state.synced.find(id(1))->content_version == w.known.at("a").content_version);
+        CHECK(w.picture().at("a") == "file 0644 a user's");
+        CHECK(w.staging().empty());
+    }
+}
+
 TEST_CASE("a step is not carried out if its path has changed, nor are the steps that depend on it") {
     batch_world w;
     w.write("a", "a user's");

@@ -307,7 +307,8 @@ private:
             if (!step.staged.intended) continue;
             // End the intent. If the old file is still in staging, replace the intent with one that protects that file.
             if (outcome.displaced) records.push_back(encode_record(displaced_intent(*outcome.displaced)));
-            else records.push_back(encode_record(intent_done_record{step.staged.name}));
+            if (!outcome.displaced || step.staged.is_old_left)
+                records.push_back(encode_record(intent_done_record{step.staged.name}));
         }
         batch_.rights.append_done(records);
         if (records.empty()) return;

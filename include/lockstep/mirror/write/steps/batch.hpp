@@ -20,10 +20,10 @@ namespace lockstep::sync {
 
 /// A file or directory in staging: one that a step builds, or takes out of the replicated directory.
 struct staged_thing {
-    std::string name;        ///< name in staging; empty if the step uses none
-    file_status disk;        ///< stat result of the new file or directory
-    bool intended = false;   ///< the journal has an intent for `name`
-    bool holds_old = false;  ///< `name` now refers to the replaced file; set only without RENAME_EXCHANGE
+    std::string name;          ///< name in staging; empty if the step uses none
+    file_status disk;          ///< stat result of the new file or directory
+    bool intended = false;     ///< the journal has an intent for `name`
+    bool is_old_left = false;  ///< a replacement has failed halfway, and the old file is at replaced_name()
 };
 
 /// One step of a batch and its result. Lifetime: `action` and `outcome` must outlive this object.

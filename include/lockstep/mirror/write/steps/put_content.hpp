@@ -39,9 +39,11 @@ result<> exchange(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
             batch.stop(back.error(), step.action.path);
             return back;
         }
-        discard_built(fs, staging, staged);  // never later: the old file takes this name
+        // The old file keeps its name. Under `staged`, it would tell recovery that the new one has arrived.
+        batch.discard(staged);
+        step.staged.is_old_left = true;
+        return placed;
     }
-    step.staged.holds_old = true;
     if (auto kept = fs.rename(staging, old, staging, staged, to_staged_name); !kept) {
         batch.stop(kept.error(), "staging directory");
         return kept;
@@ -87,8 +89,8 @@ void put_content(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
         return batch.fs.rename(*batch.staging, step.staged.name, **parent, at.name, rename_mode::no_replace);
     });
     if (batch.out.fatal) return step.fail(batch.out.fatal);
-    if (!renamed && step.staged.holds_old) {
-        dispose_of_old(batch, step);
+    if (step.staged.is_old_left) {
+        dispose_of_old(batch, step, replaced_name(step.staged.name));
         return step.fail(renamed.error());
     }
     if (!renamed) return batch.drop_and_fail(step, renamed.error());
@@ -96,7 +98,7 @@ void put_content(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     batch.staging_touched = true;
     detail::finish_in_place(batch, step, **parent, at.name);
     if (!step.outcome.scan_again && is_unwritten(step.outcome.record.disk)) step.outcome.record.stamps_trusted = true;
-    if (action.expected) dispose_of_old(batch, step);
+    if (action.expected) dispose_of_old(batch, step, step.staged.name);
 }
 
 }  // namespace lockstep::sync

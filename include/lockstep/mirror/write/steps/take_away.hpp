@@ -10,25 +10,25 @@
 
 namespace lockstep::sync {
 
-/// Retires the old file, now at `step.staged.name` in staging, if it is unchanged and closed. Otherwise reports it in
+/// Retires the old file, now at `staged` in staging, if it is unchanged and closed. Otherwise reports it in
 /// `step.outcome.displaced`, to be checked again later.
 template <file_system FileSystem, class Journal>
-void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
+void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step, const std::string& staged) {
     const disk_action& action = step.action;
-    const auto state = check_displaced(batch.fs, *batch.staging, step.staged.name, *action.expected);
+    const auto state = check_displaced(batch.fs, *batch.staging, staged, *action.expected);
     if (state == displaced_state::gone) return;
     // A later unlink would change the ctime of a file's other names.
     const bool may_wait = batch.request.leaves_removed && action.what == disk_action::kind::remove_file &&
                           action.expected->size < batch.request.root.thin_bytes_min && action.expected->disk.links == 1;
-    if (state == displaced_state::expected && may_wait) return batch.out.left_in_staging.push_back(step.staged.name);
+    if (state == displaced_state::expected && may_wait) return batch.out.left_in_staging.push_back(staged);
     if (state == displaced_state::expected &&
-        retire(batch.fs, batch.request.root, *batch.staging, step.staged.name, *action.expected))
+        retire(batch.fs, batch.request.root, *batch.staging, staged, *action.expected))
         return;
     const bool keeps = state == displaced_state::maybe_open;
     sometimes(keeps                               ? probe::old_version_kept
               : state == displaced_state::written ? probe::displaced_file_still_open
                                                   : probe::edit_between_exchange_and_look);
-    displaced_item item{step.staged.name, action.path, *action.expected};
+    displaced_item item{staged, action.path, *action.expected};
     item.parent_modes = action.parent_modes;
     item.volume = batch.request.volume;
     item.volume_number = batch.request.volume_number;
@@ -51,7 +51,7 @@ void remove_parked_file(disk_batch<FileSystem, Journal>& batch, disk_step& step)
     auto taken = batch.fs.rename(*batch.staging, name, *batch.staging, step.staged.name, to_staged_name);
     if (!taken && taken.error() != errc::not_found) return step.fail(taken.error());
     batch.staging_touched = true;
-    if (taken) dispose_of_old(batch, step);
+    if (taken) dispose_of_old(batch, step, step.staged.name);
 }
 
 }  // namespace detail
@@ -71,7 +71,7 @@ void remove_file(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     if (!taken) return step.fail(taken.error());
     batch.touched.insert(at.parent);
     batch.staging_touched = true;
-    dispose_of_old(batch, step);
+    dispose_of_old(batch, step, step.staged.name);
 }
 
 }  // namespace lockstep::sync
