@@ -18,7 +18,7 @@ from pathlib import Path
 
 # Comments, numbers and literals are matched only to pass over the braces and quotes in them.
 TOKEN = re.compile(r"""//.*|/\*[\s\S]*?\*/|\b\d[\w']*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[{};]""")
-END_OF_SIGNATURE = re.compile(r"\)(\s|const|noexcept|override|mutable)*$")
+END_OF_SIGNATURE = re.compile(r"\)(\s|const|noexcept|override|mutable|try)*$")
 
 SELECTION = """\
 #include <cstdlib>
