@@ -360,6 +360,7 @@ void for_each_tunable(T& t, F f) {
     number("late-accounts", t.servers.late_accounts, 0, 987'654'321);
     number("refusing-disks", t.servers.refusing_disks, 0, 987'654'321);
     number("disks-without-xattrs", t.servers.disks_without_xattrs, 0, 987'654'321);
+    number("behind-firewall", t.network.behind_firewall, 0, 9);
 }
 
 /// Disables random faults.
@@ -406,7 +407,8 @@ inline clock_options first_clock(const world& w, const tunables& t, node_id node
 
 /// Adjusts tunables that depend on each other, so that their combination is valid.
 inline void make_legal(tunables& t) {
-    if (t.readers != 0) t.messages = false;  // that model sends only to nodes that it can dial
+    // That model sends only to nodes that it can dial.
+    if (t.readers != 0 || t.network.behind_firewall != 0) t.messages = false;
     if (!t.state_apart) t.state_disk = false;
     auto& raft = t.node.raft;
     raft.election_timeout_min = std::max(raft.election_timeout_min, 3 * raft.heartbeat_interval);

@@ -43,18 +43,10 @@ public:
         begin({.workload = workload_kind::consensus, .faulty = 10s, .swarm = random_.one_in(2)});
         vary_faults({part::consensus});
     }
-    void machine() {
-        begin({.workload = workload_kind::machine,
-               .faulty = 8s,
-               .swarm = random_.one_in(4),
-               .members = random_.one_in(3)});
-        vary_faults({part::consensus, part::snapshots, part::members});
-        // A backup may list no other member if some have joined later. A network file system hides a copy.
-        if (s_.founders == 0 && s_.tuned.machine_flaw == 0 && s_.tuned.shared_disks == 0)
-            ranges::push_back(s_.faults, draw_copied_states(world_, s_.nodes, s_.faulty));
-    }
+    void machine() { begin_machine(8s); }
     void machine_on_disk() {
-        machine();
+        if (random_.one_in(2)) begin_checkpoints();
+        else begin_machine(8s);
         s_.tuned.machine_on_disk = true;
     }
     /// Each node in turn stops cleanly with commands under way, and starts again.
@@ -265,6 +257,24 @@ private:
     node_id any_node() { return node_id(random_.between(1, s_.nodes)); }
     void begin(const drawing& how) { s_ = draw_scenario(world_.seed(), how); }
 
+    void begin_machine(duration faulty) {
+        begin({.workload = workload_kind::machine,
+               .faulty = faulty,
+               .swarm = random_.one_in(4),
+               .members = random_.one_in(3)});
+        vary_faults({part::consensus, part::snapshots, part::members});
+        // A backup may list no other member if some have joined later. A network file system hides a copy.
+        if (s_.founders == 0 && s_.tuned.machine_flaw == 0 && s_.tuned.shared_disks == 0)
+            ranges::push_back(s_.faults, draw_copied_states(world_, s_.nodes, s_.faulty));
+    }
+    /// One node is away again and again, and returns by a checkpoint. With more faults, the others would commit too little.
+    void begin_checkpoints() {
+        begin({.workload = workload_kind::machine, .nodes = 3, .faulty = 30s});
+        s_.faults.clear();
+        s_.founders = s_.tuned.machine_flaw = 0;
+        const node_id away = any_node();
+        for (duration at = 1s; at < s_.faulty; at += 4s) add_fault(s_, at, fault_kind::cut, away, 3s);
+    }
     /// Has the sizes and the final phases of a plain run, and no edits or planned faults yet.
     void begin_folder(std::uint64_t nodes) {
         begin({.nodes = nodes});

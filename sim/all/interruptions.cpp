@@ -56,8 +56,8 @@ private:
         using enum failing_calls;
         constexpr std::array kinds{syncs, syncs, syncs, syncs, changes, changes, changes, allocations, lookups};
         std::set<failing_calls> chosen;
-        // Few runs have groups, so these fail more kinds of calls.
-        for (int left = s_.workload == workload_kind::groups ? 3 : 2; left != 0; --left)
+        // Few runs have groups or a machine on disk, so these fail more kinds of calls.
+        for (int left = s_.workload == workload_kind::groups || s_.tuned.machine_on_disk ? 3 : 2; left != 0; --left)
             chosen.insert(one_of(random_, kinds));
         for (const failing_calls which : chosen)
             add_lasting(fault_kind::fail_calls).by = static_cast<std::int64_t>(which);
@@ -69,6 +69,17 @@ private:
         // So a connection may break while a sender waits for room, or a write for the socket.
         if (random_.one_in(2)) s_.tuned.transport.bulk_queue_bytes_max = 1;
         if (s_.tuned.links.bytes_per_second == 0 && random_.one_in(2)) s_.tuned.network.buffer_max = 4 << 10;
+        // Otherwise the peer's connection makes up for one that is never dialled again.
+        if (allows_firewall() && random_.one_in(2)) s_.tuned.network.behind_firewall = random_.between(1, s_.nodes);
+    }
+
+    /// Newcomers, removed nodes, copies and older programs need to dial their peers.
+    bool allows_firewall() const {
+        const auto dials_in = [](const fault& f) {
+            return needs_spares(f.kind) || f.kind == fault_kind::remove || f.kind == fault_kind::start_copy;
+        };
+        return s_.workload != workload_kind::groups && !s_.keys && s_.tuned.upgraded_max == 0s &&
+               std::ranges::none_of(s_.faults, dials_in);
     }
 
     /// A power failure at the next start shows what a clean stop has left unsynced.

@@ -145,6 +145,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "refusing-disks",
                                           "disks-without-xattrs",
                                           "upgraded-from",
+                                          "behind-firewall",
                                           "round-trip"};
     return name.starts_with("host-") || std::ranges::find(apart, name) != std::end(apart);
 }

@@ -71,6 +71,7 @@ struct network_options {
     duration refused_after = std::chrono::seconds(3);  ///< timeout of an unanswered connect
     std::uint64_t corrupted_one_in = 0;             ///< odds that a delivery has a bit flip undetected by TCP; 0: never
     std::size_t window_max = std::size_t{4} << 20;  ///< bytes of one connection on a slow link
+    std::uint64_t behind_firewall = 0;              ///< the machine that no other can dial; 0: none
 };
 
 struct network_counts {

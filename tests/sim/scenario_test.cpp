@@ -202,6 +202,7 @@ TEST_CASE("drawn runs vary every tunable, up to production sizes") {
             for_each_tunable(t, [&](std::string_view name, const auto& value, auto, auto) {
                 if (text(value) != usual[std::string(name)]) varied.emplace(name);
             });
+        if (t.network.behind_firewall != 0) varied.emplace("behind-firewall");
         if (t.unstamped_disks != 0) varied.emplace("unstamped-disks");
         if (t.upgraded_from != first.upgraded_from) varied.emplace("upgraded-from");
     }

@@ -56,6 +56,7 @@ inline bool is_everyday(std::string_view file) {
                                             "/identity.new", "/boot.new", "/snapshot.new", "/staging", "/new--",
                                             "/new-large--",  "/synced",   "/wal-.log",     "/chunks",  "/pack-",
                                             ".index",        "/history",  "/history/"};
+    if (file.find("/store/") != file.npos) return false;  // a machine on disk may use any name
     return file.empty() || std::ranges::any_of(endings, [file](std::string_view end) { return file.ends_with(end); });
 }
 

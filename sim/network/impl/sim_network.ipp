@@ -71,7 +71,8 @@ LOCKSTEP_DECL void sim_network::shake_hands(const connection_ptr& c, const std::
     const bool listening = found != listeners_.end() && found->second.who->alive;
     const auto known = addresses_.find(address);
     const node_id there = known == addresses_.end() ? caller->node : known->second;
-    if (!links_.open(caller->node, there) || !links_.open(there, caller->node) || links_.is_down(there)) {
+    const bool is_dropped = there.value == options_.behind_firewall && there != caller->node;
+    if (is_dropped || !links_.open(caller->node, there) || !links_.open(there, caller->node) || links_.is_down(there)) {
         if (world_.now() >= give_up) return answer(make_error_code(errc::timed_out));
         world_.after(links::retry, trace_kind::network, caller, c->number,
                      [this, c, address, give_up, answer] { shake_hands(c, address, give_up, answer); });
