@@ -151,16 +151,16 @@ public:
 
     /// Call while the node is down. Commands of its last session may still be on their way, and must not use these credits.
     void credit_all_in_next_session() noexcept { lacks_records_ = true; }
-    void stopped_cleanly() noexcept { has_stopped_ = true; }
+    void stopped_cleanly() noexcept { stopped_at_ = world_.now(); }
     /// Call once no command of the node's earlier processes can be committed.
     void session_opened() {
         const bool has_lost_power = recovered_boots_ != disk_.power_losses();
-        if (has_lost_power || !has_stopped_) credit_unmounted(has_lost_power);
+        if (has_lost_power || !stopped_at_) credit_unmounted(has_lost_power);
         if (std::exchange(lacks_records_, false)) credit_all();
         note_unseen(*root_, /*is_unseen=*/false);
         disk_.for_each_hidden([this](const disk_inode& top) { note_unseen(top, /*is_unseen=*/true); });
         session_boots_ = disk_.power_losses();
-        has_stopped_ = false;
+        if (stopped_at_ < last_placed_at_) stopped_at_.reset();  // else the stopped process has asked for this session
         for (auto& [inode, a] : accounts_)
             std::erase_if(a.credits, [](const credit& c) { return c.outdated_at.size() >= c.uses; });
         // A file may have passed through its torn content while it was written, and an empty one always has.
@@ -240,7 +240,7 @@ private:
     }
 
     void placed(const disk_inode& inode) {
-        accounts_[inode.serial].placed_at = world_.now();
+        accounts_[inode.serial].placed_at = last_placed_at_ = world_.now();
         if (inode.type == file_type::regular && !account_of(inode.serial).may_tear)
             accounts_[inode.serial].closed.insert(edit_history::key(inode.content));
     }
@@ -275,7 +275,7 @@ private:
         constexpr std::size_t telling_zeros = 16;
         const byte_view end = byte_view(file.content).last(std::min(file.content.size(), telling_zeros));
         const bool looks_whole = std::ranges::any_of(end, [](std::byte b) { return b != std::byte{0}; });
-        if (has_stopped_ && looks_whole) return add(file, aspect::content, torn.value);
+        if (stopped_at_ && looks_whole) return add(file, aspect::content, torn.value);
         if (!a.closed.contains(torn.value)) return tears_.push_back(torn);
         // The file is an earlier, whole version. An unsent rename may have survived, and then brings that version.
         for (credit c : std::vector(a.credits)) {
@@ -343,7 +343,8 @@ private:
     std::uint64_t session_boots_ = 0;    ///< the power failures before the last session
     std::uint64_t recovered_boots_ = 0;  ///< those before the last session that made an edit
     bool lacks_records_ = false;
-    bool has_stopped_ = false;  ///< cleanly, since the last session was opened
+    std::optional<time_point> stopped_at_;  ///< cleanly, until a later process has opened a session
+    time_point last_placed_at_{};
 };
 
 }  // namespace lockstep::sim
