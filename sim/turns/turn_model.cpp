@@ -15,6 +15,12 @@ mismatch on_node(node_id id, const mismatch& wrong) {
     return {wrong.kind, "node " + std::to_string(id.value) + ", " + wrong.text};
 }
 
+/// Adds the new paths of those that lie in a moved directory.
+void follow_move(const edit_order& move, path_set& paths) {
+    for (const std::string& path : path_set(paths))
+        if (path.starts_with(move.path + "/")) paths.insert(move.to + path.substr(move.path.size()));
+}
+
 }  // namespace
 
 turn_model::turn_model(std::uint64_t nodes) {
@@ -75,6 +81,10 @@ void turn_model::edit(node_id author, const edit_order& edit, plain_tree after) 
         users_.at(author).reversible.insert(edit.path);
     if (path_set& lost = users_.at(author).maybe_lost; edit.verb == edit_verb::move && overlap(lost, {edit.path}))
         lost.insert(edit.to);
+    if (edit.verb == edit_verb::move) {
+        follow_move(edit, users_.at(author).reversible);
+        follow_move(edit, users_.at(author).maybe_undone);
+    }
     tree_ = std::move(after);
 }
 
