@@ -98,9 +98,8 @@ public:
     /// other paths: a large content may be on its way under the file's former name.
     void spend(const credit& spent, const std::string& path) {
         recovered_boots_ = session_boots_;
-        // A draft that was sent while it was empty is a version, even if it was still open (crashes.md).
-        if (spent.what == aspect::content && spent.value == edit_history::key(byte_view()))
-            accounts_[spent.inode].closed.insert(spent.value);
+        // A draft that was sent is a version, even if it was still open (crashes.md).
+        if (spent.what == aspect::content) accounts_[spent.inode].closed.insert(spent.value);
         for (credit& c : accounts_[spent.inode].credits)
             if (c.what == spent.what && c.call < spent.call) c.outdated_at.insert(path);
         limit(spent, [&](const credit& c) { return c.what == spent.what && c.call == spent.call; });
