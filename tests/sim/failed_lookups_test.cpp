@@ -4,6 +4,7 @@
 #include <sim/machine/machine.hpp>
 #include <sim/machine/sim_policies.hpp>
 
+#include <lockstep/cluster/state/enrolment_files.hpp>
 #include <lockstep/cluster/state/founding_guard.hpp>
 #include <lockstep/cluster/state/machine_directory.hpp>
 #include <lockstep/groups/older_log.hpp>
@@ -101,6 +102,31 @@ TEST_CASE("no failed call hides that the log of a host is older than its groups"
     fail_each_call(&stored_member::store, [](stored_member& m) {
         const auto ahead = lockstep::detail::doubt_older_log(m.fs(), "/host", {{group_id(1), node_id(1)}}, {});
         CHECK((!ahead || ahead->contains(group_id(1))));
+    });
+}
+
+TEST_CASE("no failed call lets a start use a directory whose name an earlier one has not synced") {
+    const auto leave_unsynced = [](stored_member& m) {
+        REQUIRE(m.fs().make_directory(m.fs().open_directory("/").value(), "host", 0700));
+    };
+    fail_each_call(leave_unsynced, [](stored_member& m) {
+        if (storage::make_directories(m.fs(), "/host"))
+            CHECK(m.box.disk().is_durable_name(*m.box.disk().root(), "host"));
+    });
+}
+
+TEST_CASE("no failed call lets a newcomer show a key that a power failure could take") {
+    const auto make_directory = [](stored_member& m) {
+        REQUIRE(storage::make_directories(m.fs(), m.path).has_value());
+    };
+    fail_each_call(make_directory, [](stored_member& m) {
+        {
+            enrolment_files first(m.fs(), m.path);
+            if (!first.read().code) (void)first.create(private_key{}, key_purpose::joining);
+        }
+        enrolment_files second(m.fs(), m.path);
+        if (second.read().code || !second.held().key) return;
+        CHECK(m.box.disk().is_durable_name(*m.box.disk().find(m.path), key_file_name));
     });
 }
 

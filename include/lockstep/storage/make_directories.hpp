@@ -10,14 +10,14 @@ namespace lockstep::storage {
 
 namespace detail {
 
-/// An empty directory may be from a process that ended before it had synced the name. Only an I/O error counts: the
+/// An empty directory may be from a process that ended before it had synced the name. A refusal does not count: the
 /// parent of a mount point may be closed or read-only.
 template <file_system FileSystem>
 result<> sync_name_if_empty(FileSystem& fs, typename FileSystem::directory& found, const std::string& parent_path) {
     if (const auto items = fs.list(found); items && !items->empty()) return {};
     auto parent = fs.open_directory(parent_path);
     const error_code error = parent ? fs.sync_directory(*parent).error() : parent.error();
-    return error == errc::io_error ? result<>(error) : result<>();
+    return lockstep::detail::is_transient(error) ? result<>(error) : result<>();
 }
 
 }  // namespace detail

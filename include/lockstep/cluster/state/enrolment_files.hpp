@@ -55,7 +55,10 @@ public:
         } else if (identity.error() != errc::not_found) {
             return unreadable(identity.error(), "/identity");
         }
-        return read_member_files(fs_, *directory_, path_, held_);
+        if (auto why = read_member_files(fs_, *directory_, path_, held_); why.code) return why;
+        // An earlier run may have ended before its key was durable. An invitation admits only the first key that shows it.
+        const result<> synced = held_.key && !identity_ ? fs_.sync_directory(*directory_) : result<>();
+        return synced ? start_result{} : failed(synced.error(), "/key");
     }
 
     /// Stores the key of a new node. Creates the state directory, but not its parents.
