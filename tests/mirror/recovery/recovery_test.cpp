@@ -229,6 +229,28 @@ TEST_CASE("recovery syncs the directory of a completed step before it records th
     }
 }
 
+TEST_CASE("a new file whose name recovery cannot sync does not count as the committed version") {
+    parked_world w;
+    w.make_directory("d");
+    w.write("d/f", "new");
+    intent_record intent;
+    intent.staged = "new-1-0";
+    intent.path = "d/f";
+    intent.built = w.status("d/f");
+    intent.record = w.record_at("d/f", 2, id(1));
+    intent.record.content_version = log_index(7);
+    journal_state state;
+    state.synced.put(w.record_at("d", 1));
+    state.intents.emplace(intent.staged, intent);
+    state.taken = "new-1-";
+    const bool is_denied = GENERATE(false, true);
+    if (is_denied) REQUIRE(w.disk().deny("/r/d"));
+    const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), {});
+    const known_record record = recovered.state.synced.find(id(2));
+    REQUIRE(record);
+    CHECK(record->content_version == (is_denied ? log_index{} : log_index(7)));
+}
+
 TEST_CASE("recovery after a boot syncs what users have done to an unrecorded file") {
     rebooted_world w;
     w.rename("c", "d");

@@ -68,7 +68,16 @@ private:
         sometimes(probe::intent_done_unrecorded, is_there);
         if (found && intent.record.type == folder::entry_type::directory) place_directory(intent, *found);
         else if (is_there) place(intent, *at_path);
-        else if (found || has_exchanged || was_taken) place(intent, intent.built);
+        else if (found || has_exchanged) place(intent, intent.built);
+        else if (was_taken) place_unseen(intent);
+    }
+
+    /// A directory that the node may not open cannot be synced, so a power failure may yet take the new name. Without a
+    /// version, the missing file cannot remove the committed one.
+    void place_unseen(intent_record intent) {
+        const bool is_denied = disk_.open(split_path(intent.path).parent).error() == errc::permission_denied;
+        if (is_denied && intent.record.type != folder::entry_type::directory) intent.record.content_version = {};
+        place(intent, intent.built);
     }
 
     /// Finds a new file or directory that a user has moved away from its path.
