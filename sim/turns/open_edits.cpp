@@ -174,6 +174,12 @@ bool open_edits::allows(const std::string& path, const item& found) const {
     static const past untouched{std::vector<item>(1)};
     const past& of = paths_.contains(path) ? paths_.at(path) : untouched;
     if (of.has(found)) return true;
+    // The disk has kept the mtime of a write whose bytes it has lost.
+    const auto has_its_bytes = [&](item state) {
+        state.mtime_ns = of.states.back().mtime_ns;
+        return state == found && item_at(remains_, path).mtime_ns == found.mtime_ns;
+    };
+    if (is_file && ranges::any_of(std::span(of.states).subspan(of.committed), has_its_bytes)) return true;
     // A file from another path that was empty once, and has been written since, is torn if it is empty again.
     const auto was_empty_then = [&](const item& it) { return it.bytes.empty() && it.mtime_ns == found.mtime_ns; };
     const bool is_emptied =
