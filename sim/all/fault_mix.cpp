@@ -75,6 +75,9 @@ void add_lost_state(scenario& s) {
     const node_id node(random.between(1, s.nodes));
     fault& f = add_fault(s, at, kind, node, draw(random, 10ms, s.faulty / 5));
     if (kind == fault_kind::restore) f.by = random.one_in(2);
+    // The start after the one that finds the loss must be an ordinary one again.
+    const duration later = draw(random, s.faulty * 3 / 4, s.faulty * 7 / 8);
+    add_fault(s, later, fault_kind::crash, node, s.faulty / 8).how = crash_kind::process;
 }
 
 }  // namespace
