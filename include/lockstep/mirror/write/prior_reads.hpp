@@ -1,5 +1,5 @@
-// Has a file read before a step of this node changes its ctime. Until then, bytes that differ are certain to be damage.
-// After the step, a scan would have to take them for a user's edit. Does no I/O.
+// Has a file read before a step of this node changes its ctime. Until then, a scan can tell that differing bytes are
+// damaged or torn. After the step, it would have to take them for a user's edit. Does no I/O.
 #pragma once
 
 #include <lockstep/folder/tree.hpp>
@@ -63,7 +63,7 @@ private:
     };
 
     /// The files whose timestamps are trusted, and will not be after the entry's steps. A moved file stays trusted, but
-    /// its other hard links do not.
+    /// its other hard links do not. A file that was not read since the boot would look changed after the boot.
     std::vector<sync::local_record> exposed_by(entry_id id, const folder::tree& wanted) const {
         const sync::known_record here = context_.options.is_reader ? std::nullopt : local_.find(id);
         if (!here || here->type != folder::entry_type::file || here->size == 0) return {};
@@ -74,12 +74,12 @@ private:
                               context_.rights.metadata.outdated(here->metadata, e->metadata) != 0);
         const bool leaves_path = !keeps_content || e->where != here->where;
         std::vector<sync::local_record> files;
-        if (gets_attributes) files.push_back(*here);
+        if (gets_attributes || (here->doubted && e && e->where != here->where)) files.push_back(*here);
         if ((gets_attributes || leaves_path) && here->disk.links <= links_max)
             for (const std::string& path : local_.other_paths_of(*here))
                 if (const sync::known_record other = local_.find_path(path)) files.push_back(*other);
         std::erase_if(files, [this](const sync::local_record& file) {
-            return !file.stamps_trusted || context_.tracker.is_busy(file.id);
+            return !(file.stamps_trusted || file.doubted) || context_.tracker.is_busy(file.id);
         });
         return files;
     }
