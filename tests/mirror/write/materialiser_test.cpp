@@ -421,7 +421,7 @@ TEST_CASE("a file that a user creates between the two renames of a replacement i
         const auto recovered = w.restart();
         CHECK(recovered.state.synced.find(id(1))->content_version == w.known.at("a").content_version);
         CHECK(w.picture().at("a") == "file 0644 a user's");
-        CHECK(w.staging().empty());
+        CHECK(w.staging().size() == recovered.displaced.size());  // the old file may await its check
     }
 }
 
