@@ -128,7 +128,8 @@ private:
         // No record tells what the inode held between two scans, but such an mtime suggests that those bytes are back.
         const bool has_mtime_between = now.mtime_ns < record.disk.mtime_ns &&
                                        (is_new_inode(now, states) || now.mtime_ns >= states.front()->disk.ctime_ns);
-        const bool may_be_old = has_mtime_between && !is_unwritten && !was_read(record.id, *hash);
+        const bool may_be_old =
+            has_mtime_between && !is_unwritten && !was_read(record.id, *hash) && !has_newer_inode(now, record, states);
         if (is_old ? now.ctime_ns > disk_.out.state.boot.boot_ns : may_be_old) {
             // A user has saved an old version again, or has only touched or moved it. A conflict copy is safe for both.
             record.content_version = {};
