@@ -4,6 +4,7 @@
 
 #include <array>
 #include <chrono>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,6 +27,7 @@ public:
     }
 
     scenario take() && {
+        lose_state();
         for (int round = 0; round < rounds; ++round) {
             project_ = "project" + std::to_string(round);
             add_round(2s + round * round_time);
@@ -71,14 +73,34 @@ private:
         }
     }
 
+    /// In some runs, one node first loses its state or gets an older one. That node is then away in each round.
+    /// Its later starts must be ordinary ones, and its barriers must wait for its edits.
+    void lose_state() {
+        random_generator random = world(s_.seed).fork("lost state");
+        if (!random.one_in(4)) return;
+        refilled_ = node_id(random.between(1, s_.nodes));
+        const fault_kind kind = random.one_in(3) ? fault_kind::wipe : fault_kind::restore;
+        fault& f = add_fault(s_, 1s, kind, *refilled_, 500ms);
+        if (kind == fault_kind::restore) f.by = random.one_in(2);
+        s_.tuned.barrier_pause_max = 500ms;
+    }
+
     void add_round(duration at) {
-        const node_id away(random_.between(1, s_.nodes));
+        const node_id away = refilled_.value_or(node_id(random_.between(1, s_.nodes)));
         const node_id other(away.value % s_.nodes + 1);
         add(at, other, {edit_verb::mkdir, project_, {}});
         add_job(at, other, layout());
         if (random_.one_in(4)) add_kill_at_return(at + 1s, away, other);
         else add_downtime(at + 1s, away, other);
+        if (refilled_) add_late_files(at + 6s, away);
         add(at + 7s, other, {edit_verb::remove_tree, project_, {}});
+    }
+
+    /// Some barrier is likely to begin just after one of these writes.
+    void add_late_files(duration at, node_id node) {
+        for (int file = 0; file < 10; ++file)
+            add_job(at + file * 50ms, node,
+                    {{edit_verb::write, "late" + std::to_string(file), {}, 2 * s_.tuned.node.inline_max}});
     }
 
     void add_downtime(duration at, node_id away, node_id other) {
@@ -106,6 +128,7 @@ private:
     random_generator random_;
     scenario s_;
     std::string project_;
+    std::optional<node_id> refilled_;
 };
 
 }  // namespace
