@@ -5,6 +5,7 @@
 #include <sim/all/history_work.hpp>
 #include <sim/all/interruptions.hpp>
 #include <sim/all/offline_work.hpp>
+#include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/slow_links.hpp>
 #include <sim/turns/draw_story.hpp>
@@ -85,6 +86,7 @@ public:
 
     void thin_files() {
         if (world_.fork("slow return").one_in(8)) return slow_return();
+        if (world_.fork("failed clones").one_in(6)) return failed_clones();
         begin_folder(one_of(random_, std::array{2u, 3u, 3u, 3u, 3u, 5u}));
         s_.tuned.state_apart = random_.one_in(5);
         if (random_.one_in(6)) s_.tuned.mounts = random_.between(1, s_.nodes);
@@ -109,6 +111,25 @@ public:
             add_edit(at, any_node(), {edit_verb::write, "note" + std::to_string(at.count()), {}, 100});
         const duration crash_at = draw(random_, 11s, 15s);
         add_fault(s_, crash_at, fault_kind::crash, any_node(), 1s);
+    }
+
+    /// Calls fail while each node clones a file. Second copies are judged at rest, so the file stays. There is no other
+    /// fault, since each start replaces the missing copies.
+    void failed_clones() {
+        begin_quiet_folder(5);
+        s_.faulty = 6s;
+        s_.tuned.node.spares.thin_bytes_min = 1000;
+        s_.tuned.node.inline_max = 150;
+        s_.tuned.no_spares = 12345;
+        add_copy(4s, any_node(), 1, 3000);
+        const failing_calls which = random_.one_in(3) ? failing_calls::changes : failing_calls::allocations;
+        for (auto left = s_.nodes; left != 0; --left) {
+            fault& f = add_fault(s_, 4s, fault_kind::fail_calls, no_node, 1ms);
+            f.by = static_cast<std::int64_t>(which);
+            f.who.it = true;
+            f.when = cue_named(cue_verb::reaches, "spare_cloned");
+        }
+        has_all_faults_ = true;
     }
 
     /// Users write through mappings, as on tmpfs. Others replace, move and remove the same files.
@@ -299,7 +320,18 @@ private:
 
     void interrupt_work() {
         if (s_.workload == workload_kind::turns || s_.workload == workload_kind::rendezvous) return;
-        if (!is_timed() && s_.expected.empty()) add_interruptions(s_, s_.tuned.servers.any() ? options_act_after : 0s);
+        if (is_timed() || !s_.expected.empty() || has_all_faults_) return;
+        const duration earliest = s_.tuned.servers.any() ? options_act_after : 0s;
+        add_interruptions(s_, earliest);
+        fail_lookups_on_loop(earliest);
+    }
+
+    /// Such a failure may cost a watch. Periodic scans hide that, so the run needs barriers.
+    void fail_lookups_on_loop(duration from) {
+        if (s_.workload != workload_kind::folder || s_.tuned.barrier_pause_max == 0s) return;
+        if (s_.faults.empty() || !world_.fork("calls on the loop").one_in(5)) return;
+        add_fault(s_, from, fault_kind::fail_calls, no_node, s_.faulty - from).by =
+            static_cast<std::int64_t>(failing_calls::lookups_on_loop);
     }
 
     /// Leaves out the runs whose checkers need a steady leader, or a sound machine.
@@ -400,6 +432,7 @@ private:
     world world_;
     random_generator random_;
     scenario s_;
+    bool has_all_faults_ = false;  ///< the theme wants no interruptions
 };
 
 struct theme {

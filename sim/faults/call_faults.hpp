@@ -17,10 +17,11 @@ namespace lockstep::sim {
 
 /// The argument of `fail-calls`.
 enum class failing_calls : std::uint8_t {
-    syncs,        ///< with EIO
-    changes,      ///< all other calls that change the disk, with EIO
-    allocations,  ///< the calls that may need room, with ENOSPC
-    lookups,      ///< opens with EMFILE; reads, listings and stats with ENOMEM, since EIO would mean damage
+    syncs,            ///< with EIO
+    changes,          ///< all other calls that change the disk, with EIO
+    allocations,      ///< the calls that may need room, with ENOSPC
+    lookups,          ///< opens with EMFILE; reads, listings and stats with ENOMEM, since EIO would mean damage
+    lookups_on_loop,  ///< like `lookups`, but only on the event loop, where a node sets its watches
 };
 
 /// The path without its numbers and hashes. All files of users have the empty class. Without a `state`, there are none.
@@ -59,6 +60,7 @@ private:
     };
 
     LOCKSTEP_DECL error_code before(machine& m, const pending_call& call);
+    LOCKSTEP_DECL bool fails_on_loop(machine& m, const pending_call& call);
     LOCKSTEP_DECL call_step note_step(machine& m, const pending_call& call);
     LOCKSTEP_DECL error_code fail(machine& m, const pending_call& call, failing_calls which);
     LOCKSTEP_DECL void plan_crash(machine& m, const pending_call& failed);

@@ -96,6 +96,8 @@ public:
 
     /// Call for each file-system call.
     void count_call() noexcept { time_of_calls_ += options_.call_time; }
+    /// Whether the present call comes from a job on a lane, and not from the event loop.
+    bool runs_job() const noexcept { return runs_job_; }
 
     /// While set, new jobs take no time and draw no delays. The caller must know that their lanes are idle.
     void set_instant_jobs(bool on) noexcept { is_instant_ = on; }
@@ -177,7 +179,9 @@ private:
         {
             // Take ownership, because the job may crash this incarnation. Destroy the job as soon as it has run.
             const task job = std::move(here.queue.front().job);
+            runs_job_ = true;
             job();
+            runs_job_ = false;
         }
         if (!who_->alive) return;
         // The slowness factors scale the normal job time, but not a stall.
@@ -220,6 +224,7 @@ private:
     random_generator random_;
     random_generator delays_;
     bool is_instant_ = false;
+    bool runs_job_ = false;
     duration time_of_calls_{};  ///< of the running job
     timer_id last_timer_ = 0;
     std::map<timer_id, timer> timers_;

@@ -30,6 +30,7 @@ inline std::uint64_t fails_one_in(failing_calls which, const pending_call& call,
         case failing_calls::changes: return is_sync(call.kind) || is_lookup(call) ? 0 : 3;
         case failing_calls::allocations: return may_need_room(call, disk) ? 2 : 0;
         case failing_calls::lookups: return is_lookup(call) || opens(call.kind) ? 8 : 0;
+        case failing_calls::lookups_on_loop: return 0;  // see call_faults::fails_on_loop()
     }
     return 0;
 }
@@ -96,6 +97,7 @@ LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& cal
         crash(m, crash_kind::power);
         return {};
     }
+    if (fails_on_loop(m, call)) return fail(m, call, failing_calls::lookups);
     const bool is_lookup = detail::is_lookup(call);
     if (is_lookup && !t.fails_until.contains(failing_calls::lookups)) return {};  // saves most of the time
     const auto [step, is_everyday] = note_step(m, call);
@@ -116,6 +118,15 @@ LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& cal
         if (how == crash_kind::process) plan_crash(m, call);
     }
     return {};
+}
+
+/// These calls are few, and most belong to a start. So they have steps of their own, which each process counts anew.
+LOCKSTEP_DECL bool call_faults::fails_on_loop(machine& m, const pending_call& call) {
+    const auto& fails_until = targets_.at(m.id()).fails_until;
+    const auto until = fails_until.find(failing_calls::lookups_on_loop);
+    if (until == fails_until.end() || world_.now() >= until->second || m.system()->runtime.runs_job()) return false;
+    const std::uint64_t step = step_of({m.id().value, m.starts(), static_cast<std::uint64_t>(call.kind)});
+    return steps_.chooses_early(step, detail::fails_one_in(failing_calls::lookups, call, m.disk()));
 }
 
 LOCKSTEP_DECL call_faults::call_step call_faults::note_step(machine& m, const pending_call& call) {
