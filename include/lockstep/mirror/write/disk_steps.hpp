@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -21,6 +22,23 @@ inline bool needs_new_inode(const sync::local_record& old, const folder::local_e
     const bool is_shared = old.type == folder::entry_type::file && sync::may_have_more_names(old.disk);
     if (!is_shared && old.type != folder::entry_type::symlink) return false;
     return scope.outdated(old.metadata, wanted.metadata) != 0 || (scope.has_owners() && old.mode != wanted.mode);
+}
+
+/// The read-only directories that the cluster has removed, and that `planned` only empties. Their mode must stay, since
+/// an edit may bring them back with it. The writer adds the owner's permissions for each call instead.
+inline std::set<entry_id> emptied_read_only(const std::vector<folder::action>& planned, const sync::local_tree& local,
+                                            const folder::tree& committed) {
+    using kind = folder::action::kind;
+    std::set<entry_id> ids;
+    for (const auto& step : planned) {
+        if (step.what != kind::set_attributes || committed.find(step.entry)) continue;
+        const sync::known_record known = local.find(step.entry);
+        if (known && (known->mode & 0700) == 0500 && step.result.mode == (known->mode | 0700)) ids.insert(step.entry);
+    }
+    // A directory must itself be writable to get another parent.
+    for (const auto& step : planned)
+        if (step.what == kind::move || step.what == kind::park) ids.erase(step.entry);
+    return ids;
 }
 
 /// Returns the disk actions for `planned`. A step that changes only version numbers needs no disk action; its new local
@@ -36,7 +54,9 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
         kind::remove_file,    kind::remove_directory};
     std::vector<sync::disk_action> actions;
     std::map<entry_id, sync::local_record> latest;  // each entry's local record after the steps converted so far
+    const std::set<entry_id> stay_read_only = emptied_read_only(planned, tracker.local(), committed);
     for (const auto& step : planned) {
+        if (step.what == planned_kind::set_attributes && stay_read_only.contains(step.entry)) continue;
         const auto before = latest.find(step.entry);
         const sync::known_record local = before != latest.end() ? before->second : tracker.local().find(step.entry);
         sync::local_record record = local ? *local : sync::local_record{};
