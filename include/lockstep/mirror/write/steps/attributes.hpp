@@ -99,8 +99,8 @@ void set_directory_mode(disk_batch<FileSystem, Journal>& batch, disk_step& step)
     } else {
         batch.rights.at_end(action.path, mode);
     }
+    now->mode = mode;  // the directory's next step in this batch expects it
     step.done(*now);
-    step.outcome.record.disk.mode = mode;
 }
 
 }  // namespace detail
