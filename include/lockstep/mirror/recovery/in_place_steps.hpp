@@ -5,6 +5,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/local/local_attributes.hpp>
+#include <lockstep/mirror/recovery/covered_directories.hpp>
 #include <lockstep/mirror/recovery/entry_finder.hpp>
 #include <lockstep/mirror/recovery/metadata_remains.hpp>
 
@@ -33,12 +34,13 @@ public:
 
     /// Call once new directories have their records.
     void find_others(const std::vector<intent_record>& steps) {
+        covered_directories covered(disk_);
         for (const intent_record& step : steps) {
             const known_record record = records_.find(step.record.id);
             if (!record || is_move(step)) continue;
             if (!step.removal) {
                 find_attributes(step.record, *record);
-            } else if (finder_.has_left(*record)) {
+            } else if (!covered.contains(records_, record->id) && finder_.has_left(*record)) {
                 finder_.sync_parent(record->where);
                 records_.erase(record->id);
             }

@@ -4,9 +4,9 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/recovery/committed_changes.hpp>
+#include <lockstep/mirror/recovery/covered_directories.hpp>
 #include <lockstep/mirror/recovery/entry_finder.hpp>
 
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,25 +31,13 @@ public:
             if (now && (now->content_version == record.content_version || now->hash == record.hash)) return;
             const auto path = before.path_of(record.id);
             const entry_id directory = record.type == folder::entry_type::directory ? record.id : record.where.parent;
-            if (!path || disk_.is_away(*path) || is_covered(before, directory)) return;
+            if (!path || disk_.is_away(*path) || covered_.contains(before, directory)) return;
             if (now) forget_if_replaced(record);
             else forget_if_elsewhere(record);
         });
     }
 
 private:
-    /// Whether a mount hides a directory or one above it. Its files have not moved, and return with the unmount.
-    bool is_covered(const local_tree& tree, entry_id directory) {
-        const known_record known = tree.find(directory);
-        if (!known) return false;
-        const auto [answer, is_new] = covered_.try_emplace(directory);
-        if (!is_new) return answer->second;
-        const auto now = disk_.status_of(*tree.path_of(directory));
-        answer->second = now ? now->mount == mount_point::yes && !same_inode(*now, known->disk)
-                             : is_covered(tree, known->where.parent);
-        return answer->second;
-    }
-
     /// Finds files and directories that the last run parked in staging without writing that to the journal. If the
     /// entry's local record has the same inode, the record is set to `parked`. Otherwise the file is a user's edit that
     /// had just been committed, and the user may have written more to it since. It is then checked for such writes. If
@@ -149,7 +137,7 @@ private:
     FileSystem& fs_ = disk_.fs;
     local_tree& records_ = disk_.out.state.synced;
     const committed_changes& changes_;
-    std::map<entry_id, bool> covered_;
+    detail::covered_directories<FileSystem> covered_{disk_};
 };
 
 }  // namespace lockstep::sync
