@@ -118,6 +118,7 @@ private:
             node_of(id).stop();
             provenance_.stopped_cleanly(id);
         },
+        [this] { return has_reached(probe::command_written_for_older_program); },
         common_parts(),
         what_.tuned.node.hide_conflicts};
     played_story played_;
