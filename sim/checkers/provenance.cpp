@@ -2,6 +2,8 @@
 
 #include <sim/checkers/edit_credits.hpp>
 
+#include <lockstep/folder/conflict_original.hpp>
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -55,7 +57,7 @@ public:
             const bool is_new = e->type == folder::entry_type::directory && !before_.find(e->id);
             const bool is_default = has_old_format_ && e->mode == 0755;
             if (is_new && !is_default && !credits_.had_mode(path, e->mode, first_call()) &&
-                std::ranges::none_of(former, is_same))
+                std::ranges::none_of(former, is_same) && !has_mode_of_conflict_copy(*e, path))
                 return std::string(path);
             path = path.substr(0, path.rfind('/'));
         }
@@ -72,6 +74,15 @@ public:
     }
 
 private:
+    /// A node's directory may be committed as a conflict copy, while it still has its first name on that node's disk.
+    bool has_mode_of_conflict_copy(const folder::entry& made, std::string_view path) const {
+        return std::ranges::any_of(before_.children(made.where.parent), [&](entry_id id) {
+            const folder::entry& copy = *before_.find(id);
+            return copy.type == made.type && copy.mode == made.mode && id.session.node == command_.session.node &&
+                   folder::original_name(before_, id) == path.substr(path.rfind('/') + 1);
+        });
+    }
+
     /// An edit inside a directory beats its removal.
     std::string new_directory() {
         return claim(aspect::arrival, type()) || credits_.find_below(command_.path) ? "" : "a new directory";
