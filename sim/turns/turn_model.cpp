@@ -54,6 +54,9 @@ bool turn_model::is_turn_of(node_id author, const edit_order& edit, const plain_
     // docs/operating/crashes.md: no disk reveals whether a user or the power failure has removed a new file.
     const bool removes = edit.verb == edit_verb::remove || edit.verb == edit_verb::remove_tree;
     if (removes && overlap(users_.at(author).maybe_lost, touched)) return false;
+    // That includes a new file that a move has replaced, once the other file leaves its name again.
+    const bool uncovers = edit.verb == edit_verb::move && overlap(users_.at(author).moved_over, {edit.path});
+    if (uncovers && overlap(users_.at(author).maybe_lost, {edit.path})) return false;
     // Nor whether a user or the power failure has given a file its former rights or name.
     const path_set& maybe_undone = users_.at(author).maybe_undone;
     if (changes_rights(edit.verb) && maybe_undone.contains(edit.path)) return false;
@@ -73,6 +76,8 @@ void turn_model::edit(node_id author, const edit_order& edit, plain_tree after) 
         joined.add({draft}, tree_, {{draft, after.at(edit.path)}});
     joined.add(touched, tree_, after);
     open.push_back(std::move(joined));
+    if (edit.verb == edit_verb::move && tree_.contains(edit.to) && users_.at(author).made.contains(edit.to))
+        users_.at(author).moved_over.insert(edit.to);
     for (const std::string& path : touched)
         if (after.contains(path) &&
             (!tree_.contains(path) || edit.verb == edit_verb::save || edit.verb == edit_verb::move))

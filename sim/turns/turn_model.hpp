@@ -39,6 +39,7 @@ private:
         path_set unseen;               ///< changed by others since a barrier last reached this node
         path_set made;                 ///< new, or saved anew, since this node's last barrier
         path_set maybe_lost;           ///< those of them that a power failure has met
+        path_set moved_over;           ///< those of `made` that a move has replaced
         path_set reversible;           ///< given rights, or moved to a free name, since this node's last barrier
         path_set maybe_undone;         ///< those of them that a power failure has met
     };
