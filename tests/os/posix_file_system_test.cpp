@@ -81,6 +81,8 @@ TEST_CASE("ignores_case() is false on a case-sensitive file system, unless a har
     CHECK_FALSE(w.fs.ignores_case(w.root, "1"));
     REQUIRE(::link((w.directory.path() + "/f1").c_str(), (w.directory.path() + "/F1").c_str()) == 0);
     CHECK(w.fs.ignores_case(w.root, "f1"));
+    REQUIRE(w.fs.make_directory(w.root, "d", 0755));
+    CHECK(w.fs.ignores_case(w.root, "d/../f1"));
 }
 
 TEST_CASE("the umask does not change the mode of new files") {

@@ -167,7 +167,8 @@ concept tells_own_names = requires(F& fs, const typename F::directory& dir, std:
 };
 
 /// Optional: a `file_system` may report whether the lookup of a name ignores case. Two hard links whose names differ
-/// only in case give a false positive; list the directory to rule that out.
+/// only in case give a false positive; list the directory to rule that out. For a relative path, the answer is about its
+/// last name.
 template <class F>
 concept tells_case = requires(F& fs, const typename F::directory& dir, std::string_view name) {
     { fs.ignores_case(dir, name) } -> std::same_as<bool>;

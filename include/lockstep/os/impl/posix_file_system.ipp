@@ -147,7 +147,8 @@ LOCKSTEP_DECL bool posix_file_system::is_own_name(const directory& dir, std::str
 LOCKSTEP_DECL bool posix_file_system::ignores_case(const directory& dir, std::string_view name) const {
     const auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
     std::string other(name);
-    const auto letter = std::find_if(other.begin(), other.end(), is_letter);
+    const auto last_name = std::find(other.rbegin(), other.rend(), '/').base();
+    const auto letter = std::find_if(last_name, other.end(), is_letter);
     if (letter == other.end()) return false;
     *letter = static_cast<char>(*letter ^ ('a' ^ 'A'));
     struct stat by_other {

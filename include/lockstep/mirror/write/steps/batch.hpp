@@ -84,6 +84,27 @@ struct disk_batch {
     bool has_flushed_device = false;  ///< a file on `synced_device` was fsynced since
     /// The directory in which the last new small file has inherited no attributes.
     std::optional<std::string> plain_parent{};
+    std::set<std::string> listed{};  ///< directories that is_listed() has found
+
+    /// Opens the directory into which a step puts a file. Where case is ignored, the path of a removed directory `d`
+    /// may lead into `D`. That counts as not_found.
+    result<std::shared_ptr<directory>> open_target(const std::string& path) {
+        auto opened = rights.open(path);
+        if (opened && !is_listed(path)) return make_error_code(errc::not_found);
+        return opened;
+    }
+    /// Whether each name in the path of an existing directory is spelled as readdir returns it.
+    bool is_listed(const std::string& path) {
+        if constexpr (tells_case<FileSystem>) {
+            if (path.empty() || listed.contains(path)) return true;
+            const split_path at(path);
+            if (!is_listed(at.parent)) return false;
+            if (fs.ignores_case(*root, path))
+                if (auto above = rights.open(at.parent); above && !lists_name(fs, **above, at.name)) return false;
+            listed.insert(path);
+        }
+        return true;
+    }
 
     /// Call when an fsync or a journal write failed. Stops the node, since it is unknown which data is durable. Always
     /// returns false.
