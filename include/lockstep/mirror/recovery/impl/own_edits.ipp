@@ -6,6 +6,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/mirror/local/impl/journal_replay.ipp>
+#include <lockstep/mirror/local/staging.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -58,6 +59,7 @@ private:
     }
 
     void add(const std::vector<proposed_edit>& edits) {
+        restore_void_record(edits);
         for (const proposed_edit& edit : edits) {
             if (is_decided(edit)) {
                 known_record record = record_after(edit);
@@ -69,6 +71,16 @@ private:
                                                                  edit.record->disk.mtime_ns});
             }
         }
+    }
+    /// After `rm -r a; mv b a`, the old entry gets a temporary name until its removal is proposed. Meanwhile the record
+    /// of `b` may void the old entry's. Without one, the entry would count as new, and as lost by a power failure.
+    void restore_void_record(const std::vector<proposed_edit>& edits) {
+        const proposed_edit& first = edits.front();
+        if (edits.size() == proposals_of_entry_max || state_.synced.contains(first.entry)) return;
+        if (first.what != operation::move || !first.record || !is_decided(first)) return;
+        const folder::placement& where = first.record->where;
+        if (is_name_of_command(where.name, first.entry) && !state_.synced.child(where.parent, where.name))
+            state_.synced.put(*first.record);
     }
     void add_state(entry_id id, known_record record) {
         entry_states& states = states_[id];
