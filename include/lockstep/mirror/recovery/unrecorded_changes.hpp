@@ -127,6 +127,8 @@ private:
         const auto now = finder_.occupant(record);
         if (now ? same_inode(now->disk, record.disk) : disk_.out.state.knows_all_own_edits) return;
         sometimes(probe::replaced_while_unrecorded);
+        // Otherwise a power failure could bring the old inode back, and no record would know it.
+        finder_.sync_parent(record.where);
         record.disk = {};
         record.stamps_trusted = false;
         disk_.put(record);
