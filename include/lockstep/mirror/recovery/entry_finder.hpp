@@ -145,9 +145,16 @@ private:
             std::string below = folder::join(path, item.name);
             if (!now || item.name == control_directory || !folder::is_within_limits(below)) continue;
             paths_.emplace(now->inode, below);
-            const bool is_foreign = now->mount == mount_point::yes && !recorded_.find_inode(*now);
+            const bool is_foreign = now->mount == mount_point::yes && !is_known_mount(*now);
             if (now->type == file_type::directory && !is_foreign) todo.push_back(std::move(below));
         }
+    }
+
+    bool is_known_mount(const file_status& top) const {
+        for (const auto& [id, states] : directories_)
+            for (const local_record& state : states)
+                if (state.disk.mount == mount_point::yes && same_inode(state.disk, top)) return true;
+        return recorded_.find_inode(top).has_value();
     }
 
     recovering_disk<FileSystem>& disk_;
