@@ -65,11 +65,11 @@ private:
         records_.put(*record);
     }
 
-    /// A file that has left its name may have another one by now. The run after a power failure may not have found it.
+    /// A file that has left its name may have another one by now. The power may fail before a scan finds it.
     void note_whole(const entry_states& states) {
         const known_record& old = states.front();
         if (!old || (states.back() && same_inode(old->disk, states.back()->disk))) return;
-        if (!disk_.out.state.rebooted && (!old->doubted || old->content_version == log_index{})) return;
+        if (!disk_.out.state.rebooted && old->content_version == log_index{}) return;
         disk_.out.state.read.try_emplace(old->id,
                                          whole_record{old->id, old->disk.inode, old->hash, old->disk.mtime_ns});
     }
