@@ -127,6 +127,13 @@ bool open_edits::is_committed() const {
     });
 }
 
+bool open_edits::awaits_name(const plain_tree& found) const {
+    return doubt_ == doubt::lost && ranges::any_of(found | ranges::views::keys, [this](const std::string& path) {
+               const std::size_t below = path.find('/', path.find(".lockstep-"));
+               return below != path.npos && paths_.contains(without_temporary_name(path) + path.substr(below));
+           });
+}
+
 plain_tree open_edits::covered_part(plain_tree tree) const {
     std::erase_if(tree, [this](const auto& entry) { return !covers(entry.first); });
     return tree;

@@ -36,6 +36,8 @@ public:
     bool covers(const std::string& path) const;
     bool is_committed() const;
     bool is_in_doubt() const { return doubt_ != doubt::none; }
+    /// Whether a file that looked lost has returned in a replaced directory, which still has its temporary name.
+    bool awaits_name(const plain_tree& found) const;
     /// Judges the covered paths of a tree that these edits have reached.
     std::optional<mismatch> judge(const plain_tree& found) const;
 

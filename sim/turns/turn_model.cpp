@@ -108,6 +108,11 @@ void turn_model::lost_power(node_id author, const plain_tree& disk, bool was_sto
     users_.at(author).maybe_undone = users_.at(author).reversible;
 }
 
+bool turn_model::awaits_name(node_id author, const plain_tree& found) const {
+    return std::ranges::any_of(users_.at(author).open,
+                               [&](const open_edits& edits) { return edits.awaits_name(found); });
+}
+
 void turn_model::adopt(const open_edits& edits, const plain_tree& found) {
     std::erase_if(tree_, [&](const auto& entry) { return edits.covers(entry.first); });
     for (const auto& [path, it] : found)

@@ -30,6 +30,8 @@ public:
 
     void had_time_to_read(node_id author);
     void lost_power(node_id author, const plain_tree& disk, bool was_stopped);
+    /// See open_edits::awaits_name().
+    bool awaits_name(node_id author, const plain_tree& found) const;
     /// `reached` includes `asker`. An allowed result of the asker's edits becomes final.
     std::optional<mismatch> barrier_passed(node_id asker, const listings& reached);
 

@@ -16,6 +16,7 @@ namespace {
 
 constexpr duration answer_within = std::chrono::seconds(120);  ///< for a barrier, and for a clean stop
 constexpr duration read_within = std::chrono::seconds(2);      ///< after that, a running node has read an edit
+constexpr duration named_within = std::chrono::seconds(4);     ///< a node ends a temporary name of its own
 constexpr duration boot_time = std::chrono::milliseconds(100);
 
 void judge(world& w, const std::string& when, const std::optional<mismatch>& wrong) {
@@ -185,7 +186,11 @@ private:
     }
 
     void barrier(node_id asker) {
-        const listings reached = pass_barrier(asker);
+        listings reached = pass_barrier(asker);
+        if (!reached.empty() && model_.awaits_name(asker, reached.at(asker))) {
+            w_.run_until(w_.now() + named_within);
+            reached = pass_barrier(asker);
+        }
         if (!reached.empty()) judge(w_, when_, model_.barrier_passed(asker, reached));
     }
 
