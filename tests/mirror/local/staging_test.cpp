@@ -107,6 +107,25 @@ TEST_CASE("an edited displaced file is returned with its bytes, and deleted only
     CHECK(w.examine().what == aside::gone);
 }
 
+TEST_CASE("an old file that has changed names with a draft does not return as that draft after a failed deletion") {
+    const auto is_unlink = +[](sim::fs_call c) { return c == sim::fs_call::remove_file; };
+    for (const bool unlink_fails : {true, false}) {
+        INFO((unlink_fails ? "the unlink fails" : "the sync fails"));
+        aside_world w;
+        w.item.staged += "-" + std::string(sync::draft_prefix) + sha256(as_bytes("a manifest")).to_string();
+        w.rename(w.staged(), ".lockstep/staging/" + w.item.staged);
+        w.make_durable();
+        REQUIRE(w.journal().append({sync::encode_record(sync::displaced_intent(w.item))}, /*sync=*/true));
+        w.box().fail_at_call(1, errc::io_error, unlink_fails ? is_unlink : &sim::is_sync);
+        CHECK(w.examine().what == aside::open);
+        const auto recovered = w.restart();
+        for (const auto& [name, text] : w.staging()) CHECK_FALSE(name.starts_with(sync::draft_prefix));
+        CHECK(recovered.displaced.size() == w.staging().size());
+        CHECK(w.examine().what == aside::gone);
+        CHECK(w.staging().empty());
+    }
+}
+
 TEST_CASE("an unchanged displaced file is deleted at once, and a large or unreadable one stays") {
     aside_world w;
     SECTION("not edited") {

@@ -72,9 +72,11 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
     if (state != displaced_state::edited && !maybe_open) {
         const bool is_retired =
             !request.safe && state == displaced_state::expected && item.expected.size >= where.thin_bytes_min;
-        if (!is_retired) (void)remove_old(fs, *staging, item.staged);
-        else if (!retire(fs, where, *staging, item.staged, item.expected))
-            return {.what = displaced_result::state::open};
+        const result<> done = is_retired ? retire(fs, where, *staging, item.staged, item.expected)
+                                         : remove_old(fs, *staging, item.staged);
+        // Without the intent, a start would delete a large file, or take the file for the draft in its name.
+        const bool needs_intent = is_retired || !draft_named_in(item.staged).empty();
+        if (!done && needs_intent) return {.what = displaced_result::state::open};
         (void)journal.append({encode_record(intent_done_record{item.staged})}, /*sync=*/false);
         return {.what = displaced_result::state::gone};
     }

@@ -25,8 +25,9 @@ inline std::string draft_named_in(const std::string& staged) {
 /// Deletes an old file. One that has changed names with a draft must not come back as that draft. Blocking.
 template <file_system FileSystem>
 result<> remove_old(FileSystem& fs, typename FileSystem::directory& staging, const std::string& staged) {
-    LOCKSTEP_TRY(fs.remove_file(staging, staged));
-    return draft_named_in(staged).empty() ? result<>() : fs.sync_directory(staging);
+    const result<> removed = fs.remove_file(staging, staged);
+    const bool is_gone = removed || removed.error() == errc::not_found;  // an earlier call may have failed to sync
+    return is_gone && !draft_named_in(staged).empty() ? fs.sync_directory(staging) : removed;
 }
 
 /// Takes an unchanged old file out of the mirror's hands. A small one is deleted. A large one may have the only copy of
