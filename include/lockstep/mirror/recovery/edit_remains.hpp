@@ -91,10 +91,19 @@ private:
     /// Whether the disk has kept a later change than `record`. A file's mode reaches the disk with its ctime and size.
     bool has_newer_inode(const file_status& now, const local_record& record, const entry_states& states) const {
         if (record.type != folder::entry_type::file || now.ctime_ns > disk_.out.state.boot.boot_ns) return false;
-        if (is_superseded(now, states)) return false;
+        if (is_superseded(now, states) || has_undated_rights(record, states)) return false;
         if (now.ctime_ns != record.disk.ctime_ns) return now.ctime_ns > record.disk.ctime_ns;
         return !any_state(
             states, [&](const local_record& state) { return same_inode(state.disk, now) && state.size >= now.size; });
+    }
+
+    /// Rights that are proposed before a move keep the ctime of the former record. A later ctime may then be the move's.
+    static bool has_undated_rights(const local_record& record, const entry_states& states) {
+        return any_state(states, [&](const local_record& former) {
+            return same_inode(former.disk, record.disk) && former.disk.ctime_ns == record.disk.ctime_ns &&
+                   (folder::wider_bits(former.disk.mode, record.disk.mode) != 0 ||
+                    former.seen->differences(*record.seen) != 0);
+        });
     }
 
     /// Whether a chmod after the boot may have taken rights away. In doubt, the narrower mode wins.
