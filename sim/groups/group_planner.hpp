@@ -24,6 +24,12 @@ struct planned_group : group_plan {
     bool has_all_votes() const {
         return std::ranges::none_of(seats, [this](const auto& s) { return lacks_vote(s.first); });
     }
+    /// Unlike has_all_votes(), this counts a member that is leaving: its own replacement needs a majority.
+    bool can_spare_a_voter() const {
+        return std::ranges::none_of(seats, [this](const auto& s) {
+            return !s.second.is_replaced && watch->votes().lacks_vote(s.second.member);
+        });
+    }
     /// Founding happens once, and needs every founder.
     bool is_founded() const {
         const auto has_joined = [this](const peer_address& f) {
@@ -54,7 +60,7 @@ public:
         planned_group& plan = of(group);
         if (plan.seats.empty() && plan.to_erase.empty() && world_.now() >= plan.next_step_at) return found(group);
         if (plan.absent == no_node) return;
-        if (!plan.has_all_votes()) return plan.end_absence();
+        if (!plan.can_spare_a_voter()) return plan.end_absence();
         if (plan.is_changing()) return;
         if (!plan.to_leave.empty() && move(plan, plan.to_leave.front())) plan.to_leave.pop_front();
         else plan.end_absence();
