@@ -245,9 +245,12 @@ private:
         if (loses_messages) since -= tuned_.node.pulls.answer_within;
         return changed < since && !faults_.troubles(id, since) && has_sound_majority(since);
     }
+    /// A wiped voter is no part of a majority until its promotion.
     bool has_sound_majority(time_point since) const {
         const raft::voter_set& voters = members_.committed().voters;
-        const auto is_sound = [&](const auto& voter) { return !faults_.troubles(voter.first, since); };
+        const auto is_sound = [&](const auto& voter) {
+            return members_.record().counts(voter.first) && !faults_.troubles(voter.first, since);
+        };
         return 2 * std::ranges::count_if(voters, is_sound) > std::ssize(voters);
     }
 
