@@ -104,6 +104,18 @@ bool open_edits::has_unseen_remains() const {
     });
 }
 
+/// Whether a torn file has kept its size and its end. The node cannot tell its zeros from those of a later write.
+bool open_edits::has_hole() const {
+    constexpr std::size_t telling_zeros = 16;
+    const std::vector<item> states = all_states();
+    return ranges::any_of(remains_ | ranges::views::values, [&](const item& left) {
+        const std::size_t size = left.bytes.size(), last = left.bytes.find_last_not_of('\0');
+        return left.bytes.find('\0') != std::string::npos && last != std::string::npos &&
+               last + telling_zeros >= size &&
+               ranges::any_of(states, [&](const item& it) { return it.bytes.size() == size; });
+    });
+}
+
 /// Whether new rights or a touch follow another edit of a file. To the node, that may look like a loss in that edit.
 bool open_edits::has_late_attributes(const path_set& made) const {
     const std::vector<item> states = all_states();
@@ -119,7 +131,7 @@ bool open_edits::has_late_attributes(const path_set& made) const {
 }
 
 bool open_edits::is_committed() const {
-    if (has_temporary_name_ || has_unseen_remains()) return false;
+    if (has_temporary_name_ || has_unseen_remains() || has_hole()) return false;
     return std::ranges::all_of(paths_, [&](const auto& entry) {
         const auto& [path, of] = entry;
         const auto is_its_draft = [&](const auto& saved) { return draft_of(saved.first) == entry.first; };

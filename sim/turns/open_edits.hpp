@@ -60,6 +60,7 @@ private:
     std::vector<item> all_states() const;
     std::vector<item> new_files() const;
     bool has_unseen_remains() const;
+    bool has_hole() const;
     bool has_late_attributes(const path_set& made) const;
     bool was_edited_and_moved(const item& file) const;
     bool is_copy(const std::string& path) const;
