@@ -144,7 +144,12 @@ private:
     }
     std::string new_mode() {
         const bool has_mode = command_.type != folder::entry_type::symlink && command_.sets_mode;
-        return has_mode && !claim(aspect::mode, command_.mode) ? "a change of the mode" : "";
+        return has_mode && !claim(aspect::mode, command_.mode) && !repeats_mode() ? "a change of the mode" : "";
+    }
+    /// New ACLs bring their mode along. An earlier command may have spent the credit of a mode that they leave alone.
+    bool repeats_mode() const {
+        const folder::entry* const old = before_.find(command_.entry);
+        return (command_.changes.sets & acls_part) != 0 && old && old->mode == command_.mode;
     }
 
     bool claim_piece(const metadata_piece& piece, std::uint64_t value) {
