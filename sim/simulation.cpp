@@ -401,7 +401,7 @@ private:
             for (auto& u : users_)
                 if (u->ignored) u->ignored->applied(e);
             if (e.kind != raft::entry_kind::command) return;
-            if (const auto command = decode_command(e.data)) command_applied(e.index, *command, tree);
+            if (const auto command = decode_command(e.data)) command_applied(id, e.index, *command, tree);
         };
         p->node.on_installed = [this, id](log_position at, const folder::tree& tree) {
             ++installed_;
@@ -495,10 +495,10 @@ private:
         }
     }
 
-    void command_applied(log_index index, const folder::command& command, const folder::tree& tree) {
+    void command_applied(node_id on, log_index index, const folder::command& command, const folder::tree& tree) {
         if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
         provenance_.applied(index, command, tree);
-        rights_.applied(index, tree);
+        rights_.applied(on, index, tree);
         purged_.applied(index, command);
         if (may_have_old_files(command.session.node)) {
             locks_.edited_without_lock(index, command, history_);

@@ -67,6 +67,8 @@ public:
         disk.add_observer(*this);
     }
 
+    void applied(log_index index) { applied_ = std::max(applied_, index); }
+
     std::string difference() const {
         std::string text;
         committed_.tree.for_each([&](const folder::entry& e) {
@@ -129,7 +131,9 @@ private:
         of.states = {inode.rights()};
         if (of.edited_at) return;
         const auto is_equal = [&](const version& v) { return only_parts(parts_, v.rights) == of.states.front(); };
-        of.since = std::max(of.since, committed_.find(of.names, of.since, is_equal).value_or(of.since));
+        const log_index from = committed_.find(of.names, of.since, is_equal).value_or(of.since);
+        // The narrow rights between two versions may equal a later version, which the node does not know yet.
+        if (from <= applied_) of.since = std::max(of.since, from);
     }
 
     void judge_solo(const disk_inode& inode) {
@@ -177,6 +181,7 @@ private:
     node_id id_;
     const sim_disk& disk_;
     metadata_parts parts_;
+    log_index applied_;                     ///< the highest of all the node's processes
     std::map<std::uint64_t, past> inodes_;  ///< by serial
 };
 
@@ -188,7 +193,8 @@ void granted_rights::watch(node_id id, sim_disk& disk, metadata_parts parts) {
     disks_[id] = std::make_unique<watched_disk>(*this, id, disk, parts);
 }
 
-void granted_rights::applied(log_index index, const folder::tree& after) {
+void granted_rights::applied(node_id id, log_index index, const folder::tree& after) {
+    if (disks_.contains(id)) disks_.at(id)->applied(index);
     if (!disks_.empty() && index > versions_->last) versions_->add(index, after);
 }
 

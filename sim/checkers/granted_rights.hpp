@@ -28,7 +28,7 @@ public:
     /// The node applies `parts`, and its disk stores them.
     void watch(node_id id, sim_disk& disk, metadata_parts parts);
     /// Call whenever a node has applied a command.
-    void applied(log_index index, const folder::tree& after);
+    void applied(node_id id, log_index index, const folder::tree& after);
     /// Describes a path of this node that lacks its committed rights. Empty if there is none.
     std::string difference_on(node_id id) const;
 

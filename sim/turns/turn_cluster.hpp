@@ -66,7 +66,7 @@ private:
             if (e.kind != raft::entry_kind::command) return;
             if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
             if (const auto command = decode_command(e.data)) provenance_.applied(e.index, *command, tree);
-            rights_.applied(e.index, tree);
+            rights_.applied(id, e.index, tree);
         };
         p->node.on_installed = [this, id](log_position at, const folder::tree& tree) {
             ++installed_;

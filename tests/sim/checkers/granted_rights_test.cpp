@@ -26,7 +26,7 @@ struct receiving_node : disk_bench {
         e.hash = sha256(as_bytes(text));
         e.metadata = file_metadata{file_owner{{}, {77, group}}};
         tree.put(e);
-        checker.applied(++index, tree);
+        checker.applied(node_id(1), ++index, tree);
     }
     void place() { rename("/data/.lockstep", "f", "/data", "f"); }
     void sync(const char* path) { disk.find(path)->sync(/*attributes=*/true); }
