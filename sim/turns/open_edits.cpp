@@ -211,9 +211,10 @@ bool open_edits::allows(const std::string& path, const item& found) const {
         return old == found && (old.id == of.states.back().id || name_of(from.first) == name_of(path));
     };
     if (is_file && ranges::any_of(paths_, was_moved_here) && !of.has_given_up(found)) return true;
-    // A directory's new rights may be committed before its move, which the disk then loses.
+    // An entry's new rights may be committed before its move, which the disk then loses.
     const auto is_its_later_state = [&](const item& it) { return it.id == of.states[0].id && it == found; };
-    if (found.type == item_type::directory && of.committed == 0 && ranges::any_of(all_states(), is_its_later_state))
+    if (found.exists() && found.bytes == of.states[0].bytes && of.committed == 0 &&
+        ranges::any_of(all_states(), is_its_later_state))
         return true;
     // The disk has kept some calls and lost others, such as a move without the chmod before it.
     const auto is_its_remainder = [&](const auto& left) {
