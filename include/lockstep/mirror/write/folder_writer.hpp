@@ -343,17 +343,25 @@ private:
     void keep_one_volume(std::vector<sync::disk_action>& actions) {
         volume_.clear();
         if (!volumes_.may_cross()) return;
-        bool is_crossing = false;
+        bool is_crossing = false, has_left_out = false;
         for (sync::disk_action& step : std::exchange(actions, {})) {
             if (actions.empty()) {
                 volume_ = volumes_.volume_of(step);
                 is_crossing = volumes_.crosses(step);
             }
-            const bool fits = !is_crossing && volumes_.volume_of(step) == volume_ && !volumes_.crosses(step);
+            // A read-only directory stays open for the steps left out. Otherwise each batch would open and close it.
+            const bool fits = !is_crossing && volumes_.volume_of(step) == volume_ && !volumes_.crosses(step) &&
+                              !(has_left_out && closes_directory(step, actions));
+            has_left_out = has_left_out || !fits;
             if (fits) actions.push_back(std::move(step));
             else if (actions.empty()) actions = steps_across_volumes(step);
             else defer(step);
         }
+    }
+
+    bool closes_directory(const sync::disk_action& step, const std::vector<sync::disk_action>& earlier) const {
+        return step.what == sync::disk_action::kind::set_attributes && is_opened_for_steps(step.entry) &&
+               std::ranges::find(earlier, step.entry, &sync::disk_action::entry) != earlier.end();
     }
 
     std::vector<sync::disk_action> steps_across_volumes(const sync::disk_action& move) {
