@@ -63,7 +63,7 @@ TEST_CASE("a story fails if a barrier passes before an edit has arrived") {
         machines.back()->set_program([](node_system&) { return std::shared_ptr<void>(); });
     }
     const auto pass_at_once = [](node_id, duration, auto done) { done({true, ""}); };
-    play({w, network, machines, "", pass_at_once, {}, {}},
+    play({w, network, machines, "", pass_at_once, {}, {}, {}},
          story_from("then edit 1 symlink l t\nthen barrier 1").what.story);
     REQUIRE(w.failed());
     CHECK(w.failed()->checker == "turns");
