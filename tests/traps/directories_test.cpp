@@ -119,6 +119,21 @@ TEST_CASE("row 4: changes in a directory that was moved out of the root are igno
     CHECK(fs::is_directory(nodes.dir(3) / "d" / "more" / "still"));
 }
 
+TEST_CASE("row 4: an edit deep in a directory arrives if that directory has left the root for a moment") {
+    three_nodes nodes;
+    fs::create_directories(nodes.dir(1) / "d" / "sub");
+    const auto away = nodes.outside() / "d";
+    for (const int away_ms : {1, 2, 5, 10, 30}) {
+        nodes.settle();
+        fs::rename(nodes.dir(1) / "d", away);
+        write(away / "sub" / std::to_string(away_ms), "new");
+        pause(milliseconds(away_ms));
+        fs::rename(away, nodes.dir(1) / "d");
+    }
+    nodes.settle();
+    CHECK(text_of(nodes.dir(2) / "d" / "sub" / "30") == "new");
+}
+
 TEST_CASE("row 5: a deleted and recreated directory is watched again, with normal latency") {
     three_nodes nodes;
     const auto d = nodes.dir(1) / "d";

@@ -303,8 +303,10 @@ private:
         }
         const std::size_t told = out_.findings.size();
         [[maybe_unused]] const auto unread = request_.rights.metadata.empty() ? std::nullopt : std::optional(found);
-        if (status->type == file_type::directory) scan_directory(std::move(found), known, how.deep);
-        else {
+        if (status->type == file_type::directory) {
+            // After `mv d ../x; mv ../x d`, `d` looks unchanged. But the scans in between have missed the edits below it.
+            scan_directory(std::move(found), known, how.deep || (how.moved_here && !how.inside));
+        } else {
             check_time_grain(path, found.disk);
             if (found.disk.links > 1 && needs_own_watch(found.disk, /*by_other_name=*/false, {}))
                 watch(path, name, found.disk.inode);
