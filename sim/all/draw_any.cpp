@@ -260,6 +260,7 @@ public:
     scenario take() && {
         prefer_leader();
         report_closes_early();
+        add_detours();
         interrupt_work();
         inspect();
         make_legal(s_.tuned);
@@ -349,6 +350,19 @@ private:
         if (s_.workload != workload_kind::folder || t.lock_users != 0 || t.close_time_max != 0s) return;
         random_generator random = world_.fork("early closes");
         if (random.one_in(3)) t.close_time_max = draw(random, 100us, 50ms);
+    }
+
+    /// Among random edits, a user makes a tree, and later moves it out of the directory for a moment.
+    void add_detours() {
+        random_generator random = world_.fork("detours");
+        if (s_.workload != workload_kind::folder || is_timed() || s_.edits.empty() || !random.one_in(6)) return;
+        for (const std::string top : {"a", "x", "y"}) {
+            const planned_edit beside = s_.edits[random.below(s_.edits.size())];
+            if (beside.what.verb != edit_verb::any) continue;
+            add_edit(beside.at, beside.node, {edit_verb::mkdir, top, {}});
+            add_edit(beside.at, beside.node, {edit_verb::mkdir, top + "/b", {}});
+            add_edit(beside.at + draw(random, 1ms, 2s), beside.node, {edit_verb::detour, top + "/b/c", {}});
+        }
     }
 
     /// Leaves out the runs that compare the disks at fixed times.

@@ -26,10 +26,11 @@ enum class edit_verb : std::uint8_t {
     link,     ///< create a hard link named `to`
     chmod,    ///< set the mode to `number`, which scenarios write in octal
     touch,
-    copy,   ///< write the file's bytes to `to`, in place
-    read,   ///< keep the file open for reading
-    decay,  ///< the disk changes a bit, without an event or a timestamp
-    map,    ///< overwrite the first bytes through a memory mapping
+    copy,    ///< write the file's bytes to `to`, in place
+    read,    ///< keep the file open for reading
+    decay,   ///< the disk changes a bit, without an event or a timestamp
+    map,     ///< overwrite the first bytes through a memory mapping
+    detour,  ///< create the file while its top-level directory is outside the root for a moment
     // For these three, `to` says what to set (rights_edits.hpp).
     chown,
     setfacl,
@@ -78,6 +79,7 @@ inline constexpr edit_grammar edit_grammars[] = {
     {.name = "read", .opens = true},
     {.name = "decay"},
     {.name = "map", .opens = true},
+    {.name = "detour"},
     {.name = "chown", .to = true, .example = "ann:bob"},
     {.name = "setfacl", .to = true, .example = "u:ann:rw-"},
     {.name = "setfattr", .to = true, .example = "user.a=1"},

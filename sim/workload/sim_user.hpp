@@ -93,6 +93,8 @@ public:
     LOCKSTEP_DECL void rewrite(const std::string& path);
     LOCKSTEP_DECL void patch(const std::string& path);
     LOCKSTEP_DECL void write_mapped(const std::string& path);
+    /// Like `mv d ../x; echo text > ../x/sub/f; mv ../x d`, for the path d/sub/f.
+    LOCKSTEP_DECL void detour(const std::string& path);
     LOCKSTEP_DECL void queue_same_size(const std::string& path, std::string line, bool keeps_mtime);
     LOCKSTEP_DECL void remove(const std::string& path);
     LOCKSTEP_DECL void remove_tree(const std::string& path);
@@ -140,6 +142,7 @@ private:
     LOCKSTEP_DECL void close_file();
     LOCKSTEP_DECL void give_up(const disk_inode& inode, byte_view held);
     LOCKSTEP_DECL void give_up(const std::string& path);
+    LOCKSTEP_DECL void give_up_tree(const disk_inode& top);
     LOCKSTEP_DECL inode_ptr standing_in(fd dir, const std::string& name) const;
     LOCKSTEP_DECL bool misses_nothing(fd dir, const std::string& name) const;
     LOCKSTEP_DECL void sync_above(const std::string& path);

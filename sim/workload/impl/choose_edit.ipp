@@ -131,6 +131,7 @@ LOCKSTEP_DECL void sim_user::obey(const planned_edit& edit) {
         case edit_verb::rewrite: return rewrite(path);
         case edit_verb::patch: return patch(path);
         case edit_verb::map: return write_mapped(path);
+        case edit_verb::detour: return detour(path);
         case edit_verb::remove: return remove(path);
         case edit_verb::remove_tree: return remove_tree(path);
         case edit_verb::mkdir: return make_directory(path);

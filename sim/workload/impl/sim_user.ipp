@@ -170,6 +170,10 @@ LOCKSTEP_DECL void sim_user::give_up(const std::string& path) {
         return true;
     });
 }
+LOCKSTEP_DECL void sim_user::give_up_tree(const disk_inode& top) {
+    if (top.type == file_type::regular) give_up(top, top.content);
+    for (const auto& [name, below] : top.entries) give_up_tree(*below);
+}
 /// Returns false at or below a directory affected by a mount fault. Users neither edit in it nor remove it.
 LOCKSTEP_DECL bool sim_user::misses_nothing(fd dir, const std::string& name) const {
     if (const inode_ptr there = standing_in(dir, name); there && there->out_of_use) return false;

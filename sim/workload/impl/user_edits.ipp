@@ -84,6 +84,47 @@ LOCKSTEP_DECL void sim_user::write_mapped(const std::string& path) {
     queue_close(path, false);
 }
 
+LOCKSTEP_DECL void sim_user::detour(const std::string& path) {
+    const std::string top = path.substr(0, path.find('/'));
+    const std::string away = "away-" + std::to_string(edits_);
+    tell("move " + top + " out of the directory, write " + path + " there, and move it back");
+    const auto carry = [=, this](bool is_back) {
+        return in_directory(top, [&](fd root, const std::string&) {
+            const auto outside = disk_.open_directory(sim_disk::user, "/");
+            if (!outside) return false;
+            const auto moved = is_back ? disk_.rename(*outside, away, root, top, rename_mode::no_replace)
+                                       : disk_.rename(root, top, *outside, away, rename_mode::no_replace);
+            disk_.close(*outside);
+            return moved.has_value();
+        });
+    };
+    queue([=, this] {
+        if (!carry(/*is_back=*/false)) return false;
+        // The node may take this for a removal, and the way back may be closed.
+        give_up_tree(*disk_.find("/" + away));
+        return true;
+    });
+    queue([=, line = signature() + "\n", this] {
+        const std::string there = "/" + away + path.substr(top.size());
+        const std::size_t slash = there.rfind('/');
+        const auto dir = disk_.open_directory(sim_disk::user, there.substr(0, slash));
+        if (!dir) return true;
+        if (const auto file =
+                disk_.open_file(sim_disk::user, *dir, there.substr(slash + 1), open_mode::create_new, 0644)) {
+            (void)disk_.write_at(*file, 0, as_bytes(line));
+            history_.stood(disk_.inode_of(*file)->content);
+            disk_.close(*file);
+        }
+        disk_.close(*dir);
+        return true;
+    });
+    queue([=, this] {
+        if (!carry(/*is_back=*/true)) return false;
+        tell_moved(disk_.find(options_.root + "/" + top));
+        return true;
+    });
+}
+
 /// Overwrites the file with copies of `line` in one step. Keeps its size, unless it is shorter than `line`.
 LOCKSTEP_DECL void sim_user::queue_same_size(const std::string& path, std::string line, bool keeps_mtime) {
     queue([=, this] {
