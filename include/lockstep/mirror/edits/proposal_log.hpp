@@ -5,6 +5,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/mirror/edits/mirror_reports.hpp>
+#include <lockstep/mirror/edits/rights_sync.hpp>
 #include <lockstep/mirror/local/callbacks.hpp>
 #include <lockstep/mirror/local/directory_sync.hpp>
 #include <lockstep/mirror/local/journal_records.hpp>
@@ -33,6 +34,8 @@ public:
     /// Has the directory of `path` fsynced before the next commands leave. Call if a file has left that path. A rename
     /// may take two commands. If only the first is committed, and a power failure undoes the rename, the file is lost.
     void sync_departure(const std::string& path) { directories_.insert(sync::split_path(path).parent); }
+    /// Has the inode `disk` at `path` fsynced before the next commands leave (rights_sync.hpp).
+    void sync_rights(const std::string& path, const file_status& disk) { inodes_[path] = disk; }
 
     /// Stores the edit tracker's notes, and then submits the commands in order. Calls during a write share the next one.
     void add(const std::vector<sync::journal_record>& notes, std::vector<folder::command> commands = {}) {
@@ -59,22 +62,28 @@ public:
         ++writes_;
         const auto records = std::make_shared<const std::vector<byte_buffer>>(std::exchange(records_, {}));
         const std::set<std::string> directories = std::exchange(directories_, {});
+        const auto inodes = std::make_shared<const sync::detail::inodes_by_path>(std::exchange(inodes_, {}));
         offload(
             rt_, lane::files,
-            [&fs = fs_, root = root_, directories, journal = journal_, records,
+            [&fs = fs_, root = root_, directories, inodes, journal = journal_, records,
              is_synced = std::exchange(needs_sync_, false)] {
-                const result<> names = sync::sync_names(fs, root, directories);
-                const bool goes_on = names || detail::is_shortage(names.error());
-                return std::pair(names, goes_on ? append(*journal, *records, is_synced) : result<>());
+                result<> synced = sync::detail::sync_rights(fs, root, *inodes);
+                if (synced) synced = sync::sync_names(fs, root, directories);
+                const bool goes_on = synced || detail::is_shortage(synced.error());
+                return std::pair(synced, goes_on ? append(*journal, *records, is_synced) : result<>());
             },
-            alive_.guard([this, records, directories,
+            alive_.guard([this, records, directories, inodes,
                           commands = std::exchange(commands_, {})](const std::pair<result<>, result<>>& results) {
-                const auto& [names, written] = results;
-                if (names.error() == errc::halted) return;
-                if (detail::is_shortage(names.error())) directories_.insert(directories.begin(), directories.end());
-                else if (!names) return reports_.write_failed("a directory", names.error());
+                const auto& [synced, written] = results;
+                if (synced.error() == errc::halted) return;
+                if (detail::is_shortage(synced.error())) {
+                    directories_.insert(directories.begin(), directories.end());
+                    inodes_.insert(inodes->begin(), inodes->end());
+                } else if (!synced) {
+                    return reports_.write_failed("a file or directory", synced.error());
+                }
                 if (!reports_.journal_goes_on(written)) return;
-                if (!names || !written || !held_commands_.empty()) hold(*records, commands);
+                if (!synced || !written || !held_commands_.empty()) hold(*records, commands);
                 else
                     for (const folder::command& command : commands) node_.submit(command);
                 if (--writes_ == 0) flush();
@@ -121,6 +130,7 @@ private:
     std::vector<byte_buffer> records_;       ///< for the next write
     std::vector<folder::command> commands_;  ///< wait for `records_`
     std::set<std::string> directories_;      ///< to fsync before the next write
+    sync::detail::inodes_by_path inodes_;    ///< likewise
     std::vector<byte_buffer> held_records_;
     std::vector<folder::command> held_commands_;
     bool needs_sync_ = false;

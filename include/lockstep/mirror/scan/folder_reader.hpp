@@ -8,6 +8,7 @@
 #include <lockstep/mirror/barrier/barrier_scans.hpp>
 #include <lockstep/mirror/barrier/left_out.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/mirror/edits/rights_sync.hpp>
 #include <lockstep/mirror/large/large_file_reader.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
@@ -542,10 +543,14 @@ private:
             return;
         }
         tracker_.note_replaced_directory(found, committed_);
-        if (!lacks_records_ || !tracker_.recognise(found, generation, committed_))
-            return tracker_.find(found, generation);
-        large_.overtake(found.path);
-        context_.rights_log.recognised(found);
+        if (lacks_records_ && tracker_.recognise(found, generation, committed_)) {
+            large_.overtake(found.path);
+            return context_.rights_log.recognised(found);
+        }
+        const std::uint64_t proposed = tracker_.last_proposed();
+        tracker_.find(found, generation);
+        if (tracker_.last_proposed() != proposed && sync::detail::needs_rights_sync(found, known, options_.piece_bytes))
+            context_.proposals.sync_rights(found.path, found.disk);
     }
 
     /// Whether the finding gives an unchanged file a new stat result, so that postponed writes are worth retrying. A
