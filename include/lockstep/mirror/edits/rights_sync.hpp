@@ -1,5 +1,5 @@
-// Makes an owner, ACL or attribute durable before it is proposed. A power failure could otherwise bring back rights that
-// no scan has seen. After any later change of the inode, recovery could not tell those from a new edit.
+// Makes a mode, owner, ACL or attribute durable before it is proposed. A power failure could otherwise bring back rights
+// that no scan has seen. After any later change of the inode, recovery could not tell those from a new edit.
 #pragma once
 
 #include <lockstep/concepts/metadata.hpp>
@@ -20,7 +20,7 @@ using inodes_by_path = std::map<std::string, file_status>;
 /// No call syncs a link. The fsync of a new file above `piece_bytes` would hold up all other proposals for too long.
 inline bool needs_rights_sync(const finding& found, const known_record& known, std::uint64_t piece_bytes) {
     const folder::shared_metadata& seen = found.metadata.seen;
-    if (!seen || found.disk.type == file_type::symlink) return false;
+    if (found.disk.type == file_type::symlink) return false;
     if (known && same_inode(known->disk, found.disk))
         return known->disk.mode != found.disk.mode || known->seen->differences(*seen) != 0;
     return seen->owner && (found.disk.type == file_type::directory || found.disk.size <= piece_bytes);
