@@ -422,7 +422,8 @@ private:
             const auto count = count_files(e);
             if (count != e.number) missed(e, count ? "; it has " + std::to_string(*count) : "; it is not running");
         } else if (e.kind == expectation::what::has) {
-            if (!machines_[e.node.value - 1]->disk().find(std::string(root_path) + "/" + e.path)) missed(e, {});
+            const auto item = machines_[e.node.value - 1]->disk().find(std::string(root_path) + "/" + e.path);
+            if (!item || (e.mode && item->mode != *e.mode)) missed(e, {});
         } else if (const standing now = standing_of(e.node); !holds(e, now.core, now.synced)) {
             missed(e, "; " + standing_in_words(now.core, now.synced));
         }

@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -48,8 +49,9 @@ struct expectation {
     node_id node;
     std::uint64_t number = 0;  ///< an operation number, term, entry count or event count, depending on `kind`
     probe place{};
-    std::string path{};        ///< relative to the replicated directory
-    bool is_required = false;  ///< a line `require`, instead of `expect`
+    std::string path{};                   ///< relative to the replicated directory
+    bool is_required = false;             ///< a line `require`, instead of `expect`
+    std::optional<std::uint64_t> mode{};  ///< of the item at `path`
     friend bool operator==(const expectation&, const expectation&) = default;
 
     bool of_run() const noexcept { return of_probe() || kind == what::events; }
@@ -70,7 +72,12 @@ inline std::string to_text(const expectation& e) {
     if (e.of_probe()) return what + " " + std::string(to_string(e.place));
     if (e.of_run()) return what + " " + std::to_string(e.number);
     if (e.of_operation()) return "o" + std::to_string(e.number) + " " + what;
-    if (e.kind == expectation::what::has) return std::to_string(e.node.value) + " " + what + " " + e.path;
+    if (e.kind == expectation::what::has) {
+        std::string text = std::to_string(e.node.value) + " " + what + " " + e.path;
+        char octal[24];
+        if (e.mode) text.append(" mode ").append(octal, std::to_chars(octal, octal + sizeof octal, *e.mode, 8).ptr);
+        return text;
+    }
     return std::to_string(e.node.value) + " " + what + (e.has_number() ? " " + std::to_string(e.number) : "");
 }
 

@@ -433,6 +433,11 @@ private:
         if (e.kind == expectation::what::has) {
             e.path = next();
             if (!is_edited_path(e.path)) return word + " has: want a path below the directory";
+            if (peek() == "mode") {
+                next();
+                if (!parse_octal(next(), e.mode.emplace()) || *e.mode > 07777)
+                    return word + " has: want a mode such as 644";
+            }
         }
         check_later([this, e, word]() -> std::string {
             if (e.of_operation() && !has_clients())
