@@ -227,6 +227,8 @@ struct scan_result {
     std::vector<complete_listing> complete;
     std::vector<file_to_watch<Directory>> files;
     std::vector<scan_target> rest;  ///< targets that were not scanned yet
+    /// The paths of those in `rest` that the request had, and that lay beyond the limits of the scan.
+    std::vector<std::string> beyond_limits;
     /// Targets whose directory is gone. If the directory was renamed, they must be scanned under its new path.
     std::vector<scan_target> unreachable;
     /// Volumes seen in this scan that seem to store timestamps in whole seconds only.

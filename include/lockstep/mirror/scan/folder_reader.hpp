@@ -341,7 +341,10 @@ private:
                       std::uint64_t generation, bool in_background) {
         const std::uint64_t on_the_way = in_background ? sync::scan_queue::background : generation;
         if (const error_code why = result.root_error ? result.root_error : why_unwatched_) {
-            for (auto& target : targets) queue_.add(std::move(target), on_the_way);
+            for (const auto& target : targets) {
+                queue_.add(target, on_the_way);
+                if (!target.inside) queue_.restore_place(target.path);
+            }
             return {.root_error = why};
         }
         drop_outdated_listings(result.complete);
@@ -359,6 +362,7 @@ private:
         for (const auto& found : result.findings) told.insert(found.path);
         for (const auto& target : result.rest) told.insert(target.path);
         for (auto& target : result.rest) queue_.add(std::move(target), on_the_way);
+        for (const std::string& path : result.beyond_limits) queue_.restore_place(path);
         files_read_ += result.files_read;
         if (!in_background)
             for (const std::string& path : result.left_open) closing_.found_open(path, context_.now());
@@ -374,6 +378,8 @@ private:
             if (waits_for_its_turn(found, own_generation)) continue;
             if (found.what == sync::finding::kind::large &&
                 (!options_.is_reader || context_.set_back.needs_hash(found))) {
+                // A new scan of an open file would begin its wait for the writer again.
+                if (!found.has_writer && waits_for_room(found, own_generation)) continue;
                 read_large(std::move(found), own_generation, in_background);
                 continue;
             }
@@ -517,11 +523,15 @@ private:
             context_.scan_after(waiting_links::pause, {.path = found.path}, generation);
             return true;
         }
-        if (context_.room_for_proposals() == 0) {
-            queue_.add({.path = found.path, .grace_over = found.grace_over}, generation);
-            return true;
-        }
-        return false;
+        return waits_for_room(found, generation);
+    }
+
+    /// Returns true, and requests another scan of the path, if no further edit can be proposed.
+    bool waits_for_room(const sync::finding& found, std::uint64_t generation) {
+        if (context_.room_for_proposals() != 0) return false;
+        queue_.add({.path = found.path, .grace_over = found.grace_over}, generation);
+        if (found.what != sync::finding::kind::vanished) queue_.restore_place(found.path);  // removals come last
+        return true;
     }
 
     void tell_tracker(sync::finding found, std::uint64_t generation) {

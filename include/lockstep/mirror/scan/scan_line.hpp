@@ -29,9 +29,17 @@ public:
     std::size_t size() const noexcept { return by_place_.size(); }
     const key& front() const { return by_place_.begin()->second; }
     void pop_front() { extract(by_place_.begin()->first); }
-    void push_back(key k) {
+    /// Returns the place of the scan. Older scans have lower places.
+    std::uint64_t push_back(key k) {
         by_top_.insert(top_of(k), ++last_place_);
         by_place_.emplace_hint(by_place_.end(), last_place_, std::move(k));
+        return last_place_;
+    }
+    /// Precondition: a scan has the place `from`, and none has the place `to`.
+    void move(std::uint64_t from, std::uint64_t to) {
+        key k = extract(from);
+        by_top_.insert(top_of(k), to);
+        by_place_.emplace(to, std::move(k));
     }
 
     /// Takes nothing from the directory of the oldest scan, and nothing from a line of at most `count_max` scans.

@@ -33,6 +33,7 @@ class scan_queue {
     struct item {
         scan_target target;
         std::uint64_t generation = 0;
+        std::uint64_t place = 0;  ///< in order_; 0 if it is not there
     };
     struct delayed_item {
         item what;  ///< `what.target.grace_over` stays false until turn() computes it
@@ -54,9 +55,10 @@ public:
             waiting = {std::move(target), generation};
             ++ready_generations_[generation];
             if (generation == background) background_.push_back(std::move(k));
-            else order_.push_back(std::move(k));
+            else waiting.place = order_.push_back(std::move(k));
         } else {
-            if (waiting.generation == background && generation != background) order_.push_back(std::move(k));
+            if (waiting.generation == background && generation != background)
+                waiting.place = order_.push_back(std::move(k));
             merge(waiting.target, target);
             if (generation < waiting.generation) {
                 leave(waiting.generation);
@@ -189,7 +191,7 @@ public:
         constexpr std::size_t many = 16;
         std::size_t scans = 0;
         for (auto at = ready_.lower_bound(key{directory, false}); at != ready_.end(); ++at) {
-            const auto& [target, generation] = at->second;
+            const auto& [target, generation, place] = at->second;
             if (!target.path.starts_with(directory)) break;
             if (generation == background || !lies_in(target.path, directory) || !counts(target)) continue;
             if (target.deep || ++scans == many) return true;
@@ -231,6 +233,7 @@ public:
     /// Further ones go to the end of the queue, where they delay no edit.
     static constexpr std::size_t deep_listings_max = 16;
     batch take(std::size_t targets_max) {
+        taken_places_.clear();
         return order_.empty() ? take_from(background_, targets_max, /*in_background=*/true)
                               : take_from(order_, targets_max, /*in_background=*/false);
     }
@@ -245,8 +248,18 @@ public:
                    may_overtake(ready_.at(k).target);
         };
         batch out;
+        taken_places_.clear();
         for (const key& k : order_.take_overtaking(targets_max, may_go)) move_to(out, k);
         return out;
+    }
+    /// Call after add() for a name of the latest batch whose turn was in vain. Its scan gets its former place back.
+    /// Otherwise later edits would overtake it, such as the files that follow the chmod of their directory.
+    void restore_place(const std::string& path) {
+        const auto former = taken_places_.extract(path);
+        const auto at = ready_.find(key{path, false});
+        if (!former || at == ready_.end() || at->second.place == 0) return;
+        order_.move(at->second.place, former.mapped());
+        at->second.place = former.mapped();
     }
 
 private:
@@ -265,7 +278,8 @@ private:
             if (in_background && !is_background(next)) continue;
             const scan_target& target = ready_.at(next).target;
             if (target.inside && target.deep && ++deep_listings > deep_listings_max) {
-                order.push_back(std::move(next));
+                if (in_background) background_.push_back(std::move(next));
+                else ready_.at(next).place = order_.push_back(next);
                 ++passed;
                 continue;
             }
@@ -277,6 +291,7 @@ private:
         auto node = ready_.extract(k);
         const std::uint64_t generation = node.mapped().generation;
         leave(generation);
+        if (!k.second && node.mapped().place != 0) taken_places_.emplace(k.first, node.mapped().place);
         out.generation = out.targets.empty() ? generation : std::min(out.generation, generation);
         out.generations.push_back(generation);
         out.targets.push_back(std::move(node.mapped().target));
@@ -335,6 +350,7 @@ private:
 
     std::map<key, item> ready_;
     detail::scan_line order_;
+    std::map<std::string, std::uint64_t> taken_places_;  // the places that the names of the latest batch had in order_
     // Background scans, taken once order_ is empty. If a normal request arrives for one of these paths, the path is
     // added to order_ as well, and take() skips it here.
     std::deque<key> background_;

@@ -52,7 +52,7 @@ public:
                 for (const std::string& path : new_mounts_.paths()) out_.rest.push_back({.path = path, .deep = true});
             scan_new_mount_above(target);
             if (evidence_.is_out_of_reach(target.path) || (target.inside && evidence_.is_closed(target.path))) continue;
-            if (spent()) out_.rest.push_back(std::move(target));
+            if (spent()) hand_back(std::move(target));
             else if (target.inside) scan_inside(target);
             else scan_path(target);
         }
@@ -78,6 +78,11 @@ private:
         result_type none;
         none.root_error = why;
         return none;
+    }
+
+    void hand_back(scan_target target) {
+        if (!target.inside) out_.beyond_limits.push_back(target.path);
+        out_.rest.push_back(std::move(target));
     }
 
     /// Reports a known volume that is unmounted or covered. The local records of its files stay unchanged.
