@@ -459,10 +459,11 @@ private:
     }
 
     /// Versions 0.2 to 0.4 kept their proposals in a file of their own, without an fsync. Version 0.1 kept none, and
-    /// did not record the root either.
+    /// did not record the root either. A later version may end between its first proposal and that record.
     void complete_proposals(sync::journal_state& disk) {
         const bool has_file = fs_.status_at(home(), former_proposals_name).has_value();
-        disk.lacks_move_intents = has_file || disk.synced.root().disk.inode == 0;
+        const bool has_proposals = !disk.proposed.empty() || !disk.displaced_edits.empty();
+        disk.lacks_move_intents = has_file || (disk.synced.root().disk.inode == 0 && !has_proposals);
         disk.knows_all_own_edits = !disk.lacks_move_intents;
         if (!has_file || disk.rebooted) return;
         auto dir = fs_.open_directory_at(home(), "");
