@@ -46,6 +46,7 @@ public:
         std::uint64_t uses = 0;  ///< at first one for each hard link
         known_paths::place at;   ///< the name that the call gave or took, if any
         time_point time{};
+        std::uint64_t links = 0;                           ///< how many names `uses` has counted
         std::string path{};                                ///< of the inode, at the time of the call
         std::set<std::string, std::less<>> outdated_at{};  ///< the paths that have got a later value
     };
@@ -155,6 +156,7 @@ public:
     void session_opened() {
         const bool has_lost_power = recovered_boots_ != disk_.power_losses();
         if (has_lost_power || !stopped_at_) credit_unmounted(has_lost_power);
+        if (has_lost_power) credit_returned_links();
         if (std::exchange(lacks_records_, false)) credit_all();
         note_unseen(*root_, /*is_unseen=*/false);
         disk_.for_each_hidden([this](const disk_inode& top) { note_unseen(top, /*is_unseen=*/true); });
@@ -260,6 +262,16 @@ private:
         });
     }
 
+    /// A power failure may bring back a hard link that a user had removed. Later writes then show under that name too.
+    void credit_returned_links() {
+        for_each_file(*root_, [this](const disk_inode& file) {
+            if (!account_of(file.serial).is_linked) return;
+            for (credit& c : accounts_[file.serial].credits)
+                if (c.what == aspect::content && c.links < file.links)
+                    c.uses += file.links - std::exchange(c.links, file.links);
+        });
+    }
+
     void note_unseen(const disk_inode& inode, bool is_unseen) {
         if (is_unseen) accounts_[inode.serial].was_unseen = true;
         for (const auto& [name, below] : inode.entries) note_unseen(*below, is_unseen || disk_.denies(*below));
@@ -314,9 +326,9 @@ private:
     }
 
     void add(const disk_inode& inode, aspect what, std::uint64_t value, known_paths::place at = {}) {
-        accounts_[inode.serial].credits.push_back({inode.serial, calls_, what, value,
-                                                   std::max<std::uint64_t>(inode.links, 1), std::move(at), world_.now(),
-                                                   paths_.last_path_of(inode.serial)});
+        const auto links = std::max<std::uint64_t>(inode.links, 1);
+        accounts_[inode.serial].credits.push_back({inode.serial, calls_, what, value, links, std::move(at),
+                                                   world_.now(), links, paths_.last_path_of(inode.serial)});
     }
     void limit(const credit& spent, const auto& is_affected) {
         std::vector<credit>& credits = accounts_[spent.inode].credits;
