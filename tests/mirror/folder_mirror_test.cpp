@@ -1363,20 +1363,20 @@ TEST_CASE("a start queues no unchanged file, but the disk counts as behind until
 
 TEST_CASE("a file that is saved twice during the first scan stays behind until it is synced") {
     world w(1);
-    w[1].options.batch_actions_max = 64;
+    w[1].options.batch_actions_max = 128;
     w[1].options.proposals_max = 8;
     w.write(1, "a", "first");
-    for (int file = 0; file < 120; ++file)
+    for (int file = 0; file < 240; ++file)
         w.write(1, "d" + std::to_string(file / 20) + "/" + std::to_string(file), "x");
     w.restart(1);
     const auto committed = [&] { return *w[1].committed.find(w[1].committed.resolve("a").value()); };
     w.write(1, "a", "second");
     w[1].sync->hinted({lockstep::hint{lockstep::hint::kind::name, "a", false}});
     for (int round = 0; round < 100 && committed().size != 6; ++round) w.deliver(1);
-    REQUIRE(w[1].committed.size() < 64);
+    REQUIRE(w[1].committed.size() < 128);
     native::remove(w.path(1, "a"));  // so the fsync fails
-    for (int round = 0; round < 100 && w[1].committed.size() < 100; ++round) w.deliver(1);
-    REQUIRE(w[1].committed.size() < 127);
+    for (int round = 0; round < 100 && w[1].committed.size() < 200; ++round) w.deliver(1);
+    REQUIRE(w[1].committed.size() < 253);
     CHECK(w[1].sync->first_behind().value() <= committed().content_version);
 }
 
