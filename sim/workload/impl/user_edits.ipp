@@ -87,6 +87,7 @@ LOCKSTEP_DECL void sim_user::write_mapped(const std::string& path) {
 LOCKSTEP_DECL void sim_user::detour(const std::string& path) {
     const std::string top = path.substr(0, path.find('/'));
     const std::string away = "away-" + std::to_string(edits_);
+    const std::string line = signature() + "\n";
     tell("move " + top + " out of the directory, write " + path + " there, and move it back");
     const auto carry = [=, this](bool is_back) {
         return in_directory(top, [&](fd root, const std::string&) {
@@ -104,7 +105,7 @@ LOCKSTEP_DECL void sim_user::detour(const std::string& path) {
         give_up_tree(*disk_.find("/" + away));
         return true;
     });
-    queue([=, line = signature() + "\n", this] {
+    queue([=, this] {
         const std::string there = "/" + away + path.substr(top.size());
         const std::size_t slash = there.rfind('/');
         const auto dir = disk_.open_directory(sim_disk::user, there.substr(0, slash));
@@ -121,6 +122,8 @@ LOCKSTEP_DECL void sim_user::detour(const std::string& path) {
     queue([=, this] {
         if (!carry(/*is_back=*/true)) return false;
         tell_moved(disk_.find(options_.root + "/" + top));
+        if (const inode_ptr file = disk_.find(options_.root + "/" + path); file && equal(file->content, as_bytes(line)))
+            history_.closed(node_, path, file->content, world_.now(), false);
         return true;
     });
 }
