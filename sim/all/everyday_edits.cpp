@@ -47,6 +47,18 @@ public:
         add(at + 7s, busy_, {edit_verb::remove_tree, top, {}});
     }
 
+    /// A tree leaves the directory for long enough that scans miss it, and too briefly to count as removed.
+    void add_detours() {
+        const node_id node = any_node();
+        add(first_edit_at - 1s, node, {edit_verb::mkdir, "tree", {}});
+        add(first_edit_at - 1s, node, {edit_verb::mkdir, "tree/sub", {}});
+        for (duration at = first_edit_at; at < s_.faulty; at += 3s) {
+            edit_order order{edit_verb::detour, "tree/sub/" + std::to_string(s_.edits.size()), {}};
+            order.held = draw(random_, 1ms, 10ms);
+            add(at, node, std::move(order));
+        }
+    }
+
     scenario take() && {
         add(first_edit_at - 1s, any_node(), {edit_verb::mkdir, "notes", {}});
         for (duration at = first_edit_at; at < s_.faulty; at += draw(random_, 1ms, 300ms)) {
@@ -115,7 +127,11 @@ private:
 
 }  // namespace
 
-scenario draw_edits_at_rest(std::uint64_t seed) { return everyday_run(seed, 300ms).take(); }
+scenario draw_edits_at_rest(std::uint64_t seed) {
+    everyday_run run(seed, 300ms);
+    run.add_detours();
+    return std::move(run).take();
+}
 
 scenario draw_edits_beside_burst(std::uint64_t seed) {
     everyday_run run(seed, 1s);

@@ -79,7 +79,7 @@ inline constexpr edit_grammar edit_grammars[] = {
     {.name = "read", .opens = true},
     {.name = "decay"},
     {.name = "map", .opens = true},
-    {.name = "detour"},
+    {.name = "detour", .opens = true},
     {.name = "chown", .to = true, .example = "ann:bob"},
     {.name = "setfacl", .to = true, .example = "u:ann:rw-"},
     {.name = "setfattr", .to = true, .example = "user.a=1"},

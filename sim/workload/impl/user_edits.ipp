@@ -119,6 +119,7 @@ LOCKSTEP_DECL void sim_user::detour(const std::string& path) {
         disk_.close(*dir);
         return true;
     });
+    queue_hold();
     queue([=, this] {
         if (!carry(/*is_back=*/true)) return false;
         tell_moved(disk_.find(options_.root + "/" + top));
