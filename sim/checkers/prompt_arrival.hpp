@@ -43,8 +43,22 @@ private:
         watched_disk(const watched_disk&) = delete;
         watched_disk& operator=(const watched_disk&) = delete;
 
-        void changed(const disk_inode& directory, event_kind, bool, std::uint32_t, std::string_view name) override {
-            if (disk.actor() == sim_disk::user && !name.empty()) owner.edited(path_in(directory, name), *this);
+        void changed(const disk_inode& directory, event_kind kind, bool, std::uint32_t,
+                     std::string_view name) override {
+            if (disk.actor() != sim_disk::user || name.empty()) return;
+            const std::string path = path_in(directory, name);
+            owner.edited(path, *this);
+            if (kind == event_kind::moved_to) edited_below(path);
+        }
+
+        /// A directory arrives with all that it holds.
+        void edited_below(const std::string& path) {
+            const inode_ptr moved = disk.find(path);
+            if (!moved) return;
+            for (const auto& entry : moved->entries) {
+                owner.edited(path + "/" + entry.first, *this);
+                edited_below(path + "/" + entry.first);
+            }
         }
 
         prompt_arrival& owner;

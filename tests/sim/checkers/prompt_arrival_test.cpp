@@ -30,6 +30,12 @@ TEST_CASE("each kind of edit is late if one disk lacks it") {
     CHECK(late.checker == "prompt_arrival");
 }
 
+TEST_CASE("a renamed directory is late if one disk lacks a file in it") {
+    const std::string lines = "at 3.5s edit 2 n2 mkdir d\nat 5s edit 2 n3 detour d/g held 5ms";
+    CHECK(outcome_with_arrival_limit(lines).text.empty());
+    CHECK(outcome_with_arrival_limit("at 4s crash 3 process down 2s\n" + lines).checker == "prompt_arrival");
+}
+
 TEST_CASE("bulk work and open files are never late") {
     CHECK(outcome_with_arrival_limit("at 4s crash 3 process down 2s\nat 5s edit 2 n2 mkdir bulk").text.empty());
     CHECK(outcome_with_arrival_limit("at 4s edit 2 n2 write f 10 held 400ms").text.empty());
