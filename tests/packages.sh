@@ -68,8 +68,11 @@ conda_program() {
 }
 
 ask_for_conda() {
-    ask_to_run "$1 conda-forge has them all: build in an active environment of it." \
-        "$(conda_program)" create --name lockstep -c conda-forge "${conda_dependencies[@]}"
+    local program reason="$1 conda-forge has them all."
+    program=$(conda_program)
+    has_command "$program" || reason+=" First install Miniforge (conda-forge.org), and open a new terminal."
+    ask_to_run "$reason" "$program" create --name lockstep -c conda-forge "${conda_dependencies[@]}" \
+        '&&' "$program" activate lockstep
 }
 
 # Installs all that the build needs on Debian and Ubuntu. Elsewhere, it prints the command and fails.

@@ -84,7 +84,8 @@ echo "another system with dnf is sent to conda"
 system dnf
 printf '%s\n' 'ID="rhel"' 'ID_LIKE="fedora"' >os-release
 configure 1
-has said 'conda create'
+has said 'First install Miniforge'
+has said 'conda create .* && conda activate lockstep'
 lacks said 'dnf install'
 
 echo "a typing error installs nothing"
