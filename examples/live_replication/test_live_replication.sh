@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Checks the README's promises on three running nodes. Prints one line per check, and fails if any check fails.
 #
-#   test_live_replication.sh [--short | --large] [CHECK...]     runs all checks, or those named
+#   test_live_replication.sh [--short | --large] [CHECK...]     runs the checks, or those named
 #
-# --short leaves out two slow checks of transfers between nodes. --large adds checks of huge files.
+# --short is the default. --large adds checks of huge files, and two of transfers that need a quiet machine.
 #
 # The test nodes have their own data and ports, so the demonstration may run at the same time. They are stopped at the
 # end, and their data is removed unless a check failed.
@@ -43,7 +43,6 @@ declare -A space_needed=([a_2_GiB_file_sends_what_changed]=28 [a_4_GiB_file_pass
 case ${1:-} in
     --short) shift ;;
     --large) shift; checks+=("${transfer_checks[@]}" "${large_checks[@]}") ;;
-    *) checks+=("${transfer_checks[@]}") ;;
 esac
 [ $# -eq 0 ] || checks=("$@")
 
