@@ -8,7 +8,10 @@ jobs=${LOCKSTEP_JOBS:-$(nproc)}
 simulator=build/coverage/lockstep-sim
 out=build/coverage/report
 
-[[ $# -le 1 && $seeds =~ ^[0-9]+\.\.[0-9]+$ ]] || { echo "usage: sim/coverage.sh [FIRST..LAST]" >&2; exit 2; }
+usage="usage: sim/coverage.sh [FIRST..LAST]; shows the code that these seeds of \`all\` reach (default: 0..999)"
+case ${1:-} in -h | --help) echo "$usage"; exit ;; esac
+[[ $# -le 1 && $seeds =~ ^([0-9]{1,9})\.\.([0-9]{1,9})$ ]] && [ "${BASH_REMATCH[1]}" -le "${BASH_REMATCH[2]}" ] ||
+    { echo "$usage" >&2; exit 2; }
 hash clang++-19 llvm-cov-19 llvm-profdata-19 || { echo "Install clang-19, llvm-19 and libclang-rt-19-dev." >&2; exit 2; }
 cmake --preset coverage >/dev/null
 cmake --build build/coverage --parallel "$jobs" --target lockstep-sim >&2
