@@ -185,7 +185,7 @@ private:
     void excuse_strays(machine& m) {
         if (!losses_.at(m.id()).has_ever_lost_records()) return;
         edit_history& history = folders_.reader(m.id()) ? folders_.reader(m.id())->history() : history_;
-        note_kept_for_person(*m.disk().root(), history);
+        note_kept_for_person(*m.disk().root(), losses_.at(m.id()).last_old_inode(), history);
         note_covered_edits(m.disk(), history);
     }
 
@@ -238,7 +238,7 @@ private:
     void barrier_passed(machine& m, const barrier_promise::question& asked) {
         const node_id id = m.id();
         note_recovery(id);
-        losses_.at(id).caught_up(w_.now());
+        losses_.at(id).caught_up(w_.now(), m.disk());
         excuse_strays(m);
         provenance_.barrier_passed(id, asked.at);
         if (folders_.reader(id)) return folders_.reader(id)->barrier_passed(asked.at, directories_.root_of(id));

@@ -4,6 +4,7 @@
 // - The power failed before the user or the node had synced it.
 // - The node deleted it while five newer versions of its path were aside.
 // - The node deleted it while its disk was nearly full, and no older file was aside.
+// - The node deleted it at the instant of a failed call, which may have hidden an older file or the free space.
 // trees_equal checks that the edits are set back. provenance checks that none is committed.
 // Source: docs/operating/readers.md.
 #pragma once

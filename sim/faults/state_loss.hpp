@@ -8,6 +8,7 @@
 #include <lockstep/storage/pack_format.hpp>
 
 #include <algorithm>
+#include <limits>
 #include <map>
 #include <set>
 #include <utility>
@@ -45,6 +46,7 @@ public:
     void lose_records() {
         records_ = records::lost;
         old_files_until_ = never;
+        last_old_inode_ = std::numeric_limits<std::uint64_t>::max();
     }
     void started() {
         if (records_ == records::lost) records_ = records::being_rebuilt;
@@ -54,8 +56,10 @@ public:
         if (records_ == records::being_rebuilt) records_ = records::whole;
     }
     /// A barrier has shown that the node has dealt with all its files.
-    void caught_up(time_point now) {
-        if (records_ == records::whole) old_files_until_ = std::min(old_files_until_, now);
+    void caught_up(time_point now, const sim_disk& disk) {
+        if (records_ != records::whole) return;
+        old_files_until_ = std::min(old_files_until_, now);
+        last_old_inode_ = std::min(last_old_inode_, disk.last_serial());
     }
 
     // --- excuses ---
@@ -65,6 +69,8 @@ public:
     bool has_ever_lost_records() const noexcept { return old_files_until_ != time_point{}; }
     /// Whether the node could take an old version, or rights that it had lent itself, for an edit at that time.
     bool may_have_old_files(time_point at) const noexcept { return at < old_files_until_; }
+    /// The serial number of the newest file that the node may be unable to identify.
+    std::uint64_t last_old_inode() const noexcept { return last_old_inode_; }
     /// The contents up to this index may have gone with an earlier state.
     log_index replaced_at() const noexcept { return replaced_at_; }
     bool is_damaged(const content_hash& chunk) const { return chunks_.contains(chunk); }
@@ -103,6 +109,7 @@ private:
     log_index replaced_at_;
     records records_ = records::whole;
     time_point old_files_until_{};
+    std::uint64_t last_old_inode_ = 0;
     bool is_hit_ = false;
 };
 

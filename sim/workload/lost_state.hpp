@@ -27,11 +27,12 @@ inline bool may_wipe_state(const sim_disk& disk, const std::string& control, edi
 }
 
 /// Called for a node that lost its journal. It keeps the files in its staging directories for an administrator, also
-/// those on disks that are mounted below `directory`.
-inline void note_kept_for_person(const disk_inode& directory, edit_history& history) {
+/// those on disks that are mounted below `directory`. Files that are newer than `last_serial` have no such excuse.
+inline void note_kept_for_person(const disk_inode& directory, std::uint64_t last_serial, edit_history& history) {
     for (const auto& [name, inode] : directory.entries) {
-        if (inode->type == file_type::directory) note_kept_for_person(*inode, history);
-        else if (name.starts_with(sync::stray_prefix)) history.may_be_lost(inode->content);
+        if (inode->type == file_type::directory) note_kept_for_person(*inode, last_serial, history);
+        else if (name.starts_with(sync::stray_prefix) && inode->serial <= last_serial)
+            history.may_be_lost(inode->content);
     }
 }
 
