@@ -54,8 +54,8 @@ std::function<void(const history::purge_result&, const std::set<node_id>&)> purg
 std::string purged_files::remains_on(node_id node, bool keeps_files) {
     for (const folder::purge& purge : owed_.past().purges()) {
         if (purge.index <= cleared_[node]) continue;
-        if (const auto found = search(node, purge, {.replaced_files = keeps_files}); !found.empty())
-            return in_words(found.front());
+        const auto found = search(node, purge, {.former_covers = true, .replaced_files = keeps_files});
+        if (!found.empty()) return in_words(found.front());
         cleared_[node] = purge.index;
     }
     return {};
@@ -103,8 +103,10 @@ std::vector<purged_files::remnant> purged_files::search(node_id node, const fold
     machine& box = owed_.machine_of(node);
     files_by_path files;
     list_files(*box.disk().root(), {}, files);
-    if (!exempt.hidden_disks)
-        box.disk().for_each_hidden([&](const disk_inode& top) { list_files(top, "(hidden)", files); });
+    box.disk().for_each_hidden([&](const disk_inode& top) {
+        const bool was_cover = top.top && top.out_of_use;
+        if (!exempt.hidden_disks && !(exempt.former_covers && was_cover)) list_files(top, "(hidden)", files);
+    });
     std::erase_if(files, [&](const auto& file) {
         const std::string& path = file.first;
         if (has_text(path, "/aside/") || (exempt.staging && has_text(path, "/staging/"))) return true;

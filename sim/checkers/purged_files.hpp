@@ -45,6 +45,7 @@ private:
     struct exemptions {
         bool hidden_disks = false;
         bool staging = false;
+        bool former_covers = false;  ///< disks that covered a directory, and have left for good
         bool replaced_files = false;
         std::string_view answer{};
     };
