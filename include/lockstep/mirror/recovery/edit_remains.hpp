@@ -20,7 +20,8 @@ bool any_state(const entry_states& states, F holds) {
 template <file_system FileSystem>
 class edit_remains {
 public:
-    explicit edit_remains(recovering_disk<FileSystem>& disk) : disk_(disk) {}
+    edit_remains(recovering_disk<FileSystem>& disk, const entry_finder<FileSystem>& finder)
+        : disk_(disk), finder_(finder) {}
 
     /// Gives `record` the attributes and bytes that the power failure has left. A user's later edit stays a difference.
     local_record as_found(local_record record, const sighting& found, const entry_states& states) {
@@ -147,8 +148,10 @@ private:
         if (!is_old && !is_unwritten) return;
         const bool had_size = any_state(states, [&](const local_record& s) { return s.size == now.size; });
         const std::uint64_t durable_size = states.front() ? states.front()->size : 0;
-        const bool is_part = now.size == record.size ? looks_torn(fs, *file, now.size, durable_size)
-                                                     : now.size < record.size || had_size;
+        const bool has_torn_end = looks_torn(fs, *file, now.size, durable_size);
+        const bool has_torn_size =
+            (now.size < record.size || had_size) && (has_torn_end || !may_be_rewritten(now, record, states));
+        const bool is_part = now.size == record.size ? has_torn_end : has_torn_size;
         // Timestamps in whole seconds can hide a later save.
         if (!is_old && now.size != 0 && (!is_part || may_be_coarse(now.ctime_ns))) {
             // A move of these bytes over another file must not remove the committed ones.
@@ -161,12 +164,28 @@ private:
         record.content_version = {};
     }
 
+    /// Whether a file of another size may be a later write, which got the record's ctime within one tick of the clock.
+    /// A power failure leaves a former size, or cuts a write at the end of a sector.
+    bool may_be_rewritten(const file_status& now, const local_record& record, const entry_states& states) const {
+        constexpr std::uint64_t sector_bytes = 512;
+        if (now.ctime_ns < record.disk.ctime_ns) return false;
+        // `states` lacks the former sizes and mtimes of a file that was moved over this entry.
+        if (is_new_inode(now, states) && finder_.was_recorded(record)) return false;
+        const auto had = [&](auto field) {
+            return any_state(
+                states, [&](const local_record& s) { return same_inode(s.disk, now) && s.disk.*field == now.*field; });
+        };
+        const bool was_set_back = now.mtime_ns < now.birth_ns && !had(&file_status::mtime_ns);  // as by `cp -p`
+        return was_set_back || (now.size % sector_bytes != 0 && !had(&file_status::size));
+    }
+
     bool was_read(entry_id id, const content_hash& hash) const {
         const auto read = disk_.out.state.read.find(id);
         return read != disk_.out.state.read.end() && read->second.hash == hash;
     }
 
     recovering_disk<FileSystem>& disk_;
+    const entry_finder<FileSystem>& finder_;
 };
 
 }  // namespace lockstep::sync::detail

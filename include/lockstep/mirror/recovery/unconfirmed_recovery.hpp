@@ -168,7 +168,7 @@ private:
     recovering_disk<FileSystem>& disk_;
     entry_finder<FileSystem>& finder_;
     const folder::tree& committed_;
-    edit_remains<FileSystem> remains_{disk_};
+    edit_remains<FileSystem> remains_{disk_, finder_};
     local_tree& records_ = disk_.out.state.synced;
 };
 
