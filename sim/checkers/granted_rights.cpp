@@ -6,6 +6,8 @@
 #include <sim/workload/edit_history.hpp>
 #include <sim/workload/rights_edits.hpp>
 
+#include <lockstep/folder/conflict_original.hpp>
+
 #include <algorithm>
 #include <optional>
 #include <set>
@@ -68,6 +70,12 @@ public:
     }
 
     void applied(log_index index) { applied_ = std::max(applied_, index); }
+
+    /// The node's own file keeps its first name until the node can rename it, and may get new rights before that.
+    void lost_conflict(const std::string& original, const std::string& copy) {
+        for (auto& [serial, known] : inodes_)
+            if (known.names.contains(original)) known.names.insert(copy);
+    }
 
     std::string difference() const {
         std::string text;
@@ -195,7 +203,13 @@ void granted_rights::watch(node_id id, sim_disk& disk, metadata_parts parts) {
 
 void granted_rights::applied(node_id id, log_index index, const folder::tree& after) {
     if (disks_.contains(id)) disks_.at(id)->applied(index);
-    if (!disks_.empty() && index > versions_->last) versions_->add(index, after);
+    if (disks_.empty() || index <= versions_->last) return;
+    versions_->add(index, after);
+    after.for_each([&](const folder::entry& e) {
+        const auto mark = e.placement_version == index ? folder::conflict_mark_of(e.where.name) : std::nullopt;
+        if (mark && disks_.contains(mark->node))
+            disks_.at(mark->node)->lost_conflict(folder::original_name(after, e.id), e.where.name);
+    });
 }
 
 std::string granted_rights::difference_on(node_id id) const {

@@ -1,5 +1,6 @@
 // Checks that no path ever grants more than one of its versions did: after each call of a node, and after each power
 // failure. A version is a committed state of an entry with that name, or a state that a user gave the inode.
+// - A conflict copy also counts under its original name, for the inodes that had this name on its author's disk.
 // - A new file must stay within a version that has its content.
 // - Once a node has synced a version, the versions that had ended before it no longer count.
 // - The path solo_name must stay within what its user has shown there, whatever the entry had at other paths.
