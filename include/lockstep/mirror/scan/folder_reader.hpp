@@ -502,6 +502,9 @@ private:
             return;
         }
         const auto known = tracker_.local().find_path(found.path);
+        // The record has left this path since the scan began. Only another scan can tell a moved file from a new one.
+        if (!known && found.entry != root_entry)
+            return queue_.add({.path = found.path, .grace_over = found.grace_over}, generation);
         large_.read(std::move(found), generation, known);
         ++files_read_;
     }
