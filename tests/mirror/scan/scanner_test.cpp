@@ -131,6 +131,17 @@ TEST_CASE("a renamed directory is one move, and is scanned under its new name") 
     CHECK(result.directories[0].path == "e");
 }
 
+TEST_CASE("a renamed directory is reported as moved before the file or link that has taken its name") {
+    for (const bool is_link : {false, true}) {
+        scan_world w;
+        w.rename("d", "e");
+        if (is_link) w.make_symlink("d", "e");
+        else w.write("d", "new");
+        const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .grace_over = true}});
+        CHECK(brief(result.findings) == brief_t{{"e", kind::moved}, {"d", kind::changed}});
+    }
+}
+
 TEST_CASE("a hard link is a new entry, and the old one stays") {
     scan_world w;
     w.make_hard_link("f", "d/same");

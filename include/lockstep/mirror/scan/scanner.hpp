@@ -62,7 +62,8 @@ public:
         // findings.
         if (auto again = open_root(fs_, request_.root); !again) return failed(again.error());
         // Removals come last. A renamed file is missing at its old path, and must be reported as moved before it counts
-        // as removed.
+        // as removed. The same holds for a renamed directory whose old path has a file or a link by now.
+        std::ranges::stable_partition(out_.findings, [this](const finding& found) { return !ends_directory(found); });
         std::move(removals_.begin(), removals_.end(), std::back_inserter(out_.findings));
         // If a volume was unmounted during the scan, its files wrongly looked removed. Report only the absent volume.
         for (const auto& [path, why] : evidence_.mounts_gone_since()) {
@@ -78,6 +79,13 @@ private:
         result_type none;
         none.root_error = why;
         return none;
+    }
+
+    /// Whether the finding is a file or a link in the place of a known directory.
+    bool ends_directory(const finding& found) const {
+        if (found.what != finding::kind::changed || found.disk.type == file_type::directory) return false;
+        const known_record known = request_.local.find(found.entry);
+        return known && known->type == folder::entry_type::directory;
     }
 
     void hand_back(scan_target target) {
