@@ -246,7 +246,11 @@ public:
     }
 
     /// Edits on this disk that flush() does not wait for, because a user must act first.
-    left_out edits_left_out() const { return reader_.edits_left_out(); }
+    left_out edits_left_out() const {
+        left_out edits = reader_.edits_left_out();
+        displaced_.add_unreadable(edits);
+        return edits;
+    }
 
     void fill(mirror_status& status) const {
         status.proposals = tracker_.proposals().size();

@@ -10,6 +10,7 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/tree.hpp>
+#include <lockstep/mirror/barrier/left_out.hpp>
 #include <lockstep/mirror/displaced/aside_files.hpp>
 #include <lockstep/mirror/displaced/check_kept.hpp>
 #include <lockstep/mirror/displaced/displaced_files.hpp>
@@ -84,10 +85,10 @@ public:
         sync::displaced_file* const file = files_.find(staged);
         if (!file) return false;
         const bool read = found.what == sync::finding::kind::large;
-        const bool unreadable = found.what == sync::finding::kind::unreadable;
+        file->unreadable = found.what == sync::finding::kind::unreadable;
         file->proposed = read && propose(*file, std::move(found));
         file->check_at = context_.now() + options_.retry_after;
-        if (unreadable) give_up(staged, file->check_at);
+        if (file->unreadable) give_up(staged, file->check_at);
         return true;
     }
 
@@ -171,6 +172,13 @@ public:
             if (is_parked(entry)) take(generation);
         return oldest;
     }
+    /// Adds the files that barriers do not wait for, although they may hold a closed edit.
+    void add_unreadable(left_out& edits) const {
+        for (const sync::displaced_file& file : files_.all())
+            if (file.unreadable)
+                edits.add(path_in_staging(file.item), barrier_failure::unreadable,
+                          "this node cannot read this old version of " + file.item.path + ", which may hold an edit");
+    }
     /// Whether a displaced file is about to be moved from staging to the path of `entry`. Meanwhile, the writer must
     /// not create another file for `entry`.
     bool is_returning(entry_id entry) const { return files_.is_returning(entry); }
@@ -191,6 +199,10 @@ private:
     sync::displaced_item located(sync::displaced_item item) const {
         item.volume = sync::present_volume(tracker_.local(), item.volume, item.volume_number);
         return item;
+    }
+
+    std::string path_in_staging(const sync::displaced_item& item) const {
+        return folder::join(located(item).volume, ".lockstep/staging/" + item.staged);
     }
 
     bool is_parked(entry_id entry) const {
@@ -220,8 +232,8 @@ private:
         // A program may have closed the file after this check saw it open, and then started a barrier. So if a barrier
         // began during the check, check again at once. Older barriers need not wait for that second check.
         const bool asked_again = began != context_.generation;
-        if (result.what == state::open || result.what == state::stuck)
-            file.generation = std::max(file.generation, began);
+        if (result.what == state::open) file.generation = std::max(file.generation, began);
+        file.unreadable = result.what == state::stuck;
         file.open = result.what == state::open && !asked_again;
         file.check_at = asked_again ? context_.now() : context_.now() + options_.retry_after;
         if (result.what == state::gone) {
@@ -248,7 +260,7 @@ private:
         } else if (result.what == state::large) {
             file.proposed = true;
             large_.read(std::move(result.found), file.generation, {}, staged);
-        } else if (result.what == state::stuck && !asked_again) {
+        } else if (result.what == state::stuck) {
             give_up(staged, file.check_at);
         }
         return {};
@@ -323,10 +335,9 @@ private:
     /// waiting for the file.
     void give_up(const std::string& staged, time_point check_at) {
         if (!files_.keep(staged, check_at)) return;
-        const sync::displaced_item item = located(files_.find(staged)->item);
+        const sync::displaced_item& item = files_.find(staged)->item;
         context_.node.observe(
-            {report::level::error, item.path + ": an edit of this file is kept in " +
-                                       folder::join(item.volume, ".lockstep/staging/" + staged) +
+            {report::level::error, item.path + ": an edit of this file is kept in " + path_in_staging(item) +
                                        " because it cannot be replicated. Copy it from there if you need it"});
     }
 

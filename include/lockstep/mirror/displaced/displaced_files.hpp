@@ -26,6 +26,7 @@ struct displaced_file {
     bool told = false;                      ///< the error that the file cannot be replicated was already reported
     bool closed = false;                    ///< no program can have it open any more, whatever the kernel reports
     bool maybe_open = false;                ///< the kernel could not say whether the file was open when it was read
+    bool unreadable = false;                ///< its last check could not read it, so barriers fail
     unsigned changing = 0;                  ///< number of checks in a row that found it freshly written
     detail::closing_pauses closing;         ///< between its first checks, since no event reports a close in staging
     std::optional<local_record> returning;  ///< while the file is moved back out of staging: its new local record
