@@ -5,7 +5,7 @@
 #   tests/check_tidy.sh --all       all sources of the library, the simulator and the examples
 #
 # In tests and benchmarks, only the changed lines are checked. The selected headers and their implementation files are
-# checked in one translation unit.
+# checked in one translation unit. With --all, so are the sources of each directory, since headers take most of the time.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 source tests/changes.sh
@@ -16,8 +16,9 @@ flags=(-std=c++20 -Iinclude -I. -DBOOST_ASIO_SEPARATE_COMPILATION -DBOOST_BEAST_
 source_flags=(-DLOCKSTEP_SEPARATE_COMPILATION -DLOCKSTEP_SEPARATE_DISK_JOBS -DCATCH_CONFIG_FAST_COMPILE)
 source_flags+=(-DLOCKSTEP_{PROGRAM,BANK,EMBED,FAILPOINTS,SOURCE_DIR,DEPENDENCY_DIR}='"path"')
 
-tests=()
+tests=() joins=false
 if [ "${1:-}" = --all ]; then
+    joins=true
     mapfile -t files < <(find "${places[@]}" -name '*.[hic]pp')
 else
     base=$(base_commit "${1:-}")
@@ -65,7 +66,15 @@ echo "clang-tidy: $((${#files[@]} + ${#tests[@]})) files"
 [ ! -s "$work/headers.cpp" ] || tidy "$work/headers.cpp" --header-filter='.*' --line-filter="[$reported]"
 cmake -DTO="$work/manual" -P tests/manual/code_blocks.cmake
 flags+=("${source_flags[@]}" -isystem "$work")
-for file in "${programs[@]}"; do tidy "$file"; done
+for file in "${programs[@]}"; do
+    if $joins && ! grep -q '^int main(' "$file"; then
+        directory=$(dirname "$file")
+        echo "#include <$file>  // NOLINT(bugprone-suspicious-include)" >>"$work/joined-${directory//\//-}.cpp"
+    else
+        tidy "$file"
+    fi
+done
+for file in $(compgen -G "$work/joined-*.cpp"); do tidy "$file" --header-filter='\.cpp$'; done
 for file in "${tests[@]}"; do
     lines=$(added_lines "$file")
     # These two checks misread the expansion of Catch's macros.
