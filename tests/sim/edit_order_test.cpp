@@ -220,3 +220,26 @@ TEST_CASE("explicit edits are replicated, and expect synced checks their progres
     CHECK(run("at 3s expect 3 synced 7\n").outcome.what == exit_class::liveness);
     CHECK(run("at 1s expect 3 synced 6\n").outcome.what == exit_class::liveness);
 }
+
+TEST_CASE("an edit does not count as synced if another program's failed sync has dropped its bytes") {
+    desk d;
+    const auto directory = d.disk.open_directory(sim_disk::user, "/data").value();
+    int torn = 0;
+    for (int n = 1; n <= 20; ++n) {
+        const std::string name = "n" + std::to_string(n);
+        const auto read =
+            parse_scenario("scenario 1\nat 0s edit 1 " + name + " write " + name + " 60 synced held 1s\n");
+        REQUIRE(read.wrong == "");
+        d.user->start(read.what.edits);
+        d.w.run_until(d.w.now() + 1500ms);
+        const auto file = d.disk.open_entry(sim_disk::user, directory, name).value();
+        REQUIRE_FALSE(d.disk.sync_failing(file));
+        d.disk.close(file);
+        d.w.run_until(d.w.now() + 5s);
+        const inode_ptr inode = d.at(name);
+        const bool is_whole = equal(inode->synced_bytes(), inode->content);
+        CHECK(d.history.find(inode->content)->synced == is_whole);
+        if (!is_whole) ++torn;
+    }
+    CHECK(torn > 0);
+}

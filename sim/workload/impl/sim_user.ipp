@@ -256,7 +256,9 @@ LOCKSTEP_DECL void sim_user::queue_close(const std::string& path, bool synced) {
         if (!synced) return true;
         // A content counts as synced only if its name is durable too and still refers to this file.
         sync_above(path);
-        if (disk_.find(options_.root + "/" + path) == inode && inode->unsynced.empty()) history_.synced(content.view());
+        if (disk_.find(options_.root + "/" + path) != inode) return true;
+        // A node's failed sync may have dropped earlier writes. Linux then fails the sync of each open descriptor.
+        if (equal(inode->synced_bytes(), content.view())) history_.synced(content.view());
         return true;
     });
 }
