@@ -158,6 +158,21 @@ TEST_CASE("a purge takes the conflict copies of a file, also those from before i
     CHECK(f.kept(f.survey_at(5s), {{f.last(), {}, "db.conf"}}) == "notes ");
 }
 
+TEST_CASE("a purge spares a file that becomes a conflict copy of the purged path only later") {
+    saved_files f;
+    f.save(1s, "key", "secret");
+    f.save(1s, "plan", "draft");
+    f.save(2s, "key", "public");
+    f.save(2s, "plan", "final");
+    const folder::purge earlier{f.last(), {}, "key"};
+    f.move(3s, "plan", "key.conflict-n2-5");
+    f.make_last_a_copy_of("key");
+    const folder::purge later{f.last(), {}, "key"};
+    f.save(4s, "key", "current");
+    CHECK(f.kept(f.survey_at(5s), {earlier}) == "draft public ");
+    CHECK(f.kept(f.survey_at(5s), {earlier, later}) == "public ");
+}
+
 TEST_CASE("a purge takes what was removed in a gap, whose names are unknown") {
     saved_files f;
     f.save(1s, "download", "secret");

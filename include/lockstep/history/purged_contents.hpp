@@ -82,6 +82,8 @@ private:
         std::string to;
         log_index index;
     };
+    /// A file, and the index at which it became a conflict copy.
+    using conflict_copy = std::pair<entry_id, log_index>;
 
     void add_move(const edit& e, log_index index) {
         if (e.before && e.after && e.after->entry.type == folder::entry_type::directory &&
@@ -131,22 +133,27 @@ private:
                      folder::is_within(unhidden, n.path)))
                     raise(files_[(*side)->entry.id], n.purge);
         }
-        add_conflict(e);
+        add_conflict(e, index);
     }
 
     /// A record names the winner of a conflict only by its path. The next edit at that place reveals its id.
-    void add_conflict(const edit& e) {
+    void add_conflict(const edit& e, log_index index) {
         if (e.before)
             if (const auto copies = copies_beside_.extract(e.before->entry.where))
-                for (const entry_id copy : copies.mapped()) winners_.emplace(copy, e.before->entry.id);
+                for (const conflict_copy& copy : copies.mapped()) winners_.emplace(copy, e.before->entry.id);
         if (!e.after || e.conflict_of.empty()) return;
         const folder::entry& copy = e.after->entry;
-        copies_beside_[{copy.where.parent, std::string(folder::split_last(e.conflict_of).second)}].push_back(copy.id);
+        const folder::placement contested{copy.where.parent, std::string(folder::split_last(e.conflict_of).second)};
+        copies_beside_[contested].emplace_back(copy.id, index);
     }
 
+    /// A node may purge late. A file that a move made a conflict copy after the purge keeps its former versions.
     void follow_conflicts() {
-        for (const auto& [copy, winner] : winners_)
-            if (const auto named = files_.find(winner); named != files_.end()) raise(files_[copy], named->second);
+        for (const auto& [copy, winner] : winners_) {
+            const auto& [id, since] = copy;
+            const auto named = files_.find(winner);
+            if (named != files_.end() && since <= named->second) raise(files_[id], named->second);
+        }
     }
 
     /// A file that was removed in a gap may have had any name before.
@@ -180,8 +187,8 @@ private:
     bool covers_xattrs_ = false;
     std::vector<name> names_;
     std::vector<directory_move> moves_;
-    std::map<folder::placement, std::vector<entry_id>> copies_beside_;
-    std::map<entry_id, entry_id> winners_;        ///< by conflict copy
+    std::map<folder::placement, std::vector<conflict_copy>> copies_beside_;
+    std::map<conflict_copy, entry_id> winners_;
     std::map<entry_id, log_index> files_;         ///< with the index of the newest purge that names each
     std::map<content_hash, log_index> contents_;  ///< likewise
     std::set<content_hash> manifests_;            ///< of the large ones among them
