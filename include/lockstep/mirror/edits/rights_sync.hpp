@@ -46,16 +46,31 @@ std::set<std::uint64_t> sync_busy_devices([[maybe_unused]] FileSystem& fs,
     return synced;
 }
 
+/// For an inode in `parent` that the node may not open, as after `chmod 0`. Syncs its whole device, unless that is among
+/// the `tried` ones. An error may be that of another program's file, so it does not stop the node. Blocking.
+template <file_system FileSystem>
+void sync_closed_inode([[maybe_unused]] FileSystem& fs, [[maybe_unused]] typename FileSystem::directory& parent,
+                       [[maybe_unused]] const file_status& disk, [[maybe_unused]] std::set<std::uint64_t>& tried) {
+    if constexpr (syncs_volumes<FileSystem>) {
+        const auto now = fs.status(parent);
+        if (!now || now->device != disk.device || tried.contains(disk.device)) return;
+        tried.insert(disk.device);
+        (void)fs.sync_volume(parent);
+    }
+}
+
 /// Succeeds without an fsync if the inode cannot be opened at `path`, unless a shortage is the cause. Blocking.
 template <file_system FileSystem>
 result<> sync_inode_at([[maybe_unused]] FileSystem& fs, [[maybe_unused]] typename FileSystem::directory& root,
-                       [[maybe_unused]] const std::string& path, [[maybe_unused]] const file_status& disk) {
+                       [[maybe_unused]] const std::string& path, [[maybe_unused]] const file_status& disk,
+                       [[maybe_unused]] std::set<std::uint64_t>& tried_devices) {
     if constexpr (stores_metadata<FileSystem>) {
         const split_path at(path);
         auto parent = fs.open_directory_at(root, at.parent);
         auto file = parent ? fs.open_entry(*parent, at.name) : parent.error();
         const auto now = file ? fs.status(*file) : file.error();
         if (lockstep::detail::is_shortage(now.error())) return now.error();
+        if (parent && file.error() == errc::permission_denied) sync_closed_inode(fs, *parent, disk, tried_devices);
         if (!now || !same_inode(*now, disk)) return {};
         const result<> synced = fs.sync_file(*file);
         // A failed fsync must not be repeated, whatever its cause.
@@ -71,8 +86,9 @@ result<> sync_rights(FileSystem& fs, const root_location& where, const inodes_by
     auto root = open_root(fs, where);
     if (!root) return lockstep::detail::is_shortage(root.error()) ? result<>(root.error()) : result<>();
     const std::set<std::uint64_t> synced = sync_busy_devices(fs, root->root, inodes);
+    std::set<std::uint64_t> tried_devices;
     for (const auto& [path, disk] : inodes)
-        if (!synced.contains(disk.device)) LOCKSTEP_TRY(sync_inode_at(fs, root->root, path, disk));
+        if (!synced.contains(disk.device)) LOCKSTEP_TRY(sync_inode_at(fs, root->root, path, disk, tried_devices));
     return {};
 }
 
