@@ -238,7 +238,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"mirror/large", {local, {}}},
         {"mirror/edits", {local, {}}},
         {"mirror/barrier", {edits, {}}},
-        {"mirror/displaced", {with(edits, {"mirror/large"}), {}}},
+        {"mirror/displaced", {with(barrier, {"mirror/large"}), {}}},
         {"mirror/scan", {with(barrier, {"mirror/large"}), {}}},
         {"mirror/write", {with(barrier, {"mirror/displaced", "mirror/large"}), {}}},
         {"mirror", {mirror, {}}},
