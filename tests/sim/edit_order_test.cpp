@@ -229,7 +229,7 @@ TEST_CASE("an edit does not count as synced if another program's failed sync has
         const std::string name = "n" + std::to_string(n);
         const auto read =
             parse_scenario("scenario 1\nat 0s edit 1 " + name + " write " + name + " 60 synced held 1s\n");
-        REQUIRE(read.wrong == "");
+        REQUIRE(read.wrong.empty());
         d.user->start(read.what.edits);
         d.w.run_until(d.w.now() + 1500ms);
         const auto file = d.disk.open_entry(sim_disk::user, directory, name).value();
