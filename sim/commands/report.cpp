@@ -290,7 +290,7 @@ std::string judgements_of(const totals& all) {
 
 std::string probes_of(const totals& all) {
     auto counts = ranges::views::zip(all.sum.probes, probe_names) | ranges::to_vector;
-    std::ranges::stable_sort(counts, {}, [](const auto& counted) { return counted.first; });
+    std::ranges::sort(counts);
     std::string out;
     for (const auto& [count, name] : counts) {
         out += text("%12" PRIu64 "  %s", count, std::string(name).c_str());

@@ -63,7 +63,9 @@ public:
         if (auto again = open_root(fs_, request_.root); !again) return failed(again.error());
         // Removals come last. A renamed file is missing at its old path, and must be reported as moved before it counts
         // as removed. The same holds for a renamed directory whose old path has a file or a link by now.
-        std::ranges::stable_partition(out_.findings, [this](const finding& found) { return !ends_directory(found); });
+        const auto is_removal = [this](const finding& found) { return ends_directory(found); };
+        std::ranges::copy_if(out_.findings, std::inserter(removals_, removals_.begin()), is_removal);
+        std::erase_if(out_.findings, is_removal);
         std::move(removals_.begin(), removals_.end(), std::back_inserter(out_.findings));
         // If a volume was unmounted during the scan, its files wrongly looked removed. Report only the absent volume.
         for (const auto& [path, why] : evidence_.mounts_gone_since()) {
