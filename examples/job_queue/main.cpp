@@ -27,10 +27,10 @@ void publish(const job& j, lockstep::term fence) {
     lockstep::term highest;
     std::ifstream("site/" + j.page) >> highest.value;
     if (fence < highest) return;
-    if (!(std::ofstream("site/.draft") << fence.value << ' ' << j.text << std::endl))
+    if (!(std::ofstream("site/.draft") << fence.value << ' ' << j.text << '\n' << std::flush))
         throw std::runtime_error("cannot write site/.draft");
     std::filesystem::rename("site/.draft", "site/" + j.page);
-    std::cout << "publishes job " << j.id << ": " << j.page << '=' << j.text << std::endl;
+    std::cout << "publishes job " << j.id << ": " << j.page << '=' << j.text << '\n' << std::flush;
 }
 
 asio::awaitable<void> submit_all(node_type& node, std::vector<queue::command> wanted) {
@@ -41,7 +41,7 @@ asio::awaitable<void> submit_all(node_type& node, std::vector<queue::command> wa
         const queue::answer id = co_await add_job(node, request, c, no_bugs);
         if (id == 0) throw std::runtime_error("the queue is full");
     }
-    std::cout << "has submitted " << wanted.size() << " jobs" << std::endl;
+    std::cout << "has submitted " << wanted.size() << " jobs\n" << std::flush;
 }
 
 asio::awaitable<void> run(node_type& node, std::vector<queue::command> wanted) {
