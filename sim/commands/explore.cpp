@@ -1,5 +1,6 @@
 // The command `explore`: checks every state that a small cluster of consensus cores can reach within bounds.
 #include <sim/commands/commands.hpp>
+#include <sim/commands/progress.hpp>
 #include <sim/commands/version.hpp>
 #include <sim/explore/explorer.hpp>
 #include <sim/explore/replay.hpp>
@@ -46,10 +47,6 @@ constexpr named_bound named_bounds[] = {
     {"--lapses", &bounds::lapses, each_max, "times that a follower's leader contact expires before its election timer"},
     {"--stalls", &bounds::stalls, each_max, "steps that nodes take while a write is pending; 100: unlimited"},
 };
-
-double seconds_since(std::chrono::steady_clock::time_point begin) {
-    return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
-}
 
 /// The peak resident memory of this process in MiB, and its CPU time.
 struct taken {

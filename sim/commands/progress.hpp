@@ -1,11 +1,16 @@
 // The progress line for a series of runs. It is printed only if stderr is a terminal.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 
 namespace lockstep::sim::commands {
+
+inline double seconds_since(std::chrono::steady_clock::time_point begin) {
+    return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
+}
 
 struct progress {
     std::uint64_t done = 0;

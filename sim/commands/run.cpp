@@ -30,10 +30,6 @@
 namespace lockstep::sim::commands {
 namespace {
 
-double seconds_since(std::chrono::steady_clock::time_point begin) {
-    return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
-}
-
 /// The signal that asked this program to end. It prints its results so far first. A second signal ends it at once.
 volatile std::sig_atomic_t told_to_end = 0;
 
