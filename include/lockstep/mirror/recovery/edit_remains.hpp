@@ -36,8 +36,9 @@ public:
         const bool is_new = is_new_inode(now, states);
         const bool had_mode = any_state(states, [&](const local_record& s) { return s.disk.mode == now.mode; });
         const bool has_lost_bytes = now.ctime_ns == record.disk.ctime_ns && now.size < record.size;
-        const bool may_be_old_mode = is_untouched || is_superseded(now, states) || has_lost_bytes || had_mode ||
-                                     (is_new && is_wider(now, record));
+        const bool looks_older = is_untouched || has_lost_bytes || (is_new && is_wider(now, record));
+        const bool may_be_old_mode =
+            is_superseded(now, states) || had_mode || (looks_older && !has_mode_of_rewrite(now, record, states));
         if (now.mode != record.disk.mode && may_be_old_mode && !was_narrowed(now, record) &&
             !has_newer_inode(now, record, states)) {
             record.mode = recorded_mode(record, now.mode);
@@ -105,6 +106,14 @@ private:
                    (folder::wider_bits(former.disk.mode, record.disk.mode) != 0 ||
                     former.seen->differences(*record.seen) != 0);
         });
+    }
+
+    /// Whether a chmod may have come with a later write in the record's tick. In doubt, nobody may read or write more.
+    bool has_mode_of_rewrite(const file_status& now, const local_record& record, const entry_states& states) const {
+        constexpr std::uint32_t execute_bits = 0111;
+        return record.type == folder::entry_type::file && now.ctime_ns == record.disk.ctime_ns &&
+               (folder::wider_bits(now.mode, record.disk.mode) & ~execute_bits) == 0 &&
+               may_be_rewritten(now, record, states);
     }
 
     /// Whether a chmod after the boot may have taken rights away. In doubt, the narrower mode wins.
