@@ -6,6 +6,7 @@
 #include <sim/disk/sim_disk.hpp>
 #include <sim/workload/edit_history.hpp>
 
+#include <sstream>
 #include <string>
 #include <utility>
 
@@ -28,9 +29,11 @@ private:
             if (!inode->is_directory() || name == ".lockstep") continue;
             const std::string at = path + "/" + name;
             w.judged(checker_id::users_modes);
-            if (!history_.is_users_mode(inode->mode))
-                w.fail(exit_class::correctness, "no user gave " + at + " its mode " + std::to_string(inode->mode),
-                       "a mode that no user gave");
+            if (!history_.is_users_mode(inode->mode)) {
+                std::ostringstream text;
+                text << "no user gave " << at << " its mode " << std::oct << inode->mode;
+                w.fail(exit_class::correctness, text.str(), "a mode that no user gave");
+            }
             look(w, *inode, at);
         }
     }

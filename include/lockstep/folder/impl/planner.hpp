@@ -219,7 +219,9 @@ private:
         const bool has_acl = scope_.has_owners() && wanted.metadata->acls && !wanted.metadata->acls->access.empty();
         if (has_acl && (result.mode & 070) == 0 && (wanted.mode & 070) != 0) result.mode &= ~007u;
         result.metadata = edited(wanted.metadata, result.mode);
-        if (!has_rights_of(there, result)) emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
+        if (has_rights_of(there, result)) return;
+        emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
+        plan_.actions.back().final_mode = wanted.mode;
     }
 
     bool has_other_accounts(const local_entry& there, const entry& wanted) const {

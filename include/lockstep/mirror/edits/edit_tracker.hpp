@@ -182,7 +182,9 @@ public:
         local_.share(entry, committed);
         if (committed.find(entry)) closed_modes_.erase(entry);
     }
-    /// The modes of the directories above `path`, without the permissions that this node has added for its steps.
+    /// Call after placed() for a directory whose mode is on the way to `final_mode`. No user gave the mode in between.
+    void restricted(entry_id directory, std::uint32_t final_mode) { closed_modes_[directory] = final_mode; }
+    /// The modes of the directories above `path`, as users gave them: without this node's temporary changes.
     LOCKSTEP_DECL folder::detail::parent_modes modes_above(entry_id parent, const std::string& path) const;
     /// Stores the volume number (volume_identity.hpp) in the local record of the volume's top directory.
     void identified(entry_id mount, std::uint64_t volume, bool subvolume) {
@@ -481,7 +483,7 @@ private:
     std::map<std::string, skip_reason> skipped_;  // by path
     std::set<entry_id> with_ignored_;
     opened_directories opened_;
-    std::map<entry_id, std::uint32_t> closed_modes_;  // of directories that a step has opened, or whose chmod waits
+    std::map<entry_id, std::uint32_t> closed_modes_;  // of directories with a temporary mode, or whose chmod waits
     gone_versions gone_;
     detail::torn_files torn_;
 

@@ -40,6 +40,7 @@ struct disk_action {
     folder::detail::parent_modes parent_modes{};  ///< above `path`, if the step may displace a file
     std::string original{};  ///< for a new conflict copy: the name of the file beside it that has won
     bool is_trial = false;   ///< a write without content, which only finds out whether its accounts exist by now
+    std::optional<std::uint32_t> final_mode{};  ///< as in folder::action
 };
 
 /// An old file or directory that this node moved to staging in order to replace or remove it. A user may have edited it
