@@ -7,6 +7,7 @@
 #include <sim/all/offline_work.hpp>
 #include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_budgets.hpp>
+#include <sim/faults/draw_changes.hpp>
 #include <sim/faults/slow_links.hpp>
 #include <sim/turns/draw_story.hpp>
 #include <sim/turns/server_story.hpp>
@@ -17,6 +18,7 @@
 #include <range/v3/action/push_back.hpp>
 #include <range/v3/numeric/accumulate.hpp>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <string>
@@ -54,6 +56,9 @@ public:
     void rolling_restart() {
         begin({.workload = workload_kind::machine, .faulty = 8s, .members = true});
         keep_few_kinds(s_);
+        // Other faults often leave no leader, which excuses a stop.
+        has_all_faults_ = random_.one_in(2);
+        if (has_all_faults_) std::erase_if(s_.faults, [](const fault& f) { return !is_of_members(f.kind); });
         duration at = 2s;
         for (node_id id(1); id.value <= s_.nodes; ++id.value) {
             const duration down = draw(random_, 1ms, 500ms);
@@ -75,6 +80,7 @@ public:
     void groups() {
         begin({.workload = workload_kind::groups, .faulty = 12s, .swarm = random_.one_in(4)});
         if (random_.one_in(3)) aim_at(one_of(random_, std::array{part::consensus, part::snapshots}), s_);
+        restore_a_host();
     }
 
     void story() { s_ = turns::draw_story(world_.seed()); }
@@ -162,6 +168,35 @@ public:
         if (random_.one_in(2)) s_.tuned.lock_users = random_.between(2, s_.nodes + 1);
         add_edits(1500ms);
         add_faults({part::transfers, part::writer, part::locks, part::members});
+    }
+
+    /// One or two members are removed, while all users work.
+    void shrinking() {
+        begin_folder(5);
+        add_edits(1500ms);
+        add_faults({part::members, part::snapshots});
+        for (auto left = random_.between(1, 2); left != 0; --left) {
+            const duration at = draw(random_, 2s, s_.faulty);
+            if (random_.one_in(2)) s_.faults.push_back(draw_fault_at_change(random_, at, any_node()));
+            add_fault(s_, at, fault_kind::remove, any_node());
+        }
+    }
+
+    /// Editors save, users ignore files, and bits flip. An operator starts copies of the nodes.
+    void workstations() {
+        begin_folder(3);
+        tunables& t = s_.tuned;
+        t.savers = random_.between(1, s_.nodes);
+        t.ignores = true;
+        t.messages = false;  // that model has no connections
+        if (random_.one_in(2)) t.mounts = random_.between(1, s_.nodes);
+        s_.edits = draw_rotting_files(world_, s_.nodes, t, s_.faulty);
+        add_edits(1500ms);
+        add_faults({part::writer});
+        // Restored files count as edits, which could conflict with another node's editor.
+        std::erase_if(s_.faults, [](const fault& f) { return f.kind == fault_kind::restore; });
+        for (duration at = 2s; at < s_.faulty; at += draw(random_, 1s, 6s))
+            add_fault(s_, at, fault_kind::start_copy, any_node()).by = random_.one_in(2);
     }
 
     /// Users change owners, ACLs and attributes. One node may be a laptop without the options, or a reader.
@@ -365,6 +400,15 @@ private:
         }
     }
 
+    /// Leaves out the runs with a full host. On a network file system, a member does not recognise a restored state.
+    void restore_a_host() {
+        random_generator random = world_.fork("restored host");
+        const auto fills = [](const fault& f) { return f.kind == fault_kind::fill_host; };
+        if (std::ranges::any_of(s_.faults, fills) || s_.tuned.shared_disks != 0 || !random.one_in(4)) return;
+        const duration age = draw(random, 500ms, 3s);
+        add_fault(s_, 3s, fault_kind::restore_host, any_node(), age).by = random.one_in(2);
+    }
+
     /// Leaves out the runs that compare the disks at fixed times.
     void inspect() {
         if (s_.workload == workload_kind::folder && s_.tuned.arrive_within == 0s)
@@ -470,6 +514,10 @@ constexpr theme themes[] = {
     {&themed_run::slow_links, 3},
 };
 
+/// Each has a checker that few other runs reach, so they take turns.
+constexpr std::array rare_themes{&themed_run::registers,  &themed_run::rendezvous, &themed_run::rolling_restart,
+                                 &themed_run::slow_links, &themed_run::shrinking,  &themed_run::workstations};
+
 auto theme_of(std::uint64_t seed) {
     // A further weight would give most seeds another theme, and the kill matrix counts seeds.
     if (seed % 12 == 2) return &themed_run::groups;
@@ -480,6 +528,7 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 12 == 10) return &themed_run::history_work;
     if (seed % 24 == 12) return &themed_run::servers;
     if (seed % 24 == 16) return &themed_run::server_story;
+    if (seed % 12 == 11) return rare_themes[seed / 12 % rare_themes.size()];
     if (seed % 4 == 3) return &themed_run::story;
     std::uint64_t ticket =
         world(seed).fork("theme").below(ranges::accumulate(themes, std::uint64_t{0}, {}, &theme::weight));
