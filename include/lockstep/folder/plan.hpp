@@ -27,7 +27,7 @@ struct action {
     entry_id entry;
     std::string path;
     std::string to_path;
-    local_entry result;  ///< the state of the entry after the step; for removals, before it
+    local_entry result;                         ///< the state of the entry after the step; for removals, before it
     std::optional<std::uint32_t> final_mode{};  ///< of a directory, if this is the first of two changes of its rights
     friend bool operator==(const action&, const action&) = default;
 };
