@@ -99,6 +99,7 @@ public:
     /// other paths: a large content may be on its way under the file's former name.
     void spend(const credit& spent, const std::string& path) {
         recovered_boots_ = session_boots_;
+        accounts_[spent.inode].last_spent = std::max(account_of(spent.inode).last_spent, spent.call);
         // A draft that was sent is a version, even if it was still open (crashes.md).
         if (spent.what == aspect::content) accounts_[spent.inode].closed.insert(spent.value);
         for (credit& c : accounts_[spent.inode].credits)
@@ -169,6 +170,7 @@ public:
             std::erase_if(accounts_[torn.inode].credits, [&](const credit& c) {
                 return c.what == aspect::content && c.value == torn.value && c.call < torn.call;
             });
+        credit_unsent_moves(*root_, std::nullopt);
     }
 
     /// Does nothing if a directory has moved since, because only a later scan may find what is missing in it.
@@ -186,8 +188,9 @@ private:
         bool is_torn = false;
         bool was_unseen = false;
         std::optional<time_point> departed_at, acls_set_at;
-        time_point placed_at{};  ///< when the node last gave it a name
-        bool is_linked = false;  ///< a user has given it a second name
+        time_point placed_at{};        ///< when the node last gave it a name
+        bool is_linked = false;        ///< a user has given it a second name
+        std::uint64_t last_spent = 0;  ///< the latest call of which a credit was spent
         std::optional<std::uint32_t> mode;
         std::map<std::uint32_t, std::uint64_t> modes_until;  ///< for each former mode, the call that ended it
         std::set<std::pair<aspect, std::uint64_t>> pieces;   ///< all values that its metadata has had
@@ -270,6 +273,31 @@ private:
                 if (c.what == aspect::content && c.links < file.links)
                     c.uses += file.links - std::exchange(c.links, file.links);
         });
+    }
+
+    /// Edits in a moved directory are committed before its move. If the node ends in between, its first scan may send a
+    /// removal and a new directory instead (crashes.md). So the move counts again for the names with such edits.
+    void credit_unsent_moves(const disk_inode& directory, std::optional<std::uint64_t> moved_by) {
+        for (const auto& [name, inode] : directory.entries) {
+            const account& a = account_of(inode->serial);
+            if (moved_by && a.last_spent >= *moved_by) {
+                ++calls_;
+                departed(directory, name, *inode);
+                if (!a.is_torn) arrived(directory, name, *inode);
+            } else if (inode->is_directory()) {
+                credit_unsent_moves(*inode, moved_by ? moved_by : unsent_move(a));
+            }
+        }
+    }
+    /// The oldest rename of which the node has sent neither half. That of a directory above does not count.
+    static std::optional<std::uint64_t> unsent_move(const account& a) {
+        for (const credit& from : a.credits) {
+            const auto is_other_half = [&](const credit& to) {
+                return to.what == aspect::arrival && to.call == from.call && to.at != from.at;
+            };
+            if (from.what == aspect::departure && std::ranges::any_of(a.credits, is_other_half)) return from.call;
+        }
+        return std::nullopt;
     }
 
     void note_unseen(const disk_inode& inode, bool is_unseen) {

@@ -213,6 +213,25 @@ TEST_CASE("a file that was sent before its directory's move may be new in the mo
     }
 }
 
+TEST_CASE("a file that was made after its directory's move may be sent again if that move was lost", "[provenance]") {
+    const bool is_move_sent = GENERATE(false, true);
+    const bool restarts = GENERATE(false, true);
+    audited_node n;
+    n.make("/data", "d");
+    n.commit(n.directory("d", 0755));
+    n.rename("/data", "d", "/data", "e");
+    n.write("/data/e", "f", "new");
+    n.commit(n.file(operation::create, "d/f", "new"));
+    if (is_move_sent) n.commit(n.move("d", "e"));
+    if (restarts) n.restart();
+    const bool is_lost = restarts && !is_move_sent;
+    REQUIRE(n.accepts(n.about(operation::remove, is_move_sent ? "e/f" : "d/f")) == is_lost);
+    if (!is_lost) return;
+    n.commit(n.about(operation::remove, "d"));
+    n.commit(n.directory("e", 0755));
+    CHECK(n.accepts(n.file(operation::create, "e/f", "new")));
+}
+
 TEST_CASE("a save that a power failure has emptied may only become a conflict copy", "[provenance]") {
     int emptied = 0;
     for (std::uint64_t number = 1; number <= 20; ++number) {
