@@ -171,10 +171,19 @@ private:
         s.sums.thin_bytes += c.size * c.entries.size();
     }
 
+    /// The newest version may be that of a removed copy. A peer that has skipped it by a snapshot does not report it.
+    bool is_settled(const known_content& c) const {
+        if (!progress_.is_settled(c.version)) return false;
+        return std::ranges::all_of(c.entries, [this](entry_id id) {
+            const folder::entry* const e = context_.node.committed().find(id);
+            return e && progress_.is_settled(e->content_version);
+        });
+    }
+
     void note_spread(known_content& c) {
         if (!progress_.is_recorded(c.version)) return progress_.record_soon(c.version);
         progress_.settle_soon(c.version);
-        if (progress_.is_settled(c.version)) c.is_spread = true;
+        if (!c.is_spread && is_settled(c)) c.is_spread = true;
     }
 
     bool can_clone(const known_content& c) const {
@@ -207,7 +216,7 @@ private:
                                                             .mirror_works = context_.mirror.works(),
                                                             .is_in_tree = !c.entries.empty(),
                                                             .has_closed_file = c.closed_files != 0,
-                                                            .is_settled = progress_.is_settled(c.version),
+                                                            .is_settled = is_settled(c),
                                                             .is_recorded = progress_.is_recorded(c.version),
                                                             .is_in_directory = known_.is_in_directory(c)});
         if (stage != detail::spare_stage::stays) progress_.settle_soon(c.version);
