@@ -255,7 +255,7 @@ private:
         member_callbacks callbacks;
         callbacks.begun = [this] {
             if (member_.kind() == member_kind::witness) tree_.keep_no_state();
-            session_.begin();
+            begin_session();
         };
         callbacks.is_full = [this] { return tree_.is_full(); };
         callbacks.apply = [this](const raft::entry& e) { return apply(e); };
@@ -406,6 +406,14 @@ private:
         begin_recovery();
     }
 
+    void begin_session() {
+        member_.read_barrier([this](bool has_caught_up, log_index) {
+            if (!has_caught_up) return session_.put_off();
+            recovery_.caught_up(committed());
+            session_.begin();
+        });
+    }
+
     void begin_recovery() { recovery_.begin(committed(), root_location(), servers_.rights(rt_.now()).metadata); }
 
     void begin_work(folder_phase phase) {
@@ -518,7 +526,7 @@ private:
         if (member_.life().stopped()) return;  // by a reader
         const time_point now = rt_.now();
         tree_.turn_exchange();
-        session_.begin_again(now);
+        if (session_.is_due(now)) begin_session();
         recovery_.session_opens(session_.id(), committed());  // a snapshot may hide its first command
         if (session_.is_ready_without_session()) session_opened();
         keeper_.turn(now, replicates() ? &mirror_->tracker().local() : nullptr);

@@ -38,6 +38,12 @@ public:
         records_are_older_ = identity.unmatched && !identity.copied_from.empty();
     }
 
+    /// Call before this run proposes its session, which makes the cluster forget how far the last one has got.
+    void caught_up(const folder::tree& committed) {
+        if (is_done_ || !state_) return;
+        const node_id self = state_->identity().node;
+        if (const auto last = committed.session(self)) store_applied({{self, last->number}, last->last});
+    }
     /// Call before `committed` learns of a session. That tree tracks only a node's newest one, so this saves the last
     /// applied sequence number of the session that ends. Proposals with higher numbers never took effect.
     void session_opens(session_id session, const folder::tree& committed) {

@@ -83,19 +83,32 @@ public:
         return logged_sessions_.contains(node) ? std::max(applied_number, logged_sessions_.at(node)) : applied_number;
     }
 
-    /// Opens a session, once this node has applied all log entries that were committed before it started.
+    /// Opens a session. Precondition: this node has applied all log entries that were committed before it started.
     void begin() {
-        member_.read_barrier([this](bool ok, log_index) {
-            if (ok) return choose_number();
-            sometimes(probe::start_waited_for_leader);
-            begin_again_at_ = rt_.now() + options_.resend_lost_after;
-        });
+        logged_sessions_.clear();
+        member_.worked();
+        node_identity identity = member_.records().identity();
+        const auto seen = committed_.session(member_.id());
+        std::uint64_t last = std::max(identity.session, seen ? seen->number : 0);
+        // After a wipe or a rollback of the state, the session numbers of earlier runs are unknown. Their commands may
+        // still be in transit, and only a higher session number makes the cluster reject them. The current time in
+        // nanoseconds is higher than any earlier number.
+        if (identity.unmatched || (identity.session == 0 && !member_.members().is_founder())) {
+            sometimes(probe::session_numbers_lost);
+            last = std::max(last, static_cast<std::uint64_t>(fs_.clock_ns()));
+        }
+        identity.session = last + 1;
+        member_.write_identity(identity, [this, number = identity.session] { open(number); });
     }
-    /// Retries begin() if its last attempt found no leader and the pause has passed.
-    void begin_again(time_point now) {
-        if (begin_again_at_ > now) return;
+    /// Call if the node has found no leader to catch up with. After a pause, is_due() returns true.
+    void put_off() {
+        sometimes(probe::start_waited_for_leader);
+        begin_again_at_ = rt_.now() + options_.resend_lost_after;
+    }
+    bool is_due(time_point now) {
+        if (begin_again_at_ > now) return false;
         begin_again_at_ = never;
-        begin();
+        return true;
     }
 
     /// Proposes a command. Commands of one turn of the loop are sent together, in order.
@@ -161,23 +174,6 @@ private:
         if (!folder::is_about_lock(command.what)) timer_.proposed(command.sequence, rt_.now());
         if (!outbox_.add(command.sequence, encode_command(command), rt_.now())) return;
         rt_.post(alive_.guard([this] { propose(outbox_.take_leaving()); }));
-    }
-
-    void choose_number() {
-        logged_sessions_.clear();
-        member_.worked();
-        node_identity identity = member_.records().identity();
-        const auto seen = committed_.session(member_.id());
-        std::uint64_t last = std::max(identity.session, seen ? seen->number : 0);
-        // After a wipe or a rollback of the state, the session numbers of earlier runs are unknown. Their commands may
-        // still be in transit, and only a higher session number makes the cluster reject them. The current time in
-        // nanoseconds is higher than any earlier number.
-        if (identity.unmatched || (identity.session == 0 && !member_.members().is_founder())) {
-            sometimes(probe::session_numbers_lost);
-            last = std::max(last, static_cast<std::uint64_t>(fs_.clock_ns()));
-        }
-        identity.session = last + 1;
-        member_.write_identity(identity, [this, number = identity.session] { open(number); });
     }
 
     /// Opens the session. From then on, the cluster rejects commands of all earlier sessions of this node.
