@@ -168,6 +168,8 @@ public:
     /// unmounted volume, only the mount point is left to remove. Puts the mount point's inode into the local record, so
     /// that the removal finds the directory that it expects.
     LOCKSTEP_DECL void adopt_mount_point(entry_id entry, const folder::tree& committed);
+    /// Call before a batch with the directories that it makes, and with none when it has ended.
+    void makes(std::set<entry_id> directories) { being_made_ = std::move(directories); }
     /// Call placed() after this node has written an entry to the disk, and removed() after it has removed one.
     LOCKSTEP_DECL void placed(const local_record& record);
     LOCKSTEP_DECL void removed(entry_id entry);
@@ -481,6 +483,7 @@ private:
     std::map<entry_id, folder::version> unseen_;  // after adopted(): the version that the last scan saw
     std::set<entry_id> freed_;                    // entries that were blocked before the current scan
     std::map<std::string, skip_reason> skipped_;  // by path
+    std::set<entry_id> being_made_;               // directories that the running batch makes
     std::set<entry_id> with_ignored_;
     opened_directories opened_;
     std::map<entry_id, std::uint32_t> closed_modes_;  // of directories with a temporary mode, or whose chmod waits

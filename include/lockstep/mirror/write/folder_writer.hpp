@@ -137,6 +137,10 @@ public:
     template <class Done>
     void write(std::vector<sync::disk_action> batch, Done done) {
         is_writing_ = true;
+        std::set<entry_id> directories;
+        for (const sync::disk_action& step : batch)
+            if (step.what == sync::disk_action::kind::make_directory) directories.insert(step.entry);
+        tracker_.makes(std::move(directories));
         contents_.find(std::move(batch), volume_, [this, done](detail::filled_batch filled) {
             for (const sync::disk_action& step : filled.postponed) defer(step);
             materialise(std::move(filled.ready), done);
@@ -409,7 +413,7 @@ private:
     template <class Done>
     void materialise(std::vector<sync::disk_action> actions, Done done) {
         if (actions.empty()) {
-            is_writing_ = false;
+            end_writing();
             return done(batch_done{.was_empty = true});
         }
         // Only scan_records knows when a directory's listing time may safely be written to the journal.
@@ -438,10 +442,15 @@ private:
                 return sync::run_batch(fs, *journal, std::move(request));
             },
             alive_.guard([this, copy, done](const sync::disk_result& result) {
-                is_writing_ = false;
+                end_writing();
                 if (!result.fatal) done(materialised(*copy, result));
                 else if (result.fatal != errc::halted) context_.reports.write_failed(result.detail, result.fatal);
             }));
+    }
+
+    void end_writing() {
+        is_writing_ = false;
+        tracker_.makes({});
     }
 
     batch_done materialised(const std::vector<sync::disk_action>& actions, const sync::disk_result& result) {

@@ -129,11 +129,12 @@ LOCKSTEP_DECL void edit_tracker::skip_refused(entry_id entry) {
 }
 
 /// Changes the id of a file or directory in the local tree from `id` to `other`; a directory keeps its children.
-/// Returns false if `id` is unknown, or if the local tree already has `other` with a different inode.
+/// Returns false if `id` is unknown, or if the local tree already has `other` with a different inode, or soon will.
 LOCKSTEP_DECL bool edit_tracker::change_id(entry_id id, entry_id other, const folder::tree& committed) {
     const known_record record = local_.find(id);
     const known_record known = local_.find(other);
     if (!record || (known && !same_inode(known->disk, record->disk))) return false;
+    if (being_made_.contains(other)) return false;
     local_record same = *record;
     drop(id);
     if (known) drop(other);
