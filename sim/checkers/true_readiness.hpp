@@ -41,7 +41,7 @@ public:
         if (is_out_of_touch || misses_files) behind_at_ = is_out_of_touch ? applied : s.applied;
         // A node need not notice a gap between two of its turns.
         if (before && behind_at_) owed_ = std::max(owed_, std::min(before, behind_at_));
-        if (behind_at_ || !s.works()) is_hindered_ = false;
+        if (behind_at_ || !is_writing(s)) is_hindered_ = false;
         else if (waits_for_person(s)) is_hindered_ = true;
         if (!s.can_stand_in()) return;
         if (is_out_of_touch) wrong("is ready without a leader or without room");
@@ -66,6 +66,10 @@ private:
             if (!shown_.contains(e.hash) && !given_up_.contains(edit_history::key(e.hash)))
                 wrong("is ready without a file", committed.path_of(e.id).value());
         });
+    }
+    /// A node still calls itself starting during its first writes.
+    static bool is_writing(const node_status& s) {
+        return s.works() || s.waiting_for == "the edits that it has missed to be written";
     }
     static bool waits_for_person(const node_status& s) {
         const auto lacks_content = [](const skipped_path& p) {

@@ -85,6 +85,19 @@ TEST_CASE("a ready node has the files from before its start, and from before it 
     CHECK(b.verdict() == (has_file ? "" : "node 1 is ready without a file: f"));
 }
 
+TEST_CASE("a path that waits for a person during a node's first writes excuses a file") {
+    inspection_bench b;
+    b.readiness.started(log_index(5));
+    const bool is_writing = GENERATE(false, true);
+    node_status starting = b.status;
+    starting.set_state(node_state::starting);
+    starting.waiting_for = is_writing ? "the edits that it has missed to be written" : "a leader";
+    starting.skipped.count = 1;
+    b.readiness.probed(starting, b.tree, log_index(5), false);
+    b.ask();
+    CHECK(b.verdict() == (is_writing ? "" : "node 1 is ready without a file: f"));
+}
+
 TEST_CASE("a node is ready in the end, but not with an obstacle") {
     inspection_bench b;
     b.ask();
