@@ -403,7 +403,7 @@ TEST_CASE("each directory must end with a mode that a user gave") {
     history.gave_mode(0500);
     CHECK(verdict().empty());
     b.disk.find("/data/d/e")->mode = 0700;
-    CHECK(verdict() == "no user gave /d/e its mode 448");
+    CHECK(verdict() == "no user gave /d/e its mode 700");
     CHECK(b.failed_checker() == "users_modes");
 }
 
