@@ -4,6 +4,7 @@
 #include <sim/all/fault_mix.hpp>
 #include <sim/all/history_work.hpp>
 #include <sim/all/interruptions.hpp>
+#include <sim/all/narrow_windows.hpp>
 #include <sim/all/offline_work.hpp>
 #include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_budgets.hpp>
@@ -89,6 +90,11 @@ public:
     void server_story() { s_ = turns::on_servers(turns::draw_story(world_.seed())); }
     void edits_at_rest() { s_ = draw_edits_at_rest(world_.seed()); }
     void edits_beside_burst() { s_ = draw_edits_beside_burst(world_.seed()); }
+
+    void narrow_window() {
+        s_ = draw_narrow_window(world_.seed());
+        has_all_faults_ = true;
+    }
 
     void thin_files() {
         if (world_.fork("slow return").one_in(8)) return slow_return();
@@ -528,6 +534,7 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 12 == 10) return &themed_run::history_work;
     if (seed % 24 == 12) return &themed_run::servers;
     if (seed % 24 == 16) return &themed_run::server_story;
+    if (seed % 24 == 20) return &themed_run::narrow_window;
     if (seed % 12 == 11) return rare_themes[seed / 12 % rare_themes.size()];
     if (seed % 4 == 3) return &themed_run::story;
     std::uint64_t ticket =

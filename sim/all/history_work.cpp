@@ -47,7 +47,7 @@ public:
             f.by = static_cast<std::int64_t>(random_.between(1, 4));
         }
     }
-    void failed_reads() { fail(failing_calls::lookups, 1s); }
+    void failed_reads() { fail(random_.one_in(2) ? failing_calls::lookups : failing_calls::history_lookups, 1s); }
     void damage() {
         const node_id node = any_node();
         for (duration at = 5s; at < s_.faulty; at += draw(random_, 1s, 6s)) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,6 +23,10 @@ enum class failing_calls : std::uint8_t {
     allocations,      ///< the calls that may need room, with ENOSPC
     lookups,          ///< opens with EMFILE; reads, listings and stats with ENOMEM, since EIO would mean damage
     lookups_on_loop,  ///< like `lookups`, but only on the event loop, where a node sets its watches
+    // These are few calls, so they fail again and again, at each visit with the same odds.
+    zeroings,         ///< writes of zeros, which prepare or erase a range of a log, with EIO
+    history_lookups,  ///< like `lookups`, but only in the history
+    users_syncs,      ///< syncs of users' files, with EIO
 };
 
 /// The path without its numbers and hashes. All files of users have the empty class. Without a `state`, there are none.
@@ -61,6 +66,7 @@ private:
 
     LOCKSTEP_DECL error_code before(machine& m, const pending_call& call);
     LOCKSTEP_DECL bool fails_on_loop(machine& m, const pending_call& call);
+    LOCKSTEP_DECL std::optional<failing_calls> fails_again(machine& m, const pending_call& call);
     LOCKSTEP_DECL call_step note_step(machine& m, const pending_call& call);
     LOCKSTEP_DECL error_code fail(machine& m, const pending_call& call, failing_calls which);
     LOCKSTEP_DECL void plan_crash(machine& m, const pending_call& failed);

@@ -18,18 +18,22 @@ class story_drawer {
 public:
     explicit story_drawer(std::uint64_t seed) : random_(world(seed).fork("story")), out_(seed) {}
 
-    scenario draw_all() && {
+    scenario draw_episodes() && { return draw_all(&story_drawer::episode); }
+    scenario draw_kills() && { return draw_all(&story_drawer::kill_and_power_failure); }
+
+private:
+    scenario draw_all(void (story_drawer::*add_episode)()) {
         vary_options();
         const node_id first = any_node();
         for (const char* name : {"a", "b", "c"}) edit(first, {edit_verb::write, name, {}, some_size()});
         edit(first, {edit_verb::mkdir, "d", {}});
         edit(first, {edit_verb::symlink, "l", "a"});
         out_.barrier(first);
-        for (std::uint64_t left = random_.between(episodes_min, episodes_max); left != 0; --left) episode();
+        for (std::uint64_t left = random_.between(episodes_min, episodes_max); left != 0; --left)
+            (this->*add_episode)();
         return std::move(out_.what);
     }
 
-private:
     static constexpr std::uint64_t episodes_min = 4, episodes_max = 16;
     static constexpr std::uint64_t edits_in_turn_max = 5;
     static constexpr std::uint64_t syncs_max = 8, calls_max = 160;  ///< about what one turn takes
@@ -214,11 +218,32 @@ private:
             out_.wait(draw(random_, 1ms, 3ms));
             how = outage::keeping_all;
         } else {
-            edit(node, {move, "y", "z"});
-            edit(node, {move, "x", "y"});
-            out_.wait(draw(random_, 3ms, 6ms));
+            shift_names(node);
         }
         out_.crash(node, random_.one_in(4) ? any_outage() : how);
+    }
+    void shift_names(node_id node) {
+        edit(node, {edit_verb::move, "y", "z"});
+        edit(node, {edit_verb::move, "x", "y"});
+        out_.wait(draw(random_, 3ms, 6ms));
+    }
+
+    /// A node is killed while it sends two moves. Its next start recovers, and the power fails before it has scanned.
+    void kill_and_power_failure() {
+        constexpr std::uint64_t syncs_of_recovery_min = 17, syncs_of_recovery_max = 23;
+        const node_id node = any_node();
+        lay_out(node);
+        edit(node, {edit_verb::write, "y", {}, 60'000});  // takes long to send, so the second move overtakes it
+        out_.barrier(node);
+        shift_names(node);
+        out_.crash(node, outage::process);
+        const outage how = random_.one_in(4) ? any_outage() : outage::keeping_files;
+        out_.crash_at_sync(node, how, random_.between(syncs_of_recovery_min, syncs_of_recovery_max));
+        out_.add(story_verb::start, node);
+        out_.wait(1s);
+        out_.crash(node, how);
+        out_.add(story_verb::start, node);
+        out_.barrier(node);
     }
 
     /// A name goes to another type of entry, and the node sees that only at its next start.
@@ -320,6 +345,7 @@ private:
 
 }  // namespace
 
-scenario draw_story(std::uint64_t seed) { return story_drawer(seed).draw_all(); }
+scenario draw_story(std::uint64_t seed) { return story_drawer(seed).draw_episodes(); }
+scenario draw_story_of_kills(std::uint64_t seed) { return story_drawer(seed).draw_kills(); }
 
 }  // namespace lockstep::sim::turns

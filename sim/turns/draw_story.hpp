@@ -9,5 +9,7 @@ namespace lockstep::sim::turns {
 
 /// A pure function of the seed.
 scenario draw_story(std::uint64_t seed);
+/// In each episode, a node is killed during its commits, and loses its power during the next start.
+scenario draw_story_of_kills(std::uint64_t seed);
 
 }  // namespace lockstep::sim::turns

@@ -30,9 +30,8 @@ inline std::uint64_t fails_one_in(failing_calls which, const pending_call& call,
         case failing_calls::changes: return is_sync(call.kind) || is_lookup(call) ? 0 : 3;
         case failing_calls::allocations: return may_need_room(call, disk) ? 2 : 0;
         case failing_calls::lookups: return is_lookup(call) || opens(call.kind) ? 8 : 0;
-        case failing_calls::lookups_on_loop: return 0;  // see call_faults::fails_on_loop()
+        default: return 0;  // see call_faults::fails_on_loop() and call_faults::fails_again()
     }
-    return 0;
 }
 
 inline error_code error_of(failing_calls which, fs_call c) {
@@ -98,6 +97,7 @@ LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& cal
         return {};
     }
     if (fails_on_loop(m, call)) return fail(m, call, failing_calls::lookups);
+    if (const auto like = fails_again(m, call)) return fail(m, call, *like);
     const bool is_lookup = detail::is_lookup(call);
     if (is_lookup && !t.fails_until.contains(failing_calls::lookups)) return {};  // saves most of the time
     const auto [step, is_everyday] = note_step(m, call);
@@ -127,6 +127,20 @@ LOCKSTEP_DECL bool call_faults::fails_on_loop(machine& m, const pending_call& ca
     if (until == fails_until.end() || world_.now() >= until->second || m.system()->runtime.runs_job()) return false;
     const std::uint64_t step = step_of({m.id().value, m.starts(), static_cast<std::uint64_t>(call.kind)});
     return steps_.chooses_early(step, detail::fails_one_in(failing_calls::lookups, call, m.disk()));
+}
+
+/// Returns the wider kind of the call, which determines the error.
+LOCKSTEP_DECL std::optional<failing_calls> call_faults::fails_again(machine& m, const pending_call& call) {
+    using enum failing_calls;
+    const auto is_on = [this, &until = targets_.at(m.id()).fails_until](failing_calls which) {
+        return until.contains(which) && world_.now() < until.at(which);
+    };
+    const auto file = [&] { return class_of_file(detail::path_of(call, m.disk()), m.options().state); };
+    if (is_on(zeroings) && detail::writes_zeros(call) && random_.one_in(4)) return changes;
+    if (is_on(history_lookups) && detail::is_lookup(call) && file().ends_with("/history/") && random_.one_in(8))
+        return lookups;
+    if (is_on(users_syncs) && call.kind == fs_call::sync_file && file().empty() && random_.one_in(4)) return syncs;
+    return std::nullopt;
 }
 
 LOCKSTEP_DECL call_faults::call_step call_faults::note_step(machine& m, const pending_call& call) {
