@@ -380,6 +380,7 @@ private:
         if (losses_.at(id).lacks_records()) starts_without_records(id);
         const auto tell = [this, &m, who = s.who](const report& r) {
             standings_.forget(m.id());
+            if (r.text.ends_with("usable again: replication starts")) provenance_.recovered_late(m.id());
             reported(m, who, r);
         };
         auto p = std::make_shared<folder_program>(std::move(o), s, tell);

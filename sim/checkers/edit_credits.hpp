@@ -153,14 +153,17 @@ public:
     /// Call while the node is down. Commands of its last session may still be on their way, and must not use these credits.
     void credit_all_in_next_session() noexcept { lacks_records_ = true; }
     void stopped_cleanly() noexcept { stopped_at_ = world_.now(); }
-    /// Call once no command of the node's earlier processes can be committed.
-    void session_opened() {
-        const bool has_lost_power = recovered_boots_ != disk_.power_losses();
-        if (has_lost_power || !stopped_at_) credit_unmounted(has_lost_power);
-        if (has_lost_power) credit_returned_links();
-        if (std::exchange(lacks_records_, false)) credit_all();
+    /// Notes what the node's recovery cannot see now.
+    void recovers() {
+        if (has_lost_power() || !stopped_at_) credit_unmounted();
         note_unseen(*root_, /*is_unseen=*/false);
         disk_.for_each_hidden([this](const disk_inode& top) { note_unseen(top, /*is_unseen=*/true); });
+    }
+    /// Call once no command of the node's earlier processes can be committed.
+    void session_opened() {
+        recovers();
+        if (has_lost_power()) credit_returned_links();
+        if (std::exchange(lacks_records_, false)) credit_all();
         session_boots_ = disk_.power_losses();
         if (stopped_at_ < last_placed_at_) stopped_at_.reset();  // else the stopped process has asked for this session
         for (auto& [inode, a] : accounts_)
@@ -243,6 +246,8 @@ private:
             if (stores(piece) && piece.changed_by == how) add(inode, aspect_of(piece), piece.key_in(inode.rights()));
     }
 
+    bool has_lost_power() const { return recovered_boots_ != disk_.power_losses(); }
+
     void placed(const disk_inode& inode) {
         accounts_[inode.serial].placed_at = last_placed_at_ = world_.now();
         if (inode.type == file_type::regular && !account_of(inode.serial).may_tear)
@@ -251,7 +256,7 @@ private:
 
     /// Recovery cannot see what the node had last placed on these disks. That may return beside the cluster's version.
     /// Without a power failure, only the last batch lacks its records.
-    void credit_unmounted(bool has_lost_power) {
+    void credit_unmounted() {
         ++calls_;
         disk_.for_each_hidden([&](const disk_inode& top) {
             time_point last{};
@@ -259,7 +264,7 @@ private:
                           [&](const disk_inode& file) { last = std::max(last, account_of(file.serial).placed_at); });
             for_each_file(top, [&](const disk_inode& file) {
                 const account& a = account_of(file.serial);
-                if (!a.may_tear && (has_lost_power || a.placed_at == last))
+                if (!a.may_tear && (has_lost_power() || a.placed_at == last))
                     add(file, aspect::torn, edit_history::key(file.content));
             });
         });

@@ -222,6 +222,10 @@ void provenance::stopped_cleanly(node_id id) {
     if (credits_.contains(id)) credits_.at(id)->stopped_cleanly();
 }
 
+void provenance::recovered_late(node_id id) {
+    if (credits_.contains(id)) credits_.at(id)->recovers();
+}
+
 void provenance::barrier_passed(node_id id, time_point asked) {
     if (credits_.contains(id)) credits_.at(id)->revoke_departures(asked);
 }

@@ -42,6 +42,8 @@ public:
     /// Likewise, from the node's next session on.
     void starts_without_records(node_id id);
     void stopped_cleanly(node_id id);
+    /// Call if a node's recovery succeeds only at a later try. The first one begins with its session.
+    void recovered_late(node_id id);
     /// Call once a node has had to send a command in an old log format. In those, an edit sets both mode and mtime, and
     /// each directory returns with the mode 0755.
     void allow_old_formats() noexcept { has_old_formats_ = true; }
