@@ -62,9 +62,18 @@ public:
 
     /// Hosts reuse the segments of their logs, and cannot erase the old bytes.
     void failed_erasures() {
-        s_ = draw_scenario(s_.seed, {.workload = workload_kind::groups, .faulty = 12s, .faults = false});
+        run_groups(60s);  // few segments are reused
         s_.tuned.policies.log.segment_size = random_.between(13, 15) << 10;
         fail(failing_calls::zeroings);
+    }
+
+    /// Hosts fall behind, and their peers cannot read the entries that they have missed.
+    void failed_catch_ups() {
+        run_groups(12s);
+        s_.tuned.node.raft.window_bytes_max = 4 << 10;
+        for (duration at = 2s; at < s_.faulty - 1s; at += 1s)
+            add_fault(s_, at, fault_kind::cut, any_node(), draw(random_, 100ms, 900ms));
+        fail(failing_calls::log_reads);
     }
 
     void kills() { s_ = turns::draw_story_of_kills(s_.seed); }
@@ -76,6 +85,9 @@ private:
     node_id other_than(node_id id) { return node_id((id.value + random_.below(s_.nodes - 1)) % s_.nodes + 1); }
     void add(duration at, node_id node, edit_order what) {
         s_.edits.push_back({at, node, s_.edits.size() + 1, 0, std::move(what)});
+    }
+    void run_groups(duration faulty) {
+        s_ = draw_scenario(s_.seed, {.workload = workload_kind::groups, .faulty = faulty, .faults = false});
     }
     void keep_files_once() {
         draw_budgets(world_, s_.nodes, s_.tuned);
@@ -95,8 +107,9 @@ private:
 
 scenario draw_narrow_window(std::uint64_t seed) {
     constexpr std::uint64_t seeds_apart = 24;  // as `all` draws this theme, so the windows take turns
-    constexpr std::array windows{&narrow_run::followed_log, &narrow_run::crossed_saves, &narrow_run::failed_stand_ins,
-                                 &narrow_run::failed_erasures, &narrow_run::kills};
+    constexpr std::array windows{
+        &narrow_run::followed_log,    &narrow_run::crossed_saves, &narrow_run::failed_stand_ins,
+        &narrow_run::failed_erasures, &narrow_run::kills,         &narrow_run::failed_catch_ups};
     narrow_run run(seed);
     (run.*windows[seed / seeds_apart % windows.size()])();
     return std::move(run).take();

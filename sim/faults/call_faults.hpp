@@ -24,9 +24,10 @@ enum class failing_calls : std::uint8_t {
     lookups,          ///< opens with EMFILE; reads, listings and stats with ENOMEM, since EIO would mean damage
     lookups_on_loop,  ///< like `lookups`, but only on the event loop, where a node sets its watches
     // These are few calls, so they fail again and again, at each visit with the same odds.
-    zeroings,         ///< writes of zeros, which prepare or erase a range of a log, with EIO
+    zeroings,         ///< writes of zeros, which erase the old bytes of a log's segment, with EIO
     history_lookups,  ///< like `lookups`, but only in the history
     users_syncs,      ///< syncs of users' files, with EIO
+    log_reads,        ///< reads of a log, with ENOMEM
 };
 
 /// The path without its numbers and hashes. All files of users have the empty class. Without a `state`, there are none.

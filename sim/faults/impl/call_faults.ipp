@@ -36,6 +36,7 @@ inline std::uint64_t fails_one_in(failing_calls which, const pending_call& call,
 
 inline error_code error_of(failing_calls which, fs_call c) {
     if (which == failing_calls::lookups) return opens(c) ? make_error_code(errc::too_many_open_files) : no_memory();
+    if (which == failing_calls::log_reads) return no_memory();
     return which == failing_calls::allocations ? errc::no_space : errc::io_error;
 }
 
@@ -129,17 +130,19 @@ LOCKSTEP_DECL bool call_faults::fails_on_loop(machine& m, const pending_call& ca
     return steps_.chooses_early(step, detail::fails_one_in(failing_calls::lookups, call, m.disk()));
 }
 
-/// Returns the wider kind of the call, which determines the error.
+/// Returns the kind that determines the error.
 LOCKSTEP_DECL std::optional<failing_calls> call_faults::fails_again(machine& m, const pending_call& call) {
     using enum failing_calls;
     const auto is_on = [this, &until = targets_.at(m.id()).fails_until](failing_calls which) {
         return until.contains(which) && world_.now() < until.at(which);
     };
     const auto file = [&] { return class_of_file(detail::path_of(call, m.disk()), m.options().state); };
-    if (is_on(zeroings) && detail::writes_zeros(call) && random_.one_in(4)) return changes;
+    const auto is_of_log = [&] { return file().ends_with("/wal-.log"); };
+    if (is_on(zeroings) && detail::writes_zeros(call) && is_of_log() && random_.one_in(2)) return changes;
     if (is_on(history_lookups) && detail::is_lookup(call) && file().ends_with("/history/") && random_.one_in(8))
         return lookups;
     if (is_on(users_syncs) && call.kind == fs_call::sync_file && file().empty() && random_.one_in(4)) return syncs;
+    if (is_on(log_reads) && call.kind == fs_call::read && is_of_log() && random_.one_in(4)) return log_reads;
     return std::nullopt;
 }
 
@@ -170,7 +173,7 @@ LOCKSTEP_DECL error_code call_faults::fail(machine& m, const pending_call& call,
         const auto acting = m.disk().act_as(m.starts());
         (void)m.disk().write_at(call.fd, call.offset, call.bytes.first(random_.below(call.bytes.size())));
     }
-    plan_crash(m, call);
+    if (which != failing_calls::log_reads) plan_crash(m, call);  // a start would hide a read that is never repeated
     return error;
 }
 
