@@ -293,8 +293,8 @@ TEST_CASE("a small limit without a unit gets a warning, and spares the history f
     u.save("early", "before the start");
     u.index();
     fs::remove(u.dir / "early");
-    u.index();
-    REQUIRE(u.node.node.end(SIGTERM).code == 0);
+    REQUIRE(u.node.barrier().code == 0);
+    u.node.node.end(GENERATE(SIGTERM, SIGKILL));  // after a kill, only the log has the last edits
     const process again(u.host, u.node.command(limit));
     u.save("late", "after the start");
     u.index();

@@ -18,8 +18,8 @@ public:
     using chosen_handler = unique_function<void(std::optional<std::vector<content_hash>>)>;
 
     retention(host& node, recorder& records, const options& limits) : host_(node), records_(records), limits_(limits) {}
-    /// Call once the recorder is open.
-    LOCKSTEP_DECL void begin();
+    /// Call once the recorder is open. It may still lack the records up to `log_end`, which are from before this start.
+    LOCKSTEP_DECL void begin(log_index log_end = {});
     void close() { alive_.end(); }
 
     /// `needed` are the sorted chunks that stay anyway. `done` gets the sorted others to keep, or nothing if the

@@ -30,10 +30,10 @@ LOCKSTEP_DECL std::vector<std::string> retention::doubts() const {
     return all;
 }
 
-LOCKSTEP_DECL void retention::begin() {
+LOCKSTEP_DECL void retention::begin(log_index log_end) {
     if (doubts().empty()) return;
     for (std::string& doubt : doubts()) host_.observe({report::level::warning, std::move(doubt)});
-    spared_ = records_.end().index;
+    spared_ = std::max(records_.end().index, log_end);
     spared_until_ms_ = records_.age_clock_ms() + spare_for_ms;
 }
 

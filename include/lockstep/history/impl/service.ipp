@@ -21,9 +21,9 @@ LOCKSTEP_DECL service::service(host& node, std::unique_ptr<files> place, const o
 
 LOCKSTEP_DECL void service::start(log_index log_end, unique_function<void()> done) {
     if (!is_enabled_) return done();
-    records_.open(log_end, [this, then = std::move(done)](log_index purged_before) {
+    records_.open(log_end, [this, log_end, then = std::move(done)](log_index purged_before) {
         eraser_.begin(purged_before);
-        retention_.begin();
+        retention_.begin(log_end);
         retention_.set_purged(purged_before);
         records_.run([directory = directory_](archive& a) { return a.place().is_on_disk_of(directory); },
                      [this](bool is_shared) { shares_disk_ = is_shared; });
