@@ -107,9 +107,13 @@ public:
         limit(spent, [&](const credit& c) { return c.what == spent.what && c.call == spent.call; });
     }
     /// A rename credits a removal and a new file too. A node that has proposed it as a move needs neither, unless the
-    /// file has a content that the moved entry never had.
+    /// file has a content that the moved entry never had. A new file that has got the inode number of a removed one may
+    /// pass for its move, and still brings its own mode.
     void spend_call(const credit& spent, const std::set<std::uint64_t>& contents_of_entry) {
+        const bool is_other_file = std::ranges::none_of(
+            contents_of_entry, [&](std::uint64_t content) { return was_closed_with(spent, content); });
         limit(spent, [&](const credit& c) {
+            if (c.what == aspect::mode && is_other_file && !contents_of_entry.empty()) return false;
             return c.call == spent.call && (c.what != aspect::content || contents_of_entry.contains(c.value));
         });
     }
