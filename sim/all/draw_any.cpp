@@ -530,6 +530,7 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 60 == 29) return &themed_run::mapped_files;
     if (seed % 60 == 17) return &themed_run::edits_at_rest;
     if (seed % 60 == 41) return &themed_run::edits_beside_burst;
+    if (seed % 120 == 117) return &themed_run::flawed_machine;
     if (seed % 20 == 5) return &themed_run::offline_work;
     if (seed % 12 == 10) return &themed_run::history_work;
     if (seed % 24 == 12) return &themed_run::servers;
