@@ -20,7 +20,8 @@ result<> exchange(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
     FileSystem& fs = batch.fs;
     auto& staging = *batch.staging;
     const std::string& staged = step.staged.name;
-    const auto exchanged = fs.rename(staging, staged, parent, name, rename_mode::exchange);
+    // Linux reports the move of the first name first. In the other order, watchers would last hear that `name` is gone.
+    const auto exchanged = fs.rename(parent, name, staging, staged, rename_mode::exchange);
     const bool cannot =
         !exchanged && (exchanged.error() == errc::unsupported || exchanged.error() == errc::invalid_argument);
     if (!cannot) return exchanged;
