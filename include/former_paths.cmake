@@ -73,6 +73,8 @@ moved_headers(node/state cluster/state applied_notes copied_state enrolment enro
 moved_headers(mirror/local concepts subdirectory)
 
 merged_headers(mirror/folder_mirror mirror/disk_turns mirror/large_files mirror/large/large_files)
+merged_headers(mirror/edits/edit_syncs mirror/edits/rights_sync)
+merged_headers(mirror/recovery/unconfirmed_recovery mirror/recovery/edit_remains)
 merged_headers(spares/drafts mirror/large/draft_files)
 merged_headers(mirror/write/folder_writer mirror/batch_contents)
 

@@ -197,11 +197,6 @@ public:
 
     /// Whether saves of some file wait, because it is saved all the time. flush() sends them.
     bool paces_saves() const { return reader_.paces_saves(); }
-    /// Call while a barrier waits for this disk. An edit whose file was replaced before its fsync keeps the disk behind
-    /// until the next save is decided, so that save must not wait.
-    void disk_awaited() {
-        if (reader_.release_saves([this](entry_id id) { return context_.unconfirmed.was_missed(id); })) turn_soon();
-    }
 
     /// For a barrier whose changes are on this disk. Returns whether their records are durable too, or else has them
     /// synced.
@@ -473,12 +468,8 @@ private:
         LOCKSTEP_ASSERT(!proposed || !context_.options.is_reader);
         for (const folder::command& command : commands) writer_.proposed(tracker_.proposals().at(command.sequence));
         for (const folder::command& command : commands) ignore_.proposed(command);
-        const bool is_alone = commands.size() == 1 && large_reader_.idle();
-        for (const folder::command& command : commands)
-            if (may_be_half_a_rename(tracker_.proposals().at(command.sequence), is_alone))
-                context_.proposals.sync_departure(command.path);
         for (const std::string& path : tracker_.take_torn()) context_.reports.torn(path);
-        context_.proposals.add(tracker_.take_notes(), std::move(commands));
+        context_.proposals.add(tracker_.take_notes(), std::move(commands), tracker_.take_syncs());
         context_.collect_scans();
         writer_.collect_writes();
         for (const auto& edit : tracker_.take_released()) displaced_.release(edit);
@@ -588,7 +579,7 @@ private:
         if (check.root_error) return root_trouble(check.root_error);
         if (check.found_edit) collect();
         if (check.returned) {
-            writer_.confirm(*check.returned, context_.committed_index);  // fsyncs the file, then writes its record
+            writer_.confirm(*check.returned, context_.committed_index);
             writer_.plan_deferred();
         }
         end_turn();
@@ -613,11 +604,6 @@ private:
         context_.node.progress();
     }
 
-    void large_file_synced(entry_id id) {
-        writer_.was_synced(id);
-        turn();
-    }
-
     void large_file_built(const wanted_large_file& file, error_code error) {
         writer_.built(file, error);
         turn();
@@ -633,12 +619,10 @@ private:
     detail::rights_keeper<context_type> rights_{context_};
     detail::fleeting_names<context_type> fleeting_{context_};
     doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_, context_.node.thin};
-    detail::large_file_syncs<context_type> syncs_{context_, [this](entry_id id) { large_file_synced(id); }};
-    large_file_reader<context_type> large_reader_{context_, syncs_,
-                                                  [this](large_read r) { large_file_read(std::move(r)); }};
+    large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};
     displaced_edits<context_type> displaced_{context_, large_reader_};
     folder_reader<context_type> reader_{context_, large_reader_, ignore_};
-    folder_writer<context_type> writer_{context_, large_reader_, builder_, displaced_, syncs_};
+    folder_writer<context_type> writer_{context_, large_reader_, builder_, displaced_};
     large_file_builder<context_type> builder_{context_,
                                               [this](const auto& file, error_code e) { large_file_built(file, e); }};
 

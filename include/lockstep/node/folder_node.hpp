@@ -552,7 +552,6 @@ private:
         tree_.turn(now);
         barriers_.turn();
         if (replicates()) tree_.written_before(mirror_->first_behind());
-        if (replicates() && barriers_.waits_for_this_disk()) mirror_->disk_awaited();
     }
 
     node_options options_;

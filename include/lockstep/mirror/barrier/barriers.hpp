@@ -122,9 +122,6 @@ public:
         else answered(a.id, state_from_legacy_answer(a.missing), a.missing, {});
     }
 
-    /// Whether a barrier of any node waits for committed edits to reach this disk.
-    bool waits_for_this_disk() const noexcept { return !waiting_reports_.empty(); }
-
     /// Call this when time has passed, or when something changed that a barrier may wait for.
     void turn() {
         const time_point now = rt_.now();

@@ -7,6 +7,7 @@
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/folder/command.hpp>
 #include <lockstep/mirror/edits/delayed_moves.hpp>
+#include <lockstep/mirror/edits/edit_syncs.hpp>
 #include <lockstep/mirror/edits/gone_versions.hpp>
 #include <lockstep/mirror/edits/opened_directories.hpp>
 #include <lockstep/mirror/edits/torn_files.hpp>
@@ -54,18 +55,7 @@ struct undecided {
     std::uint64_t scanned_in = 0;  ///< for an edit of a known file: as in its finding
     /// For an edit of a displaced file (see displaced_item): the file's name in staging. Otherwise empty.
     std::string staged;
-    bool has_new_inode = false;   ///< for a write: the old file has left the path
-    bool was_moved_over = false;  ///< for a write: the new file is a known one from another path
 };
-
-/// Whether the file that the edit takes from its path may have a new name that is not proposed yet. A save by rename
-/// does not count if no other edit is under way (`is_alone`), which spares it an fsync. A temporary name always counts.
-inline bool may_be_half_a_rename(const undecided& edit, bool is_alone) {
-    if (name_before_temporary(edit.command.where.name)) return true;
-    const folder::operation what = edit.command.what;
-    return what == folder::operation::remove || what == folder::operation::replace || edit.was_moved_over ||
-           (edit.has_new_inode && !is_alone);
-}
 
 /// A file or directory that is missing on this node without evidence that a user removed it. The other nodes keep it.
 struct held_entry {
@@ -173,7 +163,13 @@ public:
     /// Call placed() after this node has written an entry to the disk, and removed() after it has removed one.
     LOCKSTEP_DECL void placed(const local_record& record);
     LOCKSTEP_DECL void removed(entry_id entry);
-    /// Call after the file or directory was found at its path and fsynced, and its local record written to the journal.
+    /// Whether the disk must be visited before the entry's record goes to the journal. No proposal has made a new inode
+    /// or stat result durable if it led to no command. A mounted volume needs a number.
+    bool needs_sync(entry_id entry) const {
+        const known_record record = local_.find(entry);
+        return drifted_.contains(entry) || (record && record->disk.mount == mount_point::yes);
+    }
+    /// Call after the entry was made durable, and its local record written to the journal.
     void recorded(entry_id entry) {
         drifted_.erase(entry);
         // A moved file is fsynced before it is read, and a power failure may have left older bytes in it.
@@ -310,6 +306,8 @@ public:
 
     // Results of the calls above. Each is returned once.
     std::vector<folder::command> take_commands() { return std::exchange(commands_, {}); }
+    /// What the commands describe. It must be durable before they are sent.
+    edit_syncs take_syncs() { return std::exchange(syncs_, {}); }
     /// Records for the journal. They must be durable before the commands are sent.
     std::vector<journal_record> take_notes() { return std::exchange(notes_, {}); }
     /// Paths of files that were proposed as conflict copies, because a power failure may have torn them.
@@ -333,7 +331,7 @@ public:
     std::set<entry_id> take_filled() { return std::exchange(filled_, {}); }
     std::vector<held_entry> take_newly_held() { return std::exchange(newly_held_, {}); }
     std::vector<held_entry> take_found_again() { return std::exchange(found_again_, {}); }
-    /// Entries whose decided state must still be fsynced and written to the journal.
+    /// Entries whose decided state must still be written to the journal.
     std::set<entry_id> take_unconfirmed() { return std::exchange(unconfirmed_, {}); }
 
     /// Asserts that the undecided commands, the waiting scans, the holds and the local tree agree with each other. For
@@ -383,6 +381,9 @@ private:
     LOCKSTEP_DECL void propose(folder::command command, std::uint64_t generation, std::string staged = {});
     LOCKSTEP_DECL void note_proposal(const folder::command& command, entry_id entry);
     LOCKSTEP_DECL void note_state(entry_id entry);
+    LOCKSTEP_DECL void sync_found(const finding& found, const local_record& record, bool has_new_name);
+    LOCKSTEP_DECL void sync_names_in(entry_id directory);
+    LOCKSTEP_DECL void sync_way_to(entry_id directory);
     /// Why new bytes at the path of `old` must not replace the committed version.
     enum class flaw : std::uint8_t { none, damaged, torn };
     LOCKSTEP_DECL flaw flaw_of(const finding& found, const local_record& old) const;
@@ -491,6 +492,7 @@ private:
     detail::torn_files torn_;
 
     std::vector<journal_record> notes_;
+    edit_syncs syncs_;
     std::vector<std::string> torn_paths_;
     std::vector<folder::command> commands_;
     std::vector<requested_scan> scans_;

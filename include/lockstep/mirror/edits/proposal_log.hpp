@@ -1,13 +1,12 @@
-// Makes each proposal durable in the journal before its command leaves the node. After any crash, the next start then
-// knows all edits that the cluster may have committed (recovery/own_edits.hpp), and proposes none of them again.
+// Makes each edit and its record in the journal durable before its command leaves the node. After any crash, the next
+// start then knows all edits that the cluster may have committed (recovery/own_edits.hpp), and the disk has them.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/mirror/edits/edit_syncs.hpp>
 #include <lockstep/mirror/edits/mirror_reports.hpp>
-#include <lockstep/mirror/edits/rights_sync.hpp>
 #include <lockstep/mirror/local/callbacks.hpp>
-#include <lockstep/mirror/local/directory_sync.hpp>
 #include <lockstep/mirror/local/journal_records.hpp>
 #include <lockstep/mirror/local/root.hpp>
 
@@ -31,14 +30,11 @@ public:
     proposal_log(const proposal_log&) = delete;
     proposal_log& operator=(const proposal_log&) = delete;
 
-    /// Has the directory of `path` fsynced before the next commands leave. Call if a file has left that path. A rename
-    /// may take two commands. If only the first is committed, and a power failure undoes the rename, the file is lost.
-    void sync_departure(const std::string& path) { directories_.insert(sync::split_path(path).parent); }
-    /// Has the inode `disk` at `path` fsynced before the next commands leave (rights_sync.hpp).
-    void sync_rights(const std::string& path, const file_status& disk) { inodes_[path] = disk; }
-
-    /// Stores the edit tracker's notes, and then submits the commands in order. Calls during a write share the next one.
-    void add(const std::vector<sync::journal_record>& notes, std::vector<folder::command> commands = {}) {
+    /// Stores the edit tracker's notes, makes the `syncs`, and then submits the commands in order. Calls during a write
+    /// share the next one.
+    void add(const std::vector<sync::journal_record>& notes, std::vector<folder::command> commands = {},
+             sync::edit_syncs syncs = {}) {
+        syncs_.add(std::move(syncs));
         for (const sync::journal_record& note : notes) {
             if (const auto* edit = std::get_if<sync::proposed_edit>(&note)) open_.insert(edit->entry);
             needs_sync_ = needs_sync_ || std::holds_alternative<sync::whole_record>(note);
@@ -61,27 +57,23 @@ public:
         if (records_.empty()) return;
         ++writes_;
         const auto records = std::make_shared<const std::vector<byte_buffer>>(std::exchange(records_, {}));
-        const std::set<std::string> directories = std::exchange(directories_, {});
-        const auto inodes = std::make_shared<const sync::detail::inodes_by_path>(std::exchange(inodes_, {}));
+        const auto syncs = std::make_shared<sync::edit_syncs>(std::exchange(syncs_, {}));
         offload(
             rt_, lane::files,
-            [&fs = fs_, root = root_, directories, inodes, journal = journal_, records,
+            [&fs = fs_, root = root_, syncs, journal = journal_, records,
              is_synced = std::exchange(needs_sync_, false)] {
-                result<> synced = sync::detail::sync_rights(fs, root, *inodes);
-                if (synced) synced = sync::sync_names(fs, root, directories);
+                const result<> synced = sync::sync_edits(fs, root, *syncs);
+                // Closing the last descriptor of a removed file frees its blocks, which must not hold up the event loop.
+                for (auto& inode : syncs->inodes) inode.sync = {};
                 const bool goes_on = synced || detail::is_shortage(synced.error());
                 return std::pair(synced, goes_on ? append(*journal, *records, is_synced) : result<>());
             },
-            alive_.guard([this, records, directories, inodes,
+            alive_.guard([this, records, syncs,
                           commands = std::exchange(commands_, {})](const std::pair<result<>, result<>>& results) {
                 const auto& [synced, written] = results;
                 if (synced.error() == errc::halted) return;
-                if (detail::is_shortage(synced.error())) {
-                    directories_.insert(directories.begin(), directories.end());
-                    inodes_.insert(inodes->begin(), inodes->end());
-                } else if (!synced) {
-                    return reports_.write_failed("a file or directory", synced.error());
-                }
+                if (detail::is_shortage(synced.error())) syncs_.add(std::move(*syncs));
+                else if (!synced) return reports_.write_failed("a file or directory", synced.error());
                 if (!reports_.journal_goes_on(written)) return;
                 if (!synced || !written || !held_commands_.empty()) hold(*records, commands);
                 else
@@ -129,8 +121,7 @@ private:
     std::set<entry_id> open_;                ///< entries whose last word in the journal is a proposal
     std::vector<byte_buffer> records_;       ///< for the next write
     std::vector<folder::command> commands_;  ///< wait for `records_`
-    std::set<std::string> directories_;      ///< to fsync before the next write
-    sync::detail::inodes_by_path inodes_;    ///< likewise
+    sync::edit_syncs syncs_;                 ///< to make before the next write
     std::vector<byte_buffer> held_records_;
     std::vector<folder::command> held_commands_;
     bool needs_sync_ = false;

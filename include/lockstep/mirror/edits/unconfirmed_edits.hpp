@@ -1,12 +1,10 @@
-// Users' edits on this disk that are committed, but not in the journal yet. For each, a step fsyncs the file and writes
-// its journal record. Otherwise a crash could lose the edit, or the node would propose it again. Does no I/O.
+// Users' edits on this disk that are committed, but not in the journal yet. For each, a step writes the record that
+// replaces its proposal. Does no I/O.
 #pragma once
 
-#include <lockstep/base/time.hpp>
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/mirror/local/disk_types.hpp>
 
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -47,15 +45,8 @@ public:
         return step;
     }
 
-    /// Call when a file was not at its path for the fsync. Returns the time at which that first happened.
-    time_point missed(entry_id id, time_point now) { return missed_.try_emplace(id, now).first->second; }
-    bool was_missed(entry_id id) const { return missed_.contains(id); }
-    /// Resets the time that missed() returns. Call when the file was fsynced, or no longer needs to be.
-    void done(entry_id id) { missed_.erase(id); }
-
 private:
     std::set<entry_id> ids_;
-    std::map<entry_id, time_point> missed_;
 };
 
 }  // namespace lockstep

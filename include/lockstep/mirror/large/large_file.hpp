@@ -119,6 +119,10 @@ public:
         found_.hash = as_expected_ ? *expected_ : ended_here.finish();
         return std::move(found_);
     }
+    /// Shares the descriptor of the file. Precondition: next() has read a piece, and is not running.
+    inode_sync sync() const { return sync_through(fs_, file_); }
+    /// Many finished cutters may wait for peers. Precondition: next() returned `done`.
+    void close() noexcept { file_.reset(); }
     /// The finding of a read that is given up. hash() may still be running.
     finding take_unfinished() { return std::move(found_); }
     /// Whether the file has the hash `expected`. If so, next() returned no chunks.
@@ -168,7 +172,7 @@ private:
         }
         found_.disk = last_ = *now;
         started_ns_ = fs_.clock_ns();
-        file_.emplace(std::move(*file));
+        file_ = std::make_shared<typename FileSystem::file>(std::move(*file));
         return true;
     }
 
@@ -362,8 +366,6 @@ private:
         found_.trusted_in_ns = until_stamps_reveal_writes(disk, started_ns_, cut_racy_ns);
         found_.stamps_trusted = !found_.has_writer && found_.trusted_in_ns == 0;
         out.done = true;
-        // Many finished cutters may wait for peers.
-        file_.reset();
     }
 
     /// How often the end of a closed file may move during one read.
@@ -389,7 +391,7 @@ private:
     sparse_checksum sum_;         ///< checksum of the bytes read so far
     std::uint64_t checksum_ = 0;  ///< checksum of the whole file, after the first read
     std::size_t piece_bytes_;
-    std::optional<typename FileSystem::file> file_;
+    std::shared_ptr<typename FileSystem::file> file_;
     std::int64_t started_ns_ = 0;
     std::uint64_t read_ = 0;
     std::uint64_t next_data_ = 0;  ///< end of the hole at read_, if larger than read_

@@ -42,9 +42,8 @@ class large_file_reader {
 
 public:
     /// `done` is called whenever a read ends.
-    large_file_reader(Context& context, detail::large_file_syncs<Context>& syncs,
-                      unique_function<void(large_read)> done)
-        : context_(context), syncs_(syncs), done_(std::move(done)) {}
+    large_file_reader(Context& context, unique_function<void(large_read)> done)
+        : context_(context), done_(std::move(done)) {}
     large_file_reader(const large_file_reader&) = delete;
     large_file_reader& operator=(const large_file_reader&) = delete;
 
@@ -277,9 +276,9 @@ private:
         }
         if (options_.is_reader) cut.chunks.clear();  // only the hash is needed
         if (cut.unhashed) hash(k, std::move(*cut.unhashed));
-        if (!cut.chunks.empty() && !r.has_head_start && !r.is_open && k.first.empty()) {
+        if (!cut.chunks.empty() && !r.cut && !r.has_head_start && !r.is_open) {
             r.has_head_start = true;
-            syncs_.give_head_start(k.second, r.disk);
+            syncs_.give_head_start(k.second, r.cutter->sync());
         }
         if (cut.resumed) r.chunks = std::exchange(r.earlier_chunks, {});
         const std::size_t first = r.chunks.size();
@@ -357,7 +356,7 @@ private:
     void resume_reading(const key& k) {
         const reading& r = readings_.at(k);
         const std::size_t pieces = std::max(r.storing, r.hashing);
-        if (r.cut && pieces == 0) was_read(k);
+        if (r.cut && pieces == 0) make_durable(k);
         else if (!r.cut && !r.cutting && pieces < pieces_in_flight_max) cut_next(k);
     }
 
@@ -367,9 +366,26 @@ private:
         return !known || sync::is_new_content(found, *known, context_.tracker.local());
     }
 
-    void was_read(const key& k) {
+    /// A file of one piece is fsynced with its proposal instead, and so shares that work with others.
+    void make_durable(const key& k) {
         reading& r = readings_.at(k);
         sync::finding found = r.cutter->take_found();
+        sync::inode_sync sync = r.cutter->sync();
+        r.cutter->close();
+        if (found.size <= options_.piece_bytes) {
+            if (sending_ <= descriptors_max) found.sync = std::move(sync);
+            return was_read(k, std::move(found));
+        }
+        found.is_synced = true;
+        if (r.known && r.known->hash == found.hash && sync::same_state(r.known->disk, found.disk))
+            return was_read(k, std::move(found));
+        syncs_.run(k.second, std::move(sync), [this, k, number = r.number, read = std::move(found)]() mutable {
+            if (still(k, number)) was_read(k, std::move(read));
+        });
+    }
+
+    void was_read(const key& k, sync::finding found) {
+        reading& r = readings_.at(k);
         context_.recent_contents.add_checksum(found.hash, found.size, r.cutter->checksum());
         if (options_.is_reader) return finish(k, std::move(found));
         context_.recent_contents.add_cut(found.hash, r.cutter->take_ending(), r.chunks);
@@ -518,7 +534,7 @@ private:
 
     Context& context_;
     const mirror_options& options_ = context_.options;
-    detail::large_file_syncs<Context>& syncs_;
+    detail::large_file_syncs<Context> syncs_{context_};
     unique_function<void(large_read)> done_;
     std::map<key, reading> readings_;
     sync::detail::file_queue<key> queue_;
@@ -531,6 +547,7 @@ private:
     /// of this at most, so that one huge file does not stop the others.
     static constexpr std::uint64_t sending_bytes_max = 32 << 20;
     static constexpr std::size_t pieces_in_flight_max = 2;  ///< of one file, being stored or hashed
+    static constexpr std::size_t descriptors_max = 16;      ///< of files that are read, and wait for peers
     static constexpr duration prepared_checks = std::chrono::seconds(5);
     static constexpr duration leader_checks = std::chrono::milliseconds(500);
     static constexpr std::uint64_t pieces_worth_a_draft = 4;

@@ -18,6 +18,12 @@ inline void add_ancestors(std::set<std::string>& directories) {
         while (!above.empty()) directories.insert(above = split_path(above).parent);
 }
 
+/// Whether a directory cannot be opened because a user has moved or removed it, or made it unreadable.
+inline bool is_changed_by_user(error_code why) {
+    return why == errc::not_found || why == errc::not_a_directory || why == errc::symlink_in_path ||
+           why == errc::permission_denied;
+}
+
 /// Fsyncs the directory at `path` below `root`. Succeeds without an fsync if a user has moved or removed the directory,
 /// or made it unreadable: the next scan finds that change. After an error, the names in the directory may not be
 /// durable, and must not be written to the journal.
@@ -25,10 +31,7 @@ template <file_system FileSystem>
 result<> sync_directory_at(FileSystem& fs, typename FileSystem::directory& root, std::string_view path) {
     auto opened = fs.open_directory_at(root, path);
     if (opened) return fs.sync_directory(*opened);
-    const error_code why = opened.error();
-    const bool changed_by_user = why == errc::not_found || why == errc::not_a_directory ||
-                                 why == errc::symlink_in_path || why == errc::permission_denied;
-    return changed_by_user ? result<>() : result<>(why);
+    return is_changed_by_user(opened.error()) ? result<>() : result<>(opened.error());
 }
 
 /// Fsyncs directories and all above them.

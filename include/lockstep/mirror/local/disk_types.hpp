@@ -23,7 +23,7 @@ struct disk_action {
         set_attributes,
         remove_file,  ///< also removes a symlink
         remove_directory,
-        confirm,  ///< a user's edit at `path` was committed: fsync it, then write it to the journal
+        confirm,  ///< a user's edit at `path` was committed: write it to the journal
         forget,   ///< a user's removal was committed: write it to the journal
     };
     kind what = kind::write;
@@ -34,8 +34,8 @@ struct disk_action {
     local_record record;
     shared_bytes content;
     std::string built;           ///< for a large file: its name in staging, where it is complete and fsynced
-    bool sync_content = false;   ///< a user has edited the entry, and that edit may not be durable yet
-    bool is_synced = false;      ///< large_file_syncs has made that edit durable
+    bool sync_content = false;   ///< a user has changed the entry, and no proposal has made that durable
+    bool is_synced = false;      ///< the file is large, so its content was fsynced when it was read
     bool moves_by_copy = false;  ///< for removals: the entry will be written again at another place
     folder::detail::parent_modes parent_modes{};  ///< above `path`, if the step may displace a file
     std::string original{};  ///< for a new conflict copy: the name of the file beside it that has won

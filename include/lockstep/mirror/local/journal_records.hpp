@@ -115,6 +115,7 @@ struct journal_state {
     bool damaged = false;
     bool knows_all_own_edits = false;  ///< `proposed` is complete
     bool lacks_move_intents = false;   ///< the last run may have been one of version 0.4 or older
+    bool has_durable_proposals = true;  ///< false if the last run was one of version 0.5 or older
     bool rebooted = false;             ///< a power failure may have undone all that was not fsynced
     boot_times boot;
 };

@@ -9,7 +9,9 @@
 #include <lockstep/mirror/local/root.hpp>
 #include <lockstep/mirror/local/skip_reason.hpp>
 
+#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -86,6 +88,14 @@ struct found_metadata {
     bool needs_scan = false;  ///< the entry has moved, so `offers` is not known, and a failed read is not reported
 };
 
+/// Fsyncs an inode through a descriptor that it keeps open, so a user may rename the inode meanwhile. Blocking.
+using inode_sync = std::function<result<>()>;
+
+template <file_system FileSystem>
+inode_sync sync_through(FileSystem& fs, std::shared_ptr<typename FileSystem::file> file) {
+    return [&fs, open = std::move(file)] { return fs.sync_file(*open); };
+}
+
 /// One difference between the disk and the local tree.
 struct finding {
     enum class kind : std::uint8_t {
@@ -145,6 +155,8 @@ struct finding {
 
     found_metadata metadata{};
     bool sends_sticky_bit = false;
+    inode_sync sync{};       ///< empty if the scan has kept no descriptor
+    bool is_synced = false;  ///< for a large file: it was fsynced after it was read
 
     /// The replicated bits of the mode.
     std::uint32_t mode() const noexcept { return disk.mode & (sends_sticky_bit ? folder::sticky_bit | 0777 : 0777); }

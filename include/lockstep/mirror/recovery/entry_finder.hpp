@@ -81,11 +81,6 @@ public:
         return std::nullopt;
     }
 
-    /// Whether the inode was durable under some name before the last run's open edits.
-    bool was_recorded(const local_record& state) const {
-        return recorded_.find_inode(state.disk, state.where.parent).has_value();
-    }
-
     static bool is_in_staging(const std::string& path) {
         return ("/" + path).find("/" + staging_of({}) + "/") != std::string::npos;
     }

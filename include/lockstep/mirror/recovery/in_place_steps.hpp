@@ -60,12 +60,6 @@ private:
         to.placement_version = step.record.placement_version;
         const auto source = finder_.in_place(from), target = finder_.in_place(to);
         const bool was_taken = is_taken(disk_.out.state, step) && (!disk_.out.state.rebooted || !source);
-        // A new file that was never durable may be lost under both names. Without a record, it is written again.
-        if (disk_.out.state.rebooted && from.type != folder::entry_type::directory && !finder_.was_recorded(from) &&
-            !target && !finder_.find(from)) {
-            records_.erase(from.id);
-            return;
-        }
         if (!was_taken && (!target || is_other_link(to))) return;
         if (!was_taken && source && source->path != target->path && target->disk.links > from.disk.links)
             return remove_second_name(target->path);

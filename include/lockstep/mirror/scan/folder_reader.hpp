@@ -8,7 +8,6 @@
 #include <lockstep/mirror/barrier/barrier_scans.hpp>
 #include <lockstep/mirror/barrier/left_out.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
-#include <lockstep/mirror/edits/rights_sync.hpp>
 #include <lockstep/mirror/large/large_file_reader.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
@@ -146,16 +145,6 @@ public:
 
     /// Whether saves of some file wait for their turn (save_pace.hpp).
     bool paces_saves() const { return saves_.is_pacing(context_.now()); }
-    /// Scans the files whose saves wait, if `is_needed(entry)` is true. Returns whether there were any.
-    template <class F>
-    bool release_saves(F is_needed) {
-        const auto paths = saves_.release([&](const std::string& path, const file_status&, const content_hash&) {
-            const auto id = tracker_.local().resolve(path);
-            return id && is_needed(*id);
-        });
-        for (const std::string& path : paths) request_scan({.path = path});
-        return !paths.empty();
-    }
 
     // --- scans ------------------------------------------------------------------------------------------------------
 
@@ -560,10 +549,7 @@ private:
             large_.overtake(found.path);
             return context_.rights_log.recognised(found);
         }
-        const std::uint64_t proposed = tracker_.last_proposed();
         tracker_.find(found, generation);
-        if (tracker_.last_proposed() != proposed && sync::detail::needs_rights_sync(found, known, options_.piece_bytes))
-            context_.proposals.sync_rights(found.path, found.disk);
     }
 
     /// Whether the finding gives an unchanged file a new stat result, so that postponed writes are worth retrying. A

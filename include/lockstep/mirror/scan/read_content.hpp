@@ -42,6 +42,11 @@ public:
     }
     /// Whether the file needs a watch of its own (own_watch.hpp).
     bool needs_watch() const noexcept { return needs_watch_; }
+    /// Hands over the descriptor of the file that was read. Empty if there is none.
+    inode_sync take_sync() {
+        if (!file_) return {};
+        return sync_through(fs_, std::make_shared<typename FileSystem::file>(std::move(*file_)));
+    }
 
 private:
     read_outcome read_link(directory& parent, const std::string& name, finding& found) {
@@ -81,7 +86,9 @@ private:
             found.stamped_ahead = before->ctime_ns > fs_.clock_ns() + coarse_step_ns;
         }
         if (before->size > request_.inline_max) return leave_large(found, *before);
-        return read_whole(parent, name, *file, *before, found, known);
+        const read_outcome outcome = read_whole(parent, name, *file, *before, found, known);
+        if (outcome == read_outcome::read) file_.emplace(std::move(*file));
+        return outcome;
     }
 
     /// Leaves a large file to file_cutter (large_file.hpp), which reads it in pieces. Returns `changing` instead if a
@@ -141,6 +148,7 @@ private:
     const scan_request& request_;
     const scan_target& target_;
     bool needs_watch_ = false;
+    std::optional<typename FileSystem::file> file_;
 };
 
 }  // namespace lockstep::sync

@@ -396,6 +396,9 @@ private:
         const std::string path = found.path;
         if (is_used_by_node(fs_, *root_, path))
             return note(finding::kind::in_use_by_node, path, known ? known->id : root_entry);
+        auto opened = handles_.checked(fs_.open_directory_at(*root_, path));
+        const auto handle = opened ? std::make_shared<directory>(std::move(*opened)) : nullptr;
+        if (handle) found.sync = [&fs = fs_, handle] { return fs.sync_directory(*handle); };
         bool fresh = false;
         const bool same_place = known && known->type == folder::entry_type::directory;
         // After `mv new d`, `d` is reported as a new directory, and not as the known `d` with different files.
@@ -438,9 +441,8 @@ private:
             out_.findings.push_back(std::move(found));
             fresh = true;
         }
-        auto handle = handles_.checked(fs_.open_directory_at(*root_, path));
-        if (handle) out_.directories.push_back({path, std::make_shared<directory>(std::move(*handle)), fresh, deep});
-        else if (!handle && !is_gone(handle.error())) note_directory(path);
+        if (handle) out_.directories.push_back({path, handle, fresh, deep});
+        else if (!is_gone(opened.error())) note_directory(path);
     }
 
     /// Scans the old path of a moved directory, where another may have arrived: `mv site old; mv new site`. Reporting
@@ -505,6 +507,14 @@ private:
         if (reader.needs_watch()) watch(found.path, name, inode);
         if (found.has_writer && outcome != read_outcome::read) out_.left_open.push_back(found.path);
         add_content(std::move(found), known, outcome);
+        if (outcome == read_outcome::read) keep_descriptor(out_.findings.back(), reader);
+    }
+
+    /// Only an edit needs an fsync. Many of them share one sync of their file system, which needs no descriptors.
+    void keep_descriptor(finding& found, content_reader<FileSystem>& reader) {
+        if (found.what == finding::kind::refreshed || files_held_ >= request_.open_max / 4) return;
+        found.sync = reader.take_sync();
+        ++files_held_;
     }
 
     void add_content(finding found, const known_record& known, read_outcome outcome) {
@@ -607,6 +617,7 @@ private:
     std::shared_ptr<directory> root_;
     std::shared_ptr<directory> parent_;  ///< directory of the name that is being scanned
     std::size_t parents_held_ = 0;       ///< number of directory handles that out_.files keeps open
+    std::size_t files_held_ = 0;         ///< number of descriptors that the findings keep open
     std::size_t bytes_read_ = 0;
 };
 

@@ -78,7 +78,7 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
                 action.original = folder::original_name(committed, step.entry);
             action.record = record;
             action.final_mode = step.final_mode;
-            action.sync_content = unconfirmed.contains(step.entry);
+            action.sync_content = unconfirmed.contains(step.entry) && tracker.needs_sync(step.entry);
             actions.push_back(std::move(action));
         }
         latest[step.entry] = std::move(record);

@@ -50,9 +50,8 @@ template <class Context>
 class folder_writer {
 public:
     folder_writer(Context& context, const large_file_reader<Context>& large_reader,
-                  large_file_builder<Context>& builder, displaced_edits<Context>& displaced,
-                  detail::large_file_syncs<Context>& syncs)
-        : context_(context), large_reader_(large_reader), builder_(builder), displaced_(displaced), syncs_(syncs),
+                  large_file_builder<Context>& builder, displaced_edits<Context>& displaced)
+        : context_(context), large_reader_(large_reader), builder_(builder), displaced_(displaced),
           nonce_(context.rt.random()) {}
     folder_writer(const folder_writer&) = delete;
     folder_writer& operator=(const folder_writer&) = delete;
@@ -67,7 +66,7 @@ public:
     /// Symlink changes and directory renames that are delayed until the files they expose are on this disk.
     sync::publications& publications() noexcept { return publications_; }
     /// Like add(), for a change that a user made on this disk. If the disk already holds the committed state, the next
-    /// batch only fsyncs the file and writes its journal record.
+    /// batch only writes its journal record.
     void confirm(entry_id id, log_index index) {
         context_.unconfirmed.add(id);
         backlog_.add(id, index);
@@ -91,9 +90,6 @@ public:
     void was_read(const std::string& path) {
         for (entry_id id : reads_.take_waiting(path))
             if (backlog_.since(id)) plan_again(id);
-    }
-    void was_synced(entry_id id) {
-        if (backlog_.since(id)) plan_again(id);
     }
 
     /// Queues the writes and fsyncs that the edit tracker has requested.
@@ -276,7 +272,7 @@ private:
         const folder::plan plan = plan_for(next, entries, steps_max);
         for (entry_id id : plan.deferred) {
             todo.erase(id);
-            if (reads_.request(id, next) || syncs_.request(id, next)) backlog_.suspend(id);
+            if (reads_.request(id, next)) backlog_.suspend(id);
             else backlog_.defer(id);
             if (tracker_.is_contested(id)) scan_rivals(id);
         }
@@ -318,8 +314,7 @@ private:
         return folder::make_plan(
             wanted, tracker_.local(), entries,
             [&](entry_id id) {
-                return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted) ||
-                       syncs_.holds_back(id, wanted);
+                return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted);
             },
             folder::plan_limits{steps_max, options_.batch_bytes_max}, context_.rights.metadata);
     }
@@ -386,12 +381,13 @@ private:
     }
 
     /// Call when the disk holds the committed state of the entry. If a user made that edit here, adds a step that
-    /// fsyncs the file and writes its journal record. Otherwise removes the entry from the backlog.
+    /// writes its journal record. Otherwise removes the entry from the backlog.
     void confirm_or_forget(entry_id id, std::vector<sync::disk_action>& actions) {
         // While its directory is parked (moved to staging to free a path), a file has no path to fsync. Retry later.
         const bool is_in_parked = tracker_.local().find(id) && committed_.find(id) && !tracker_.local().path_of(id);
         if (is_in_parked && context_.unconfirmed.contains(id)) return backlog_.defer(id);
         if (auto step = context_.unconfirmed.take_step(id, committed_, tracker_.local())) {
+            step->sync_content = tracker_.needs_sync(id);
             actions.push_back(std::move(*step));
             plan_again(id);
             return;
@@ -401,11 +397,9 @@ private:
         tracker_.share(id, committed_);
         context_.proposals.settled(id);
         unwritable_.erase(id);
-        context_.unconfirmed.done(id);
         tracker_.gone_everywhere().forget(id);
         builder_.forget(id);
         reads_.forget(id);
-        syncs_.forget(id);
     }
 
     // --- writing ----------------------------------------------------------------------------------------------------
@@ -418,7 +412,7 @@ private:
         }
         // Only scan_records knows when a directory's listing time may safely be written to the journal.
         for (auto& action : actions) action.record.listed_ns = 0;
-        for (auto& action : actions) action.is_synced = syncs_.covers(action);
+        for (auto& action : actions) action.is_synced = action.record.size > options_.piece_bytes;
         for (auto& action : actions)
             if (action.expected &&
                 (action.what == sync::disk_action::kind::write || action.what == sync::disk_action::kind::remove_file))
@@ -474,10 +468,8 @@ private:
             // would never be retried, so queue it again.
             if (!unfinished.contains(actions[i].entry) && unwritable_.erase(actions[i].entry))
                 plan_again(actions[i].entry);
-            const bool confirm = actions[i].what == sync::disk_action::kind::confirm;
             if (outcome.what == status::done) step_done(actions[i], outcome);
             else if (outcome.what == status::not_tried) defer(actions[i]);
-            else if (outcome.what == status::retry && confirm) wait_for_event(actions[i]);
             else if (outcome.what == status::retry) scan_and_retry(actions[i], outcome.lost);
             else if (outcome.error != errc::name_taken || !rename_for_now(actions[i], outcome))
                 trouble(actions[i], outcome.error, outcome.account);
@@ -525,7 +517,6 @@ private:
     }
 
     void confirmed(entry_id entry, const sync::local_record& record) {
-        context_.unconfirmed.done(entry);
         if (!context_.scanned_once) early_.insert(entry);  // so that it leaves the backlog
         tracker_.recorded(entry);
         if (record.disk.mount == mount_point::yes) tracker_.identified(entry, record.volume, record.subvolume);
@@ -544,15 +535,6 @@ private:
     void forget_lost() {
         for (entry_id id : std::exchange(lost_, {}))
             if (!tracker_.local().path_of(id)) tracker_.removed(id);
-    }
-
-    /// Call when a user's file was not at its path for the fsync. It may have been renamed, which a polling watcher
-    /// reports late. Scanning only the old path would propose a removal, and the cluster would drop the content. A
-    /// power failure could then destroy the only copy. So wait three retry intervals for the watcher before scanning.
-    void wait_for_event(const sync::disk_action& action) {
-        const time_point since = context_.unconfirmed.missed(action.entry, context_.now());
-        if (context_.now() - since > 3 * options_.retry_after) return scan_and_retry(action, /*lost=*/false);
-        defer(action);
     }
 
     void trouble(const sync::disk_action& action, error_code why, const std::string& account = {}) {
@@ -606,7 +588,6 @@ private:
     const large_file_reader<Context>& large_reader_;
     large_file_builder<Context>& builder_;
     displaced_edits<Context>& displaced_;
-    detail::large_file_syncs<Context>& syncs_;
 
     /// confirm_some() visits each entry twice, and must keep up with the scans between two of its turns.
     static constexpr std::size_t early_batches_max = 8;

@@ -87,7 +87,7 @@ private:
         return action.what == kind::write || action.what == kind::make_directory;
     }
     static bool syncs_file(const disk_action& action) {
-        return (action.what == kind::write || action.what == kind::confirm) &&
+        return (action.what == kind::write || (action.what == kind::confirm && action.sync_content)) &&
                action.record.type == folder::entry_type::file;
     }
 
@@ -239,8 +239,7 @@ private:
             if (step.action.what != kind::write) batch_.plain_parent.reset();
             perform(step);
             if (step.is_done() && builds(step.action)) batch_.carried.arrived(step.action.entry);
-            if (step.is_done() && (step.action.sync_content || step.action.what == kind::confirm))
-                sync_users_edit(step.action);
+            if (step.is_done() && step.action.sync_content) sync_users_edit(step.action);
             if (step.placed) latest_[step.action.entry] = &step;
         }
         if (!step.is_done()) failed_.add(step.action);

@@ -292,7 +292,7 @@ private:
 
     void fail_if_unwritable(call& c, time_point now) {
         const std::string paths = disk_.finally_unwritable_at(c.needed);
-        if (paths.empty()) return disk_.mirror()->disk_awaited();
+        if (paths.empty()) return;
         if (c.rewrite_until <= now) return fail(c, errc::needs_person, "this node cannot write " + paths);
         if (c.rewrite_until != never) return;
         c.rewrite_until = now + rewrite_max;

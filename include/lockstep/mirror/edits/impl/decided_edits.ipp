@@ -136,10 +136,12 @@ LOCKSTEP_DECL bool edit_tracker::change_id(entry_id id, entry_id other, const fo
     if (!record || (known && !same_inode(known->disk, record->disk))) return false;
     if (being_made_.contains(other)) return false;
     local_record same = *record;
+    const bool is_drifted = drifted_.contains(id);
     drop(id);
     if (known) drop(other);
     same.id = other;
     put(same);
+    if (is_drifted) drifted_.insert(other);
     for (entry_id child : local_.children(id)) {
         local_record moved = *local_.find(child);
         moved.where.parent = other;
@@ -177,9 +179,9 @@ LOCKSTEP_DECL void edit_tracker::take_versions(entry_id entry, const folder::tre
 }
 
 LOCKSTEP_DECL void edit_tracker::placed(const local_record& record) {
-    drifted_.erase(record.id);
     unseen_.erase(record.id);
     const known_record old = local_.find(record.id);
+    if (!old || old->disk != record.disk) drifted_.erase(record.id);
     local_record now = record;
     now.listed_ns = old ? old->listed_ns : 0;  // `record.listed_ns` dates from planning and may be outdated
     if (old && old->type == folder::entry_type::directory && old->mode != now.mode) {
@@ -211,7 +213,6 @@ LOCKSTEP_DECL folder::detail::parent_modes edit_tracker::modes_above(entry_id pa
 LOCKSTEP_DECL void edit_tracker::adopted(const local_record& record) {
     const known_record old = local_.find(record.id);
     if (old && old->content_version != record.content_version) unseen_.try_emplace(record.id, old->content_version);
-    drifted_.erase(record.id);
     put(record);
 }
 

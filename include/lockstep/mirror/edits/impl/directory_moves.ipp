@@ -101,6 +101,7 @@ LOCKSTEP_DECL bool edit_tracker::clear_the_place(const finding& found, const fol
     scan_when_decided(other.id, whole_directory(), generation);
     if (delay) delayed_.add(other.id, before, generation, /*incomplete=*/false);
     else propose(move_to(other.where, other), generation);
+    sync_names_in(where.parent);
     return true;
 }
 
@@ -121,6 +122,8 @@ LOCKSTEP_DECL void edit_tracker::propose_moves(time_point now,
     for (const auto& step : delayed_.ready(local_, is_complete)) {
         const local_record record = *local_.find(step.directory);
         folder::command command = move_to(record.where, record);
+        sync_names_in(delayed_.place(record.id).parent);
+        sync_names_in(record.where.parent);
         if (step.is_last) {
             delayed_.erase(record.id);
         } else {

@@ -222,7 +222,9 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
         command.path.clear();
         wait_for_directory(command.entry, found.path, generation);
     }
-    put(record_of(found, command.entry, command.where));
+    const local_record record = record_of(found, command.entry, command.where);
+    put(record);
+    sync_found(found, record, /*has_new_name=*/true);
     if (arrived) made_up_.insert(command.entry);
     scan_once_trusted(found, generation);
     propose(std::move(command), generation);
@@ -243,6 +245,7 @@ LOCKSTEP_DECL bool edit_tracker::recognise(const finding& found, std::uint64_t g
     // The next scan compares the metadata with the cluster's, as for a node that has just got its option.
     if (std::exchange(record.seen, {})) scan_again({.path = found.path}, {}, generation);
     put(record);
+    drifted_.insert(entry.id);
     unconfirmed_.insert(entry.id);
     scan_once_trusted(found, generation);
     return true;
@@ -301,12 +304,12 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     unseen_.erase(record.id);
     closed_modes_.erase(record.id);
     put(record);
+    // A new file can get the number of the old one. Only a birth time from an earlier tick tells them apart.
+    const bool may_be_new = found.content_changed && (!old.stamps_trusted || old.disk.birth_ns == 0);
+    sync_found(found, record, may_be_new || !same_inode(old.disk, found.disk));
     scan_once_trusted(found, generation);
     propose(std::move(command), generation);
-    undecided& proposal = undecided_.rbegin()->second;
-    proposal.scanned_in = found.scanned_in;
-    proposal.has_new_inode = found.content_changed && !same_inode(old.disk, found.disk);
-    proposal.was_moved_over = was_moved_over;
+    undecided_.rbegin()->second.scanned_in = found.scanned_in;
 }
 
 LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local_record& old,
@@ -326,9 +329,10 @@ LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local
     if (is_torn) torn_paths_.push_back(found.path);
     command.content_base = is_torn ? log_index{} : version_seen(old);  // base 0 makes a conflict copy
     command.placement_base = old.placement_version;
-    const entry_id fresh = next_id();
+    const local_record record = record_of(found, next_id(), old.where);
     drop(old.id);
-    put(record_of(found, fresh, old.where));
+    put(record);
+    sync_found(found, record, /*has_new_name=*/true);
     scan_once_trusted(found, generation);
     propose(std::move(command), generation);
 }
@@ -387,6 +391,8 @@ LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, find
     read.stamps_trusted = false;
     notes_.emplace_back(proposed_edit{session_, next_sequence_, command.what, command.entry, command.content_base,
                                       command.placement_base, std::move(read), item.staged});
+    const std::string staging = folder::join(folder::join(item.volume, control_directory), staging_name);
+    if (!found.is_synced) syncs_.add({folder::join(staging, item.staged), found.disk, found.sync});
     propose(std::move(command), generation, item.staged);
     return true;
 }

@@ -1,4 +1,5 @@
-// Makes the journal records from which the next start learns what this run has read and proposed.
+// Prepares for a crash: makes the journal records from which the next start learns what this run has read and proposed,
+// and lists what must be durable with them.
 #pragma once
 
 #include <lockstep/mirror/edits/edit_tracker.hpp>
@@ -37,6 +38,30 @@ LOCKSTEP_DECL void edit_tracker::note_read(const finding& found, std::optional<e
     compare_with(changed, *known, /*content_changed=*/true);
     if (flaw_of(changed, *known) == flaw::none)
         notes_.emplace_back(whole_record{known->id, found.disk.inode, found.hash, found.disk.mtime_ns});
+}
+
+/// Call for the finding of a proposed edit. `record` is the entry's new one.
+LOCKSTEP_DECL void edit_tracker::sync_found(const finding& found, const local_record& record, bool has_new_name) {
+    const bool was_drifted = drifted_.erase(record.id) != 0;
+    // A new link becomes durable with its name.
+    const bool has_own_sync = found.disk.type != file_type::symlink || !has_new_name;
+    if (has_own_sync && !found.is_synced) syncs_.add({found.path, found.disk, found.sync});
+    if (has_new_name || was_drifted) sync_names_in(record.where.parent);
+    else sync_way_to(record.where.parent);
+}
+
+LOCKSTEP_DECL void edit_tracker::sync_names_in(entry_id directory) {
+    const known_record known = local_.find(directory);
+    if (auto path = local_.last_path_of(directory))
+        syncs_.directories.try_emplace(std::move(*path), known ? known->disk : local_.root().disk);
+    sync_way_to(directory);
+}
+
+/// The name of a directory is durable, unless its inode is new and has led to no command: `rm -r d; mkdir d`.
+LOCKSTEP_DECL void edit_tracker::sync_way_to(entry_id directory) {
+    if (drifted_.empty()) return;
+    for (known_record above = local_.find(directory); above; above = local_.find(above->where.parent))
+        if (drifted_.contains(above->id)) return sync_names_in(above->where.parent);
 }
 
 }  // namespace lockstep::sync

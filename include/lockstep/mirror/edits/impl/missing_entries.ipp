@@ -94,6 +94,7 @@ LOCKSTEP_DECL void edit_tracker::remove_leaf(entry_id entry, std::string path, s
     command.what = operation::remove;
     command.path = std::move(path);
     command.content_base = version_seen(old);
+    sync_names_in(old.where.parent);
     drop(entry);
     propose(std::move(command), generation);
 }

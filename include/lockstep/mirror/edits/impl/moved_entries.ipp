@@ -64,6 +64,8 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         if (changes_before_move(found, old, *where)) propose_rights_first(found, record, generation);
         return;
     }
+    sync_names_in(old.where.parent);
+    sync_names_in(where->parent);
     delayed_.erase(old.id);  // clear_the_place() may have meant to move the file out of a directory's way
     propose(std::move(command), generation);
 }
@@ -99,6 +101,7 @@ LOCKSTEP_DECL void edit_tracker::propose_rights_first(const finding& found, cons
 
     closed_modes_.erase(old.id);
     put(record);
+    syncs_.add({found.path, found.disk, found.sync});
     propose(std::move(command), generation);
     scan_other_names(old, generation);
     scan_when_decided(old.id, found.path, generation);

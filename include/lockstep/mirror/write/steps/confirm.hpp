@@ -1,5 +1,5 @@
-// Fsyncs a user's committed edit before its local record is written to the journal. Otherwise a power failure could
-// bring the old content back, which would differ from the record and look like a new edit.
+// Fsyncs a user's change that led to no command, such as a save of the same bytes, before its local record is written to
+// the journal. Otherwise a power failure could bring an older state back, which would look like a new edit.
 #pragma once
 
 #include <lockstep/mirror/local/volume_identity.hpp>
@@ -57,6 +57,7 @@ void identify_volume(disk_batch<FileSystem, Journal>& batch, disk_step& step, ty
 template <file_system FileSystem, class Journal>
 void confirm(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const disk_action& action = step.action;
+    if (!action.sync_content) return step.done(action.record.disk);
     const split_path at(action.path);
     auto parent = batch.rights.open(at.parent);
     if (!parent) return step.fail(parent.error());
