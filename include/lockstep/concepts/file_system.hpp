@@ -145,8 +145,8 @@ result<file_status> status_at(F& fs, typename F::directory& dir, std::string_vie
     return fs.status_at(dir, name);
 }
 
-/// Optional: a `file_system` may tell when the machine booted, on the clock of clock_ns(). Otherwise all changes before
-/// a node's start count as older than the boot.
+/// Optional: a `file_system` may tell when the machine booted, on the clock of clock_ns(). No node uses that time: a
+/// volume may come from another machine, and a clock may be set after the boot.
 template <class F>
 concept tells_boot_time = requires(F& fs) {
     { fs.boot_ns() } -> std::same_as<std::int64_t>;

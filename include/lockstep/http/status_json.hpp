@@ -167,6 +167,7 @@ inline std::string to_json(const node_status& s) {
                                          {"aside_files", s.aside.count},
                                          {"damaged_files", s.damaged.count},
                                          {"damages_found", s.damages_found},
+                                         {"unverified_bytes", s.unverified_bytes},
                                          {"unwritable_files", s.unwritable.count}}},
         {"transfers", detail::to_json_array(s.transfers)},
         {"held", detail::to_json_array(s.held)},

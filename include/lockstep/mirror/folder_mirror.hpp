@@ -56,6 +56,7 @@ public:
     void start(session_id session, sync::recovered_disk recovered, std::string ignore_rules = {}) {
         // The journal gets the root's inode after the first complete scan. Without it, the journal may lack files too.
         if (recovered.state.synced.root().disk.inode == 0) reader_.start_without_records();
+        if (recovered.state.is_disk_current) context_.current_until = sync::scan_queue::background;
         sync::detail::torn_files torn(recovered.state);
         tracker_.start(session, std::move(recovered.state.synced), std::move(torn));
         ignore_.start(std::move(ignore_rules), [this] { turn_soon(); });
@@ -178,6 +179,16 @@ public:
         turn_soon();
         const auto path = tracker_.local().path_of(record.id);
         return context_.options.is_reader || !path || !reader_.expects_unstamped_write(*path);
+    }
+
+    /// Call for a file that has the hash of its record.
+    void verified(const sync::local_record& record) {
+        verified_.push_back(record);
+        turn_soon();
+    }
+    /// Whether scans have compared all of the disk with its records.
+    bool has_seen_all() const {
+        return context_.scanned_once && !paused_for_ && context_.scans.idle() && large_reader_.idle();
     }
 
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
@@ -360,7 +371,7 @@ private:
             }
         }
         rights_.follow();
-        if (!distrusted_.empty()) scan_distrusted();
+        if (!distrusted_.empty() || !verified_.empty()) take_checks();
         reader_.prepare();
         plan_set_back();
         const bool moves = !tracker_.delayed().empty() || names_.next_due() <= context_.now();
@@ -402,6 +413,7 @@ private:
             if (!paused_for_) reader_.write_records();
         } else if (all_scanned) {
             context_.scanned_once = true;
+            if (context_.current_until != 0) context_.current_until = context_.generation++;
             if (std::exchange(awaits_first_scan_, false)) context_.node.progress();
             return turn();
         }
@@ -453,6 +465,7 @@ private:
         busy_ = false;
         if (why == errc::halted) return;
         if (why == errc::too_many_open_files) reader_.open_fewer();
+        else context_.current_until = 0;
         context_.reports.root_trouble(why);
         pause(why, context_.options.retry_after);
         context_.node.progress();
@@ -519,7 +532,8 @@ private:
 
     // --- reading ----------------------------------------------------------------------------------------------------
 
-    void scan_distrusted() {
+    void take_checks() {
+        for (const sync::local_record& record : std::exchange(verified_, {})) tracker_.verified(record);
         for (entry_id id : std::exchange(distrusted_, {})) tracker_.distrust(id, context_.generation);
         context_.collect_scans();
         reader_.write_records();
@@ -627,6 +641,7 @@ private:
                                               [this](const auto& file, error_code e) { large_file_built(file, e); }};
 
     std::vector<entry_id> distrusted_;  ///< until the next turn
+    std::vector<sync::local_record> verified_;  ///< likewise
     bool awaits_first_scan_ = false;    ///< some committed files are not in the backlog, and are not checked yet
     bool started_ = false;
     bool stopped_ = false;

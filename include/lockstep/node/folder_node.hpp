@@ -92,7 +92,10 @@ public:
         if (!member_.life().failed() && harm_.empty() && !keeper_.is_repairing()) {
             renewal_.finish();
             tree_.history().recording().finish();
-            if (directory_ && phase_ != folder_phase::recovering && !member_.disk().hangs()) directory_->note_stop();
+            if (directory_ && phase_ != folder_phase::recovering && !member_.disk().hangs()) {
+                const bool has_seen_all = replicates() && mirror_->has_seen_all();
+                directory_->note_stop(has_seen_all ? &mirror_->tracker().local() : nullptr, rt_.random());
+            }
         }
         alive_.end();
         barriers_.stop();
@@ -203,6 +206,7 @@ public:
         budget_.fill(s, tree_.spares().status());
         servers_.fill(s);
         s.damaged = tree_.spares().damaged();
+        s.unverified_bytes = tree_.spares().unverified_bytes();
         s.damages_found = tree_.spares().damage_found();
         reporter_.add_notes(s);
         return s;

@@ -131,6 +131,7 @@ struct node_status : mirror_status {
     std::string stand_in_waits_for{};
     owner_matching owners = owner_matching::off;  ///< as in node_options, like the next
     bool xattrs = false;
+    std::uint64_t unverified_bytes = 0;  ///< what the check after a boot has still to read
 
     void set_state(node_state to) {
         state_kind = to;

@@ -43,6 +43,8 @@ public:
     virtual std::vector<sync::retired_file> displaced() const = 0;
     /// The file differs from its record, although its timestamps do not. Returns whether that counts as damage.
     virtual bool distrust(const sync::local_record& record) = 0;
+    /// The file has the hash of its record.
+    virtual void verified(const sync::local_record& record) = 0;
     virtual void standing_of(const std::string& path, unique_function<void(path_standing)> done) = 0;
     /// What keeps the node from committing or writing edits, such as "a leader". Empty if nothing does.
     virtual std::string waiting_for() const = 0;

@@ -182,7 +182,7 @@ inline std::map<std::uint64_t, node_line> progress_of_nodes(const cluster& all, 
     return lines;
 }
 
-/// Lines about the witness, thin files and readers, such as "40 readers: 39 in sync, 1 away".
+/// Lines about the witness, stored files and readers, such as "40 readers: 39 in sync, 1 away".
 inline std::vector<std::string> shape_notes(const cluster& all) {
     std::vector<std::string> notes;
     if (is_true(all.status, "on_one_disk"))
@@ -190,6 +190,8 @@ inline std::vector<std::string> shape_notes(const cluster& all) {
     if (const std::uint64_t thin_files = number_of(all.status, "thin_files"); thin_files != 0)
         notes.push_back(counted(thin_files, "file", "files") + " (" + size_text(number_of(all.status, "thin_bytes")) +
                         (thin_files == 1 ? ") is" : ") are") + " stored once on this node");
+    if (const std::uint64_t bytes = number_of(group_of(all.status, "counters"), "unverified_bytes"); bytes != 0)
+        notes.push_back("This node checks its files after a boot: " + size_text(bytes) + " left. No edit waits for that");
     if (all.readers.empty()) return notes;
     const auto count = [&](standing how) {
         return std::ranges::count(all.readers, how, [](const object* reader) { return standing_of(*reader); });

@@ -217,9 +217,17 @@ public:
     bool may_be_written(entry_id file) {
         known_record record = local_.find(file);
         if (!record || record->type != folder::entry_type::file || !record->stamps_trusted) return false;
-        record->stamps_trusted = false;
+        record->stamps_trusted = record->unverified = false;
         local_.put(*record);
         return true;
+    }
+    /// Call when a file has been found to have the hash of `read`, which was its record then.
+    void verified(const local_record& read) {
+        known_record record = local_.find(read.id);
+        if (!record || !record->unverified || !same_state(record->disk, read.disk)) return;
+        record->unverified = false;
+        local_.put(*record);
+        if (!drifted_.contains(read.id)) rerecorded_.push_back(read.id);
     }
     /// Call for a damaged file that needs no repair.
     void end_suspicion(entry_id file) { set_suspect(file, false); }

@@ -51,7 +51,7 @@ public:
     }
     void torn(const std::string& path) const {
         node_.observe({report::level::warning,
-                       path + ": changed before the last boot, and a power failure may have left it incomplete. The "
+                       path + ": differs after a boot, and a power failure may have left it incomplete. The "
                               "cluster's version keeps the name, and this one becomes a conflict copy"});
     }
     /// Call after each successful scan. Reports that the replicated directory is back, if it was missing.

@@ -1,10 +1,12 @@
 // Decides whether a file that differs after a boot is a user's edit, or may have been torn by a power failure. File
-// systems store a new inode and a later ctime before the bytes, so neither proves a whole file. Does no I/O.
+// systems store a new inode and new timestamps before the bytes, and clocks are wrong after many boots. So only the
+// bytes decide. Does no I/O.
 #pragma once
 
 #include <lockstep/folder/command.hpp>
 #include <lockstep/mirror/local/journal_records.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
+#include <lockstep/mirror/local/torn_bytes.hpp>
 
 #include <cstdint>
 #include <map>
@@ -22,7 +24,7 @@ inline bool yields_to_cluster(const folder::command& command) noexcept {
 class torn_files {
 public:
     torn_files() = default;
-    explicit torn_files(const journal_state& state) : boot_(state.boot) {
+    explicit torn_files(const journal_state& state) : was_cut_(state.was_cut) {
         for (const auto& [entry, read] : state.read) whole_[{read.inode, read.hash}] = read.mtime_ns;
     }
 
@@ -54,27 +56,15 @@ public:
                moved->content_version != log_index{} && is_as_read(moved->disk.mtime_ns);
     }
 
-    /// For new bytes that are not known to be whole, at the path of `old`: a doubted file, or a link.
+    /// For new bytes that are not known to be whole, at the path of the doubted record `old`.
     bool may_be_torn(const finding& found, const local_record& old) const {
-        const file_status& disk = found.disk;
-        if (found.stamped_ahead) return found.looks_torn || boot_.cut_ns != 0;
-        if (disk.ctime_ns <= boot_.cut_ns) return true;
-        if (disk.ctime_ns <= boot_.boot_ns) return found.looks_torn;
-        return found.looks_torn && has_bytes_from_before_boot(disk, old.disk);
+        // A file that was overwritten in place may mix old and new pages, which no form reveals.
+        const bool may_be_mixed = same_inode(old.disk, found.disk) && found.size == old.size && old.size > page_bytes;
+        return found.looks_torn || (was_cut_ && may_be_mixed);
     }
 
 private:
-    /// For a ctime after the boot. A chmod, a chown or a rename does not make a file whole, but `cp -p` does, and leaves
-    /// an old mtime too. Where both are possible, an empty file is torn, and one that only ends in zeros is whole.
-    bool has_bytes_from_before_boot(const file_status& now, const file_status& old) const {
-        if (now.birth_ns > boot_.boot_ns || now.mtime_ns > boot_.boot_ns) return false;
-        if (now.mtime_ns == old.mtime_ns) return true;
-        const bool was_made_before_boot = now.birth_ns != 0 && !same_inode(now, old);
-        const bool is_newer = now.mtime_ns >= old.ctime_ns;
-        return now.size == 0 ? was_made_before_boot || is_newer : was_made_before_boot && is_newer && boot_.cut_ns != 0;
-    }
-
-    boot_times boot_;
+    bool was_cut_ = false;
     std::map<std::pair<std::uint64_t, content_hash>, std::int64_t> whole_;  ///< mtimes, by inode number and content
 };
 

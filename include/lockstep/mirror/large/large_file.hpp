@@ -8,6 +8,7 @@
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/local/sparse.hpp>
 #include <lockstep/mirror/local/staging.hpp>
+#include <lockstep/mirror/local/torn_bytes.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
 
 #include <algorithm>
@@ -90,6 +91,9 @@ public:
     /// Gives the ending of an earlier cut of a shorter file. If this file begins with the same bytes, only the rest is
     /// cut and hashed. Call before the first next().
     void resume_from(std::shared_ptr<const cut_ending> ending) noexcept { earlier_ = std::move(ending); }
+
+    /// Has finding::looks_torn set. `size_before` is that of the file's record. Call instead of resume_from().
+    void judge_form(std::uint64_t size_before) { size_before_ = size_before; }
 
     cut_progress next() {
         cut_progress out;
@@ -216,6 +220,11 @@ private:
         };
         if (piece.hole_bytes == 0) cut_.feed_unhashed(piece.bytes.view(), keep);
         else cut_.feed_zeros_unhashed(piece.hole_bytes, keep);
+        if (size_before_) {
+            form_.add(piece.bytes.view());
+            form_.add_zeros(piece.hole_bytes);
+            found_.looks_torn = form_.looks_torn(*size_before_);
+        }
         const bool is_last = read_ >= found_.disk.size && ended(out);
         has_several_pieces_ = has_several_pieces_ || !is_last;
         if (has_several_pieces_) out.unhashed = piece;
@@ -384,6 +393,8 @@ private:
     std::size_t chunks_ = 0;                     ///< number of chunks so far
     std::shared_ptr<const cut_ending> earlier_;  ///< set while the start of the file is compared with it
     std::shared_ptr<cut_ending> ending_;
+    std::optional<std::uint64_t> size_before_;  ///< see judge_form()
+    detail::torn_bytes form_;
     unsigned growths_ = 0;  ///< how often the file has grown, although it was closed at the start
     sha256_hasher whole_;
     bool has_several_pieces_ = false;  ///< if set, next() leaves whole_ alone

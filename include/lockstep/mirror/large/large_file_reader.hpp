@@ -80,7 +80,8 @@ public:
                                                  options_.cuts, options_.piece_bytes);
         if (const auto sum = expected ? context_.recent_contents.checksum_of(*expected) : std::nullopt)
             r.cutter->expect_checksum(*sum);
-        if (r.known && r.known->size < r.disk.size) expect_append(r);
+        if (r.known && r.known->doubted) r.cutter->judge_form(r.known->size);
+        else if (r.known && r.known->size < r.disk.size) expect_append(r);
         ++read_entries_[r.entry];
         queue_.add(k, r.disk.size);
         start_waiting();

@@ -92,12 +92,6 @@ LOCKSTEP_DECL byte_buffer encode_record(const journal_record& record);
 /// Errors: corrupt, truncated, newer_format.
 LOCKSTEP_DECL result<journal_record> decode_record(byte_view bytes);
 
-/// Times on the clock of file timestamps; 0: none.
-struct boot_times {
-    std::int64_t boot_ns = 0;  ///< when the machine last booted
-    std::int64_t cut_ns = 0;   ///< the last boot before which the node had not stopped cleanly
-};
-
 /// The state that results from replaying a journal.
 struct journal_state {
     local_tree synced;
@@ -117,7 +111,8 @@ struct journal_state {
     bool lacks_move_intents = false;   ///< the last run may have been one of version 0.4 or older
     bool has_durable_proposals = true;  ///< false if the last run was one of version 0.5 or older
     bool rebooted = false;             ///< a power failure may have undone all that was not fsynced
-    boot_times boot;
+    bool was_cut = false;  ///< the node had not stopped cleanly before a boot, and may not have read all changes since
+    bool is_disk_current = false;  ///< a clean stop proves that no volume is older than its records
 };
 
 inline bool is_taken(const journal_state& state, const intent_record& intent) {
@@ -139,8 +134,7 @@ LOCKSTEP_DECL result<> replay_record(journal_state& state, byte_view bytes);
 /// writable. Drops all local records, since a lost journal record may have superseded any of them.
 LOCKSTEP_DECL journal_state replay_damaged_journal(const std::vector<byte_buffer>& records);
 
-/// Call after a power failure, which can change a file's content without changing its timestamps. The next scan reads
-/// every file again. A file with different content but the same timestamps becomes a conflict copy.
+/// Call if the files may have changed in any way: after a boot, or a restore. The next scan reads every file again.
 LOCKSTEP_DECL void doubt_contents(journal_state& state);
 
 /// The shortest journal that replays to the same state.

@@ -24,8 +24,8 @@ inline bool is_hold_of_mount(hold why) noexcept { return why == hold::disk_absen
 
 /// What this node last saw or wrote of one file, directory or link. `disk` is the stat result from that time.
 /// `stamps_trusted`: any later write changes the timestamps in `disk`. If false, the next scan hashes the file again.
-/// `doubted`: the machine has rebooted since, or the files were restored from a backup. A different content without a
-/// later ctime may then be damage instead of an edit.
+/// `doubted`: the machine has rebooted since, or the files were restored from a backup. A different content may then be
+/// damage instead of an edit.
 struct local_record : folder::local_entry {
     file_status disk;
     bool stamps_trusted = true;
@@ -42,8 +42,16 @@ struct local_record : folder::local_entry {
     /// The metadata that the disk had, in this machine's numbers. Only a difference from it is an edit. An unknown part
     /// was never compared, and yields to the cluster.
     folder::shared_metadata seen{};
+    /// The stat result has survived a boot, but nobody has read the file since. A power failure can keep the bytes of a
+    /// write and lose its timestamps, so the file is read before it is replaced (spares/boot_check.hpp).
+    bool unverified = false;
     friend bool operator==(const local_record&, const local_record&) = default;
 };
+
+/// Call when the file has just been read or written.
+inline void forget_doubts(local_record& record) noexcept {
+    record.doubted = record.suspect = record.unverified = false;
+}
 
 /// Whether the directory has a sticky bit that is not sent yet, because a member's program is too old for it.
 inline bool has_unsent_sticky_bit(const local_record& record) noexcept {

@@ -114,6 +114,12 @@ public:
     }
     known_record find_inode(const file_status& status) const { return find_inode(status, root_entry); }
 
+    /// Whether find_inode() may find an inode with this number.
+    bool has_inode_number(std::uint64_t number) const {
+        const packed_record* const first = by_inode_.first_from({number, entry_id{}});
+        return first && first->disk().inode == number;
+    }
+
     /// Another local record with the same inode as `record`. One of the two is then out of date: its file was moved or
     /// removed. Returns nothing for hard links and bind mounts, which share an inode legitimately.
     known_record rival(const local_record& record) const {
@@ -230,6 +236,12 @@ public:
     template <class F>
     void for_each(F f) const {
         by_id_.for_each([&](const packed_record& record) { f(record.unpacked()); });
+    }
+
+    /// Like for_each(), for the unverified files with ids above `after`, until f returns false.
+    template <class F>
+    void visit_unverified(entry_id after, F f) const {
+        by_id_.visit_from(after, [&](const packed_record& r) { return !r.unverified() || r.id() == after || f(r.unpacked()); });
     }
 
     /// Calls f(id, before, after) with two known_records for each record that was stored anew, in order of id.

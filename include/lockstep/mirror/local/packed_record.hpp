@@ -24,7 +24,7 @@ public:
     /// Shares `candidate` if the record holds that entry. It may be null.
     packed_record(const local_record& r, folder::shared_entry candidate, folder::recent_metadata& recent)
         : held_(r.held), parked_(r.parked), stamps_trusted_(r.stamps_trusted), doubted_(r.doubted),
-          maybe_open_(r.maybe_open), subvolume_(r.subvolume), suspect_(r.suspect),
+          maybe_open_(r.maybe_open), subvolume_(r.subvolume), suspect_(r.suspect), unverified_(r.unverified),
           entry_(candidate && holds(r, *candidate) ? std::move(candidate) : make_record(entry_of(r, recent))),
           disk_(r.disk), listed_ns_(r.listed_ns), volume_(r.volume), seen_(recent.share(r.seen)) {}
 
@@ -41,7 +41,8 @@ public:
                 volume_,
                 subvolume_,
                 suspect_,
-                seen_};
+                seen_,
+                unverified_};
     }
 
     const folder::shared_entry& entry() const noexcept { return entry_; }
@@ -49,6 +50,7 @@ public:
     const folder::placement& where() const noexcept { return entry_->where; }
     const file_status& disk() const noexcept { return disk_; }
     bool parked() const noexcept { return parked_; }
+    bool unverified() const noexcept { return unverified_; }
     hold held() const noexcept { return held_; }
 
 private:
@@ -73,6 +75,7 @@ private:
     bool maybe_open_ : 1;
     bool subvolume_ : 1;
     bool suspect_ : 1;
+    bool unverified_ : 1;
     folder::shared_entry entry_;
     file_status disk_;
     std::int64_t listed_ns_;

@@ -73,6 +73,8 @@ struct scan_request {
     /// Set for the first full scan after a start. An open file may have been renamed while the node was down, so it
     /// gets a watch of its own (own_watch.hpp).
     bool first_pass = false;
+    /// False if a clean stop has proven that no volume is older than its records (node/state/stop_marks.hpp).
+    bool may_be_older = true;
     /// A program that has not written for this long is not in the middle of a save.
     std::int64_t quiet_ns = 500'000'000;
     bool is_reader = false;  ///< see mirror_options
@@ -149,9 +151,7 @@ struct finding {
     bool still = false;
     std::uint64_t scanned_in = 0;  ///< the barrier generation when the scan began
     skip_reason why_withheld{};
-    // Only for a file whose record is `doubted`.
-    bool looks_torn = false;     ///< it is empty, or ends in zeros
-    bool stamped_ahead = false;  ///< its ctime is in the future, so the boot has set the clock back
+    bool looks_torn = false;  ///< see torn_bytes.hpp; only for a file whose record is `doubted`
 
     found_metadata metadata{};
     bool sends_sticky_bit = false;
@@ -186,7 +186,8 @@ inline void compare_with(finding& found, const local_record& known, bool content
 inline bool is_damage(const finding& found, const local_record& known) noexcept {
     if (found.what != finding::kind::changed || !found.content_changed || found.size != known.size) return false;
     // After a chmod or a rename, known damage is the likelier cause than an edit that keeps size and mtime.
-    if (found.was_damaged) return same_inode(known.disk, found.disk) && found.disk.mtime_ns == known.disk.mtime_ns;
+    if (found.was_damaged || known.unverified)
+        return same_inode(known.disk, found.disk) && found.disk.mtime_ns == known.disk.mtime_ns;
     return (known.stamps_trusted || known.doubted) && same_state(known.disk, found.disk);
 }
 

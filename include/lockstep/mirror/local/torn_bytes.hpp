@@ -1,27 +1,46 @@
-// What a file looks like if its name or its size has survived a power failure, and its bytes have not. Blocking.
+// What a file looks like if its name or its size has survived a power failure, and its bytes have not. File systems
+// write whole pages, so such a file is empty, is cut at the end of a page, or has zeros in place of pages. Pure.
 #pragma once
 
-#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/base/bytes.hpp>
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
-#include <span>
 
 namespace lockstep::sync::detail {
 
-/// Fewer zeros are common at the end of whole files, such as programs and gzip archives.
-inline constexpr std::size_t torn_tail_bytes = 16;
+inline constexpr std::uint64_t page_bytes = 4096;
 
-/// Whether a file of `size` bytes is empty, or ends in zeros. If it has grown from `size_before`, only new bytes count.
-template <file_system FileSystem>
-bool looks_torn(FileSystem& fs, typename FileSystem::file& file, std::uint64_t size, std::uint64_t size_before) {
-    std::array<std::byte, torn_tail_bytes> buffer{};
-    const std::uint64_t written = size > size_before ? size - size_before : size;
-    const auto tail =
-        std::span(buffer).first(static_cast<std::size_t>(std::min<std::uint64_t>(written, buffer.size())));
-    (void)fs.read_at(file, size - tail.size(), tail);  // an unreadable end stays zero
-    return std::ranges::all_of(tail, [](std::byte b) { return b == std::byte{0}; });
-}
+/// Takes the bytes of a file in order.
+class torn_bytes {
+public:
+    /// Fewer zeros are common at the end of whole files, such as programs and gzip archives.
+    static constexpr std::uint64_t tail_bytes = 16;
+
+    void add(byte_view bytes) {
+        while (!bytes.empty()) {
+            const byte_view part = bytes.first(std::min<std::size_t>(bytes.size(), page_bytes - size_ % page_bytes));
+            const auto last = std::find_if(part.rbegin(), part.rend(), [](std::byte b) { return b != std::byte{0}; });
+            if (last != part.rend()) data_ends_ = size_ + static_cast<std::uint64_t>(part.rend() - last);
+            add_zeros(part.size());
+            bytes = bytes.subspan(part.size());
+        }
+    }
+    void add_zeros(std::uint64_t count) {
+        size_ += count;
+        has_empty_page_ = has_empty_page_ || size_ - size_ % page_bytes >= data_ends_ + page_bytes;
+    }
+
+    /// If the file has grown from `size_before`, even a few new bytes count if they are all zeros.
+    bool looks_torn(std::uint64_t size_before) const {
+        const std::uint64_t written = size_ > size_before ? size_ - size_before : size_;
+        return size_ % page_bytes == 0 || has_empty_page_ || size_ - data_ends_ >= std::min(written, tail_bytes);
+    }
+
+private:
+    std::uint64_t size_ = 0;
+    std::uint64_t data_ends_ = 0;  ///< only zeros follow
+    bool has_empty_page_ = false;
+};
 
 }  // namespace lockstep::sync::detail

@@ -201,6 +201,7 @@ public:
         constexpr std::size_t scan_bytes_min = 32 << 10;
         request.bytes_max = std::clamp<std::size_t>(options_.proposal_bytes_max - tracker_.proposal_bytes(),
                                                     scan_bytes_min, request.bytes_max);
+        request.may_be_older = batch.generation > context_.current_until;
         request.first_pass = !context_.scanned_once;
         request.guesses_renames = context_.scanned_once && context_.watcher.counters().polling;
         request.open_max = open_max_;
@@ -534,7 +535,7 @@ private:
             tracker_.may_be_written(known->id);
         } else if (known && sync::is_damage(found, *known)) {
             // An edit wins against a removal. Damage must not.
-            if (known->stamps_trusted && known->suspect && !committed_.find(known->id))
+            if (known->stamps_trusted && known->suspect && !known->unverified && !committed_.find(known->id))
                 return tracker_.end_suspicion(known->id);
             if (context_.node.thin) context_.node.thin->found_damage(*known);
         }

@@ -80,11 +80,6 @@ private:
         // a write is found when the file is closed, or by the next full scan.
         if (found.has_writer && target_.written == open_file::wait)
             return known && same_state(known->disk, *before) ? read_outcome::unchanged : read_outcome::changing;
-        const bool may_be_torn = known && (known->doubted || known->type == folder::entry_type::symlink);
-        if (may_be_torn && !same_state(known->disk, *before)) {
-            found.looks_torn = detail::looks_torn(fs_, *file, before->size, known->size);
-            found.stamped_ahead = before->ctime_ns > fs_.clock_ns() + coarse_step_ns;
-        }
         if (before->size > request_.inline_max) return leave_large(found, *before);
         const read_outcome outcome = read_whole(parent, name, *file, *before, found, known);
         if (outcome == read_outcome::read) file_.emplace(std::move(*file));
@@ -124,6 +119,11 @@ private:
         if (found.has_writer && !between_writes) return read_outcome::changing;
         sometimes(probe::open_file_read_between_writes,
                   found.has_writer && target_.written == open_file::between_writes);
+        if (known && known->doubted) {
+            detail::torn_bytes form;
+            form.add(bytes);
+            found.looks_torn = form.looks_torn(known->size);
+        }
         found.content = shared_bytes(std::move(bytes));
         found.hash = sha256(found.content.view());
         found.size = found.content.size();

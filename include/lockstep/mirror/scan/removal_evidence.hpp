@@ -21,8 +21,9 @@ class removal_evidence {
 public:
     using directory = typename FileSystem::directory;
 
-    /// Lifetime: `fs` and `local` must outlive this object.
-    removal_evidence(FileSystem& fs, const local_tree& local) : fs_(fs), local_(local) {}
+    /// `may_be_older` is as in scan_request. Lifetime: `fs` and `local` must outlive this object.
+    removal_evidence(FileSystem& fs, const local_tree& local, bool may_be_older = true)
+        : fs_(fs), local_(local), may_be_older_(may_be_older) {}
 
     /// Finds the volumes in the local tree that are no longer mounted. Call this first.
     void check_mounts(std::shared_ptr<directory> root) {
@@ -122,6 +123,13 @@ public:
                has_gone_back(missing.disk.ctime_ns, *directory_now);
     }
 
+    /// Whether the ctime in `now` is earlier than `seen_ns`, a timestamp that a scan has seen. Users cannot set a ctime,
+    /// so the disk was rolled back or has lost names. If `seen_ns` is in the future, the clock was set back, and the ctime
+    /// proves nothing.
+    bool has_gone_back(std::int64_t seen_ns, const file_status& now) const {
+        return may_be_older_ && now.ctime_ns < seen_ns && seen_ns <= fs_.clock_ns();
+    }
+
     /// Whether the directory `id` has changed since a scan last found all its known children. `now` is its stat result.
     bool was_changed(entry_id id, result<file_status> now) {
         for (;;) {
@@ -163,12 +171,6 @@ private:
     bool changed_since(std::int64_t listed_ns, const file_status& now) const {
         return listed_ns == 0 || (now.mtime_ns != listed_ns && !has_gone_back(listed_ns, now));
     }
-    /// Whether the directory's ctime is earlier than `complete_ns`, a time at which its files were present. Users
-    /// cannot set a ctime, so the disk was rolled back or has lost names. If `complete_ns` is in the future, the clock
-    /// was set back, and the ctime proves nothing.
-    bool has_gone_back(std::int64_t complete_ns, const file_status& now) const {
-        return now.ctime_ns < complete_ns && complete_ns <= fs_.clock_ns();
-    }
 
     std::map<std::string, hold> absent_mounts() {
         std::map<std::string, hold> absent;
@@ -184,6 +186,7 @@ private:
 
     FileSystem& fs_;
     const local_tree& local_;
+    bool may_be_older_;
     std::shared_ptr<directory> root_;
     std::map<std::string, hold> away_;  ///< known volumes that are unmounted or covered
     std::set<std::string> closed_;      ///< paths that scans must not enter: see is_closed()

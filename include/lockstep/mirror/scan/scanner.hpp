@@ -32,7 +32,7 @@ public:
     using result_type = scan_result<directory>;
 
     scanner(FileSystem& fs, scan_request request)
-        : fs_(fs), request_(std::move(request)), handles_(fs), evidence_(fs, request_.local),
+        : fs_(fs), request_(std::move(request)), handles_(fs), evidence_(fs, request_.local, request_.may_be_older),
           renames_(fs, handles_, request_.local), new_mounts_(fs, request_.local), ignored_(fs, request_) {}
     scanner(const scanner&) = delete;
     scanner& operator=(const scanner&) = delete;
@@ -288,11 +288,10 @@ private:
         found.changing = how.changing;
         found.changing_since = how.changing_since;
         found.sends_sticky_bit = status->type == file_type::directory && sends_sticky_bit(known);
-        const bool has_older_ctime = known && status->ctime_ns < known->disk.ctime_ns;
         // An earlier ctime suggests that the disk was rolled back. But renaming a directory can also bring a different,
         // older file to this path. So for a different inode, the parent's ctime must be earlier too.
         found.older =
-            has_older_ctime && known->disk.ctime_ns <= fs_.clock_ns() &&
+            known && evidence_.has_gone_back(known->disk.ctime_ns, *status) &&
             (same_inode(known->disk, *status) || evidence_.is_older_copy(*known, handles_.checked(fs_.status(parent))));
         if (known) {
             const hold between = evidence_.why_hidden_by_mount(*known, path, *status);

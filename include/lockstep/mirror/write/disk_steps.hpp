@@ -64,7 +64,7 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
         const bool writes =
             step.what == planned_kind::write_content ||
             (step.what == planned_kind::set_attributes && local && needs_new_inode(*local, record, scope));
-        if (writes) record.doubted = record.suspect = false;
+        if (writes) sync::forget_doubts(record);
         if (step.what == planned_kind::adopt) {
             adopt(record);
         } else {

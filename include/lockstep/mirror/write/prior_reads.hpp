@@ -63,10 +63,11 @@ private:
     };
 
     /// The files whose timestamps are trusted, and will not be after the entry's steps. A moved file stays trusted, but
-    /// its other hard links do not. A file that was not read since the boot would look changed after the boot.
+    /// its other hard links do not. A file that was not read since the boot may hold the only copy of a write.
     std::vector<sync::local_record> exposed_by(entry_id id, const folder::tree& wanted) const {
-        const sync::known_record here = context_.options.is_reader ? std::nullopt : local_.find(id);
+        const sync::known_record here = local_.find(id);
         if (!here || here->type != folder::entry_type::file || here->size == 0) return {};
+        if (context_.options.is_reader && !here->unverified) return {};
         const folder::entry* const e = wanted.find(id);
         const bool keeps_content = e && e->hash == here->hash;
         const bool gets_attributes =
@@ -74,7 +75,8 @@ private:
                               context_.rights.metadata.outdated(here->metadata, e->metadata) != 0);
         const bool leaves_path = !keeps_content || e->where != here->where;
         std::vector<sync::local_record> files;
-        if (gets_attributes || (here->doubted && e && e->where != here->where)) files.push_back(*here);
+        const bool is_unread = (here->doubted && e && e->where != here->where) || (here->unverified && !keeps_content);
+        if (gets_attributes || is_unread) files.push_back(*here);
         if ((gets_attributes || leaves_path) && here->disk.links <= links_max)
             for (const std::string& path : local_.other_paths_of(*here))
                 if (const sync::known_record other = local_.find_path(path)) files.push_back(*other);

@@ -20,6 +20,7 @@ public:
         return works() ? node_->mirror()->large_displaced() : std::vector<sync::retired_file>();
     }
     bool distrust(const sync::local_record& record) override { return node_->mirror()->distrust(record); }
+    void verified(const sync::local_record& record) override { node_->mirror()->verified(record); }
     void standing_of(const std::string& path, unique_function<void(path_standing)> done) override {
         node_->mirror()->standing_of(path, std::move(done));
     }

@@ -1,5 +1,5 @@
 // The file `boot` of the state directory (docs/formats/journal.md). It tells a start whether the machine has rebooted,
-// and whether the node had stopped cleanly before that. Pure.
+// and how the last run has ended. Pure.
 #pragma once
 
 #include <algorithm>
@@ -11,21 +11,37 @@
 namespace lockstep::detail {
 
 struct boot_note {
-    std::string recovered_in;  ///< the id of the boot in which the journal was last compared with the disk
-    std::string running_in;    ///< the id of the boot in which the node last started; empty after a clean stop
-    std::int64_t cut_ns = 0;   ///< see sync::boot_times
+    /// In place of a boot id that cannot be read, since an empty `running_in` means a clean stop.
+    static constexpr std::string_view unknown_boot = "unknown";
 
-    std::string text() const { return recovered_in + "\n" + running_in + "\n" + std::to_string(cut_ns); }
+    std::string recovered_in;            ///< the id of the boot in which the journal was last compared with the disk
+    std::string running_in;              ///< the id of the boot in which the node last started
+    bool was_cut = false;                ///< see sync::journal_state
+    bool has_durable_proposals = false;  ///< likewise
+    bool has_lost_records = false;       ///< the journal was damaged or missing, and no recovery has followed
+    std::uint64_t stop_mark = 0;         ///< see stop_marks.hpp; 0: none
+    std::uint64_t journal_bytes = 0;     ///< the size of the journal at a clean stop
+
+    std::string text() const {
+        std::string lines = recovered_in + "\n" + running_in;
+        for (const bool flag : {was_cut, has_durable_proposals, has_lost_records}) lines += flag ? "\n1" : "\n0";
+        return lines + "\n" + std::to_string(stop_mark) + "\n" + std::to_string(journal_bytes);
+    }
 
     /// Missing lines count as empty.
     static boot_note parse(std::string_view text) {
-        boot_note note;
-        for (std::string* const line : {&note.recovered_in, &note.running_in}) {
-            *line = text.substr(0, text.find('\n'));
-            text.remove_prefix(std::min(text.size(), line->size() + 1));
-        }
-        (void)std::from_chars(text.data(), text.data() + text.size(), note.cut_ns);
-        return note;
+        const auto line = [&text] {
+            const std::string_view first = text.substr(0, text.find('\n'));
+            text.remove_prefix(std::min(text.size(), first.size() + 1));
+            return first;
+        };
+        const auto number = [&line] {
+            const std::string_view digits = line();
+            std::uint64_t value = 0;
+            (void)std::from_chars(digits.data(), digits.data() + digits.size(), value);
+            return value;
+        };
+        return {std::string(line()), std::string(line()), number() != 0, number() != 0, number() != 0, number(), number()};
     }
     friend bool operator==(const boot_note&, const boot_note&) = default;
 };

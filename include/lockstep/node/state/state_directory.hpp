@@ -13,6 +13,7 @@
 #include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/recovery/relocated_records.hpp>
 #include <lockstep/mirror/recovery/stray_files.hpp>
+#include <lockstep/mirror/recovery/unchanged_files.hpp>
 #include <lockstep/mirror/scan/root_survey.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/node/state/boot_note.hpp>
@@ -20,6 +21,7 @@
 #include <lockstep/node/state/directory_place.hpp>
 #include <lockstep/node/state/known_root.hpp>
 #include <lockstep/node/state/state_locks.hpp>
+#include <lockstep/node/state/stop_marks.hpp>
 #include <lockstep/storage/durable_file.hpp>
 #include <lockstep/storage/journal.hpp>
 
@@ -77,10 +79,11 @@ public:
         if (auto why = s.mark(); why.code) return failed(std::move(why));
         if (auto why = s.handle_copy(options, request.fresh, out.copied); why.code) return failed(std::move(why));
         const std::optional<std::int64_t> old_journal_ns = s.mtime_of_first_format_journal();
+        s.read_note();
         if (auto why = s.open_journal(options, *root, out); why.code) return failed(std::move(why));
         out.newest_version = newest_version_in(out.disk.synced);
         if (old_journal_ns) sync::mark_absent_bind_mounts(fs, *root, out.disk.synced, *old_journal_ns);
-        s.check_boot(out.disk);
+        s.check_boot(*root, out.disk);
         const bool put_back = s.locks_.is_apart() && was_put_back(fs, s.control());
         if (s.identity_.unmatched || put_back)
             s.relocate(*root, out.disk, /*may_be_backup=*/put_back || !s.rescued_ || s.rescued_->under_backup);
@@ -135,16 +138,27 @@ public:
         if (locks_.is_apart())
             if (auto placed = write_place(fs_, control()); !placed && placed.error() != errc::no_space) return placed;
         // Only now does the journal list the files to read after a reboot.
-        note_.recovered_in = note_.running_in;
+        note_ = {note_.running_in, note_.running_in, note_.was_cut, /*has_durable_proposals=*/true};
         const auto noted = store::drawing([this] { return write_note(note_); });
         return recovered.state.rebooted ? noted : result<>();
     }
 
-    /// Notes a clean stop. Precondition: record() is not running. Blocking.
-    void note_stop() {
+    /// Notes a clean stop. `seen` is the local tree if scans have compared all of the disk with it, or else null. `mark`
+    /// is a random number. Precondition: record() is not running. Blocking.
+    void note_stop(const sync::local_tree* seen, std::uint64_t mark) {
         // A job may still use `journal_`, so the file is opened again.
         auto file = fs_.open_file(home(), journal_file_name, open_mode::read, 0);
-        if (file && fs_.sync_data(*file)) (void)write_note({note_.recovered_in, {}, note_.cut_ns});
+        const auto journal = file ? fs_.status(*file) : result<file_status>(file.error());
+        if (!journal || !fs_.sync_data(*file)) return;
+        detail::boot_note stopped = note_;
+        stopped.running_in.clear();
+        stopped.journal_bytes = journal->size;
+        if (seen) {
+            stopped.was_cut = false;
+            auto root = fs_.open_directory(locks_.root_path());
+            if (root && detail::write_stop_marks(fs_, *root, *seen, mark)) stopped.stop_mark = mark;
+        }
+        (void)write_note(stopped);
     }
 
     /// Durably notes that the marker was lost, so that recovery surveys the root. Call before making the marker again.
@@ -436,19 +450,26 @@ private:
         return {};
     }
 
-    /// After a reboot, flags all files in `disk` for rehashing: a power failure can change data without changing
-    /// timestamps.
-    void check_boot(sync::journal_state& disk) {
+    void read_note() {
         if (const auto text = sync::detail::conclusive(storage::read_file(fs_, home(), boot_file_name)))
             note_ = stored_note_ = detail::boot_note::parse(as_text(byte_view(*text)));
-        if constexpr (tells_boot_time<FileSystem>) disk.boot.boot_ns = fs_.boot_ns();
-        else disk.boot.boot_ns = fs_.clock_ns();
+    }
+
+    /// Tells `disk` how the last run has ended, and whether a power failure may have followed.
+    void check_boot(directory& root, sync::journal_state& disk) {
         const std::string boot = fs_.boot_id();
-        if (!note_.running_in.empty() && note_.running_in != boot) note_.cut_ns = disk.boot.boot_ns;
-        note_.running_in = boot;
-        disk.boot.cut_ns = note_.cut_ns;
-        disk.rebooted = boot.empty() || note_.recovered_in != boot;
-        if (disk.rebooted) sync::doubt_contents(disk);
+        const auto is_other_boot = [&boot](const std::string& id) { return boot.empty() || id != boot; };
+        const bool has_stopped = note_.running_in.empty();
+        note_.was_cut = note_.was_cut || (!has_stopped && is_other_boot(note_.running_in));
+        note_.running_in = boot.empty() ? detail::boot_note::unknown_boot : boot;
+        note_.journal_bytes = 0;
+        if (!has_stopped || !detail::has_stop_marks(fs_, root, disk.synced, note_.stop_mark)) note_.stop_mark = 0;
+
+        disk.was_cut = note_.was_cut;
+        disk.has_durable_proposals = note_.has_durable_proposals;
+        disk.is_disk_current = note_.stop_mark != 0;
+        disk.rebooted = is_other_boot(note_.recovered_in);
+        if (disk.rebooted) sync::doubt_changed_files(fs_, root, disk);
     }
 
     result<> write_note(const detail::boot_note& note) {

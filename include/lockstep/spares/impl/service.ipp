@@ -3,6 +3,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/spares/arrivals.hpp>
+#include <lockstep/spares/boot_check.hpp>
 #include <lockstep/spares/content_files.hpp>
 #include <lockstep/spares/service.hpp>
 #include <lockstep/spares/thin_check.hpp>
@@ -80,6 +81,7 @@ public:
     }
     std::uint64_t failed_reads() const override { return context_.failed_reads; }
     spares::status status() const override { return keeper_.status(); }
+    std::uint64_t unverified_bytes() const override { return boot_check_.bytes_left(); }
     bool is_thin(const content_hash& manifest) const override {
         const known_content* const c = known_.find(manifest);
         return c && known_.is_thin(*c);
@@ -230,6 +232,7 @@ private:
         context_.follow();
         damaged_.turn();
         turn_verifications();
+        boot_check_.turn();
         if (context_.is_active) progress_.turn(cluster);
         inventory_.turn();
         for (const place& part : inventory_.take_parts()) drafts_.found(part);
@@ -271,6 +274,7 @@ private:
     arrivals arrivals_{context_, drafts_, keeper_, progress_};
     content_files files_{context_, inventory_};
     damaged_files damaged_{context_};
+    boot_check boot_check_{context_, damaged_};
     thin_check check_{context_, damaged_};
     std::vector<std::weak_ptr<verify_run>> verifications_;
     time_point doubt_edits_at_ = never;

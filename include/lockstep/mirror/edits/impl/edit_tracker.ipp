@@ -254,9 +254,9 @@ LOCKSTEP_DECL bool edit_tracker::recognise(const finding& found, std::uint64_t g
 LOCKSTEP_DECL edit_tracker::flaw edit_tracker::flaw_of(const finding& found, const local_record& old) const {
     if (!found.content_changed || (old.doubted && torn_.is_whole(found, old, local_))) return flaw::none;
     if (old.doubted && torn_.may_be_torn(found, old)) return flaw::torn;
-    // A doubted file needs a new inode or a later ctime, which only the kernel can set. Size and mtime prove nothing:
+    // A doubted file needs a new inode or another ctime, which only the kernel can set. Size and mtime prove nothing:
     // they may have reverted to older values. Content on a rolled-back disk (`older`) is no edit either.
-    const bool since = !same_inode(old.disk, found.disk) || found.disk.ctime_ns > old.disk.ctime_ns;
+    const bool since = !same_inode(old.disk, found.disk) || found.disk.ctime_ns != old.disk.ctime_ns;
     const bool maybe_damage = found.older || (old.doubted && !since);
     return maybe_damage || is_damage(found, old) ? flaw::damaged : flaw::none;
 }
@@ -292,7 +292,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     record.disk = found.disk;
     record.stamps_trusted = found.stamps_trusted;
     record.maybe_open = found.maybe_open;
-    record.doubted = record.suspect = false;
+    forget_doubts(record);
     record.mode = command.mode;
     record.mtime_ns = command.mtime_ns;
     detail::add_metadata(command, record, old, found.metadata,
@@ -323,7 +323,7 @@ LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local
     folder::command command = describe(found, operation::replace);
     command.entry = old.id;
     command.where = old.where;
-    const bool is_torn = old.type == folder::entry_type::symlink && found.disk.type == file_type::regular &&
+    const bool is_torn = old.doubted && found.disk.type == file_type::regular &&
                          !torn_.is_whole(found, old, local_) && torn_.may_be_torn(found, old);
     sometimes(probe::torn_file_kept_beside, is_torn);
     if (is_torn) torn_paths_.push_back(found.path);
@@ -359,7 +359,7 @@ LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t gen
     record.disk = found.disk;
     record.stamps_trusted = found.stamps_trusted;
     record.maybe_open = found.maybe_open;
-    record.doubted = record.suspect = false;
+    forget_doubts(record);
     // The directory has a new inode. A user who replaced it would have changed the parent's mtime, but that is
     // unchanged. Take the current mtime as the baseline, so that files missing in the directory do not count as
     // removed.

@@ -89,8 +89,10 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     append_le(to, r.size);
     append_le(to, r.content_version.value);
     append_le(to, r.placement_version.value);
+    // Both flags together mean `unverified`.
+    const bool is_trusted = r.stamps_trusted && !r.doubted, is_doubted = r.doubted || r.unverified;
     append_le(to,
-              static_cast<std::uint8_t>((r.parked ? 1 : 0) | (r.stamps_trusted ? 2 : 0) | (r.doubted ? 4 : 0) |
+              static_cast<std::uint8_t>((r.parked ? 1 : 0) | (is_trusted ? 2 : 0) | (is_doubted ? 4 : 0) |
                                         (version >= 4 && is_subvolume(r) ? 8 : 0) | (r.metadata || r.seen ? 16 : 0)));
     write(to, r.disk);
     if (version < 2) return;
@@ -120,7 +122,7 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     if (flags > (version >= 5 ? 31 : version == 4 ? 15 : 7)) from.fail();
     r.parked = (flags & 1) != 0;
     r.stamps_trusted = (flags & 2) != 0;
-    r.doubted = (flags & 4) != 0;
+    (r.stamps_trusted ? r.unverified : r.doubted) = (flags & 4) != 0;
     r.subvolume = (flags & 8) != 0;
     r.disk = read_status(from);
     if (version < 2) return r;

@@ -164,13 +164,13 @@ LOCKSTEP_DECL journal_state replay_damaged_journal(const std::vector<byte_buffer
 
 LOCKSTEP_DECL void doubt_contents(journal_state& state) {
     const auto doubt = [](local_record& r) {
-        if (r.type != folder::entry_type::file) return;
-        r.stamps_trusted = false;
+        if (r.type == folder::entry_type::directory) return;
+        r.stamps_trusted = r.unverified = false;
         r.doubted = true;
     };
     const local_tree before = state.synced;
     before.for_each([&](local_record record) {
-        if (record.type != folder::entry_type::file || record.doubted) return;
+        if (record.type == folder::entry_type::directory || record.doubted) return;
         doubt(record);
         state.synced.put(record);
     });

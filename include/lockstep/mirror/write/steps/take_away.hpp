@@ -36,7 +36,8 @@ void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step, con
     // was moved just now.
     item.expected.doubted = false;
     // The writer may have a mapping, and no event reports a close in staging.
-    if (state == displaced_state::written) item.expected.stamps_trusted = false;
+    if (state == displaced_state::written || action.expected->unverified) item.expected.stamps_trusted = false;
+    item.expected.unverified = false;
     if (keeps) item = keep_unchanged(batch.fs, *batch.staging, std::move(item));
     step.outcome.displaced = std::move(item);
 }
