@@ -188,7 +188,7 @@ public:
     }
     /// Whether scans have compared all of the disk with its records.
     bool has_seen_all() const {
-        return context_.scanned_once && !paused_for_ && context_.scans.idle() && large_reader_.idle();
+        return context_.scanned_once && is_scanned() && large_reader_.idle();
     }
 
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
@@ -314,7 +314,7 @@ public:
     }
     /// Whether no work is pending. Scans scheduled for later, such as the second scan of a new file, do not count.
     bool idle() const {
-        return started_ && !busy_ && context_.scans.idle() && writer_.idle() && displaced_.idle() &&
+        return started_ && !busy_ && context_.scans.idle() && reader_.absent().idle() && writer_.idle() && displaced_.idle() &&
                tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() && large_reader_.idle() &&
                builder_.idle() && ignore_.next_due() == never && context_.set_back.size() == 0;
     }
@@ -360,6 +360,7 @@ private:
     static constexpr int kinds_of_work = 3;
 
     bool is_running() const noexcept { return started_ && !stopped_; }
+    bool is_scanned() const { return !paused_for_ && context_.scans.idle() && reader_.absent().idle(); }
 
     /// Starts the next piece of disk work, unless one is running. Call when there may be work to do.
     void turn() {
@@ -405,7 +406,7 @@ private:
 
     /// Call when no disk work can start.
     void rest() {
-        const bool all_scanned = !paused_for_ && context_.scans.idle();
+        const bool all_scanned = is_scanned();
         if (all_scanned && rights_.scans_ended()) return turn();
         if (context_.scanned_once) {
             if (large_reader_.idle() && builder_.idle()) reader_.all_files_read();
@@ -525,6 +526,7 @@ private:
             if (!context_.scanned_once) take(0);
             take(displaced_.oldest_generation());
             take(large_reader_.oldest_generation());
+            take(reader_.absent().oldest_generation());
             take(ignore_.rules().oldest_generation());
             return oldest;
         });
@@ -635,7 +637,7 @@ private:
     doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_, context_.node.thin};
     large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};
     displaced_edits<context_type> displaced_{context_, large_reader_};
-    folder_reader<context_type> reader_{context_, large_reader_, ignore_};
+    folder_reader<context_type> reader_{context_, large_reader_, ignore_, [this] { turn(); }};
     folder_writer<context_type> writer_{context_, large_reader_, builder_, displaced_};
     large_file_builder<context_type> builder_{context_,
                                               [this](const auto& file, error_code e) { large_file_built(file, e); }};

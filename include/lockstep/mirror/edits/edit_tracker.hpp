@@ -84,6 +84,9 @@ struct released_edit {
     friend bool operator==(const released_edit&, const released_edit&) = default;
 };
 
+/// What an event or a search of the whole tree has shown of an entry that has left its path.
+enum class whereabouts : std::uint8_t { unknown, gone, elsewhere };
+
 class edit_tracker {
 public:
     explicit edit_tracker(tracker_options o = {}) : options_(o) {}
@@ -135,6 +138,11 @@ public:
     void found_at_its_path(entry_id entry) { missing_.erase(entry); }
     /// Whether a scan has missed the entry, and its removal or move is not proposed yet.
     bool is_missing(entry_id entry) const { return missing_.contains(entry); }
+    /// The answer lasts until a scan finds the entry again.
+    void located(entry_id entry, whereabouts result) { missing_[entry].located = result; }
+    whereabouts whereabouts_of(entry_id entry) const {
+        return is_missing(entry) ? missing_.at(entry).located : whereabouts::unknown;
+    }
     /// Proposes a user's edit of a file that this node has replaced or removed, and that is still in staging. Returns
     /// false if an earlier command for the file is undecided: try again later.
     LOCKSTEP_DECL bool find_displaced(const displaced_item& item, finding found, std::uint64_t generation);
@@ -300,6 +308,11 @@ public:
             return by_entry_.contains(w.first) && std::ranges::any_of(w.second, is_in);
         });
     }
+    /// Whether a scan of `path`, or of a directory above it, waits for a decision or for a delayed move.
+    bool waits_to_scan_above(const std::string& path) const {
+        const auto is_above = [&](const requested_scan& l) { return lies_in(path, l.target.path); };
+        return std::ranges::any_of(waiting_, [&](const auto& w) { return std::ranges::any_of(w.second, is_above); });
+    }
     /// Whether `path` is at or below a directory that was moved there, and cannot be read before a command is decided.
     bool is_arriving(const std::string& path) const {
         return std::ranges::any_of(arriving_, [&](const auto& directory) { return lies_in(path, directory.first); });
@@ -457,6 +470,7 @@ private:
         bool elsewhere = false;    ///< a scan has found the entry at another path since
         std::string seen_at;       ///< that other path
         bool asked_there = false;  ///< the other path was scanned once more
+        whereabouts located = whereabouts::unknown;
         bool removed = false;      ///< there is evidence that somebody removed the entry
         /// Rounds for which the removal has waited for other scans. A round ends once the commands before sequence
         /// number `round_ends` are decided.

@@ -133,7 +133,8 @@ struct finding {
     /// A program has the file open for writing. It could write through mmap without changing the timestamps.
     bool has_writer = false;
     bool maybe_open = false;  ///< the kernel could not say whether a program has the file open
-    bool grace_over = false;  ///< copied from the scan_target
+    bool grace_over = false;  ///< copied from the scan_target, like the next field
+    bool removal_seen = false;
     /// The file's ctime is earlier than in its local record; for a missing file, the directory's ctime is compared. So
     /// the disk was rolled back to an older copy, and the difference is not an edit. Also set for a new file at the
     /// path of one that is hold::stranded.

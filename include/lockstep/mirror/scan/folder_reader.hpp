@@ -11,6 +11,7 @@
 #include <lockstep/mirror/large/large_file_reader.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
+#include <lockstep/mirror/scan/absent_entries.hpp>
 #include <lockstep/mirror/scan/closing_files.hpp>
 #include <lockstep/mirror/scan/ignore_keeper.hpp>
 #include <lockstep/mirror/scan/incomplete_moves.hpp>
@@ -49,8 +50,10 @@ class folder_reader {
     using directory = typename Context::file_system_type::directory;
 
 public:
-    folder_reader(Context& context, large_file_reader<Context>& large, ignore_keeper& ignore)
-        : context_(context), large_(large), ignore_(ignore) {}
+    /// `searched` is called when a search of the whole tree has ended, and prepare() has work.
+    folder_reader(Context& context, large_file_reader<Context>& large, ignore_keeper& ignore,
+                  unique_function<void()> searched)
+        : context_(context), large_(large), ignore_(ignore), absent_(context, ignore, std::move(searched)) {}
     folder_reader(const folder_reader&) = delete;
     folder_reader& operator=(const folder_reader&) = delete;
 
@@ -63,6 +66,7 @@ public:
                 list_later(h.what == hint::kind::directory ? h.path : sync::split_path(h.path).parent);
             if (h.what == hint::kind::everything) {
                 ++rescans_;
+                absent_.events_lost();
                 if (!context_.watcher.counters().polling) unstamped_.closes_missed(context_.generation);
                 request_scan(sync::whole_directory());
             } else if (h.what == hint::kind::directory) {
@@ -91,6 +95,7 @@ public:
     void scan_everything() {
         auto opened = sync::open_root(context_.fs, context_.root);
         why_unwatched_ = opened.error();
+        absent_.events_lost();
         if (opened) context_.watcher.add("", opened->root);
         request_scan(sync::whole_directory());
     }
@@ -162,12 +167,15 @@ public:
             queue_.add(std::move(listing), sync::scan_queue::background);
         }
         scan_closing_files(context_.now());
+        absent_.turn();
         queue_.turn(context_.now(), context_.flushes.hurry());
     }
     time_point next_due() const {
         return std::min({queue_.next_due(), listings_.next_due(), closing_.next_due(), ignore_.next_due(),
                          context_.set_back.next_due()});
     }
+
+    const detail::absent_entries<Context>& absent() const noexcept { return absent_; }
 
     /// Starts a scan, and calls `done(scan_done)` later. Returns false instead if none can start.
     template <class Done>
@@ -345,11 +353,13 @@ private:
         moves_.scanned(result, targets, context_.now());
         moves_.mark_incomplete(result.findings, tracker_.local(),
                                [this](const std::string& path) { return has_changes_in(path); });
+        std::set<std::string> told;
+        for (const auto& found : result.findings) told.insert(found.path);
+        later_.scanned(result.findings);
+        postpone_absent(result, generation);
         watch_and_scan(result, generation, on_the_way);
         for (const auto& path : barrier_scans_.scanned(context_.watcher, targets, result))
             queue_.add({.path = path}, generation);
-        std::set<std::string> told;
-        for (const auto& found : result.findings) told.insert(found.path);
         for (const auto& target : result.rest) told.insert(target.path);
         for (auto& target : result.rest) queue_.add(std::move(target), on_the_way);
         for (const std::string& path : result.beyond_limits) queue_.restore_place(path);
@@ -358,10 +368,8 @@ private:
             for (const std::string& path : result.left_open) closing_.found_open(path, context_.now());
         bool learned = false;
         for (const auto& target : targets) saves_.scanned(target.path);
-        later_.scanned(result.findings);
         links_.forget_replaced(result.findings);
         for (auto& found : result.findings) {
-            doubt_removal(found);
             if (ignore_.postpones(found)) continue;
             ignore_.removals().renew(found.path);
             const std::uint64_t own_generation = later_.generation_of(found, generation);
@@ -413,6 +421,17 @@ private:
             context_.watcher.remove(path);
             queue_.add({.path = path, .deep = true}, generation);  // watches a new directory at that path again
         }
+    }
+
+    /// Takes the findings out that must wait for a search of the whole tree. Their directories are not entered.
+    void postpone_absent(sync::scan_result<directory>& result, std::uint64_t generation) {
+        std::set<std::string> postponed;
+        for (sync::finding& found : std::exchange(result.findings, {})) {
+            doubt_removal(found);
+            if (absent_.postpones(found, later_.generation_of(found, generation))) postponed.insert(found.path);
+            else result.findings.push_back(std::move(found));
+        }
+        std::erase_if(result.directories, [&](const auto& found) { return postponed.contains(found.path); });
     }
 
     /// Applies hold_removals() to a finding.
@@ -581,6 +600,7 @@ private:
     sync::scan_queue& queue_ = context_.scans;
     large_file_reader<Context>& large_;
     ignore_keeper& ignore_;
+    detail::absent_entries<Context> absent_;
     detail::scan_turns<Context> turns_{context_};
 
     scan_records<Context> records_{context_};

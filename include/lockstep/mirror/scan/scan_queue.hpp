@@ -203,6 +203,12 @@ public:
     bool contains(const std::string& path) const { return is_ready(path) || delayed_.contains(key{path, false}); }
     /// Whether a scan of the name at `path` is queued without a delay.
     bool is_ready(const std::string& path) const { return ready_.contains(key{path, false}); }
+    /// Whether a scan of the name or its children is ready, or a delayed one waits for a rename or for its parent.
+    bool awaits(const std::string& path) const {
+        if (is_ready(path) || ready_.contains(key{path, true})) return true;
+        const auto later = delayed_.find(key{path, false});
+        return later != delayed_.end() && (later->second.grace_over != never || later->second.what.target.deep);
+    }
     bool idle() const noexcept { return ready_.empty(); }
     /// The number of queued scans, not counting the next periodic full scan.
     std::size_t size() const {

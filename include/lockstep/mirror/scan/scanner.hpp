@@ -283,6 +283,7 @@ private:
         found.path = path;
         found.disk = *status;
         found.grace_over = how.grace_over;
+        found.removal_seen = how.removal_seen;
         found.moved_here =
             (how.moved_here && !how.inside) || (request_.guesses_renames && status->ctime_ns != status->mtime_ns);
         found.changing = how.changing;
@@ -571,6 +572,7 @@ private:
         found.entry = id;
         if (parent_now) found.directory = *parent_now;
         found.grace_over = how.grace_over;
+        found.removal_seen = how.removal_seen;
         found.missing = evidence_.why_missing(*request_.local.find(id), path, parent_now);
         found.older = evidence_.is_older_copy(*request_.local.find(id), parent_now);
         if (found.missing == hold::unexplained && how.removal_seen) found.missing = hold::none;

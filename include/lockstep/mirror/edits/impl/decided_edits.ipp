@@ -229,6 +229,10 @@ LOCKSTEP_DECL void edit_tracker::found_as_known(const std::string& path) {
     const auto there = local_.resolve(path);
     if (!there) return;
     unseen_.erase(*there);
+    if (const auto gone = missing_.find(*there); gone != missing_.end()) {
+        gone->second.located = whereabouts::unknown;
+        if (gone->second.times == 0) missing_.erase(gone);
+    }
     if (!is_contested(*there)) return;
     const entry_id rival = local_.rival(*local_.find(*there))->id;
     if ((!local_.path_of(rival) || held_.contains(rival)) && !has_edit(rival)) {
