@@ -38,7 +38,8 @@ moved_headers(sync mirror/large large_file)
 moved_headers(sync mirror/local directory_sync disk_types file_system_probe journal_records keep link_goal link_targets
     local_attributes local_source local_tree mounts own_watch path_statuses root scan_types skip_reason sparse staging
     time_grain volume_identity volumes)
-moved_headers(sync mirror/recovery committed_changes recovery relocated_records seen_versions stray_files)
+moved_headers(sync mirror/recovery committed_changes recovery relocated_records stray_files)
+merged_headers(mirror/recovery/past_versions sync/seen_versions mirror/recovery/seen_versions)
 moved_headers(sync mirror/scan listed_paths listings new_mounts open_file_pace read_content removal_evidence
     rename_evidence scan_handles scan_order scan_queue scanner stale_listings unreplicated_names unseen_changes)
 moved_headers(sync mirror/write backlog carried_attributes failed_paths materialiser publications temporary_permissions)

@@ -58,7 +58,7 @@ struct member_start {
     /// Writes the file `key` with the purpose `securing`, and fsyncs it. Blocking; runs outside the event loop.
     std::function<result<>(const private_key&)> write_key{};
     /// If set, it gets each command of the log behind the snapshot, before the node talks to any peer.
-    std::function<void(const shared_bytes&)> see_logged{};
+    std::function<void(log_index, const shared_bytes&)> see_logged{};
     /// If set, `found_anew` writes nothing until this function has called its handler without an error.
     std::function<void(former_cluster, unique_function<void(start_result)>)> may_leave{};
     bool has_files = false;    ///< the state describes files outside it, which a rollback may have spared

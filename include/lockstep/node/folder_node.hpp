@@ -370,13 +370,17 @@ private:
         recovery_.open(directory_, std::move(opened.disk));
         for (std::string& text : opened.warnings) observe(report::level::warning, std::move(text));
         member_start with = opened.start();
-        with.see_logged = [this](const shared_bytes& command) { session_.see_logged(command); };
+        with.see_logged = [this](log_index index, const shared_bytes& command) {
+            session_.see_logged(command);
+            recovery_.see_logged(index, command);
+        };
         start_.open_tree(opened, std::move(with), [this](member_start ready) { join_cluster(std::move(ready)); });
     }
 
     void join_cluster(member_start with) {
         LOCKSTEP_ASSERT(phase_ == folder_phase::starting && directory_);
         reporter_.log_opened();
+        recovery_.snapshot_loaded(committed());
         watcher_callbacks watch;
         watch.hints = alive_.guard([this](const std::vector<hint>& hints) {
             if (has_mirror()) mirror_->hinted(hints);
@@ -457,7 +461,7 @@ private:
     void apply(log_index index, const folder::command& command) {
         if (command.what == folder::operation::open_session) recovery_.session_opens(command.session, committed());
         const folder::outcome outcome = tree_.apply(index, command);
-        recovery_.after(index, command, outcome);
+        recovery_.after(command, outcome, committed());
         if (feed_ && !outcome.touched.empty()) feed_->applied(index, command.session.node, outcome.touched);
         reporter_.applied(index, command, outcome);
         if (replicates() && !outcome.touched.empty()) {

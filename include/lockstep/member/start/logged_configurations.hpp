@@ -23,7 +23,7 @@ template <log_storage LogStorage>
 class logged_configurations {
 public:
     using handler = unique_function<void(start_result, std::vector<raft::configuration_at>)>;
-    using command_handler = std::function<void(const shared_bytes&)>;
+    using command_handler = std::function<void(log_index, const shared_bytes&)>;
 
     explicit logged_configurations(LogStorage& log) : log_(log) {}
 
@@ -51,7 +51,7 @@ private:
                              {});
             for (const log_record& record : records) {
                 if (see_command_ && record.kind == static_cast<std::uint8_t>(raft::entry_kind::command))
-                    see_command_(record.data);
+                    see_command_(record.index, record.data);
                 if (record.kind != static_cast<std::uint8_t>(raft::entry_kind::configuration)) continue;
                 auto value = raft::decode_configuration(record.data.view());
                 if (!value) return done_({value.error(), unreadable_entry_text(record.index, value.error())}, {});

@@ -54,12 +54,9 @@ public:
         for (const edit_syncs::inode& one : wanted.inodes)
             if (needs_own_sync(one.disk)) LOCKSTEP_TRY(sync_inode(one));
         // Children sort behind their parents, so each directory is visited once.
-        for (auto todo = wanted.directories; !todo.empty();) {
-            const auto last = todo.extract(std::prev(todo.end()));
-            if (synced_.contains(last.mapped().device)) continue;
-            const result<bool> is_known = sync_names(last.key(), last.mapped());
-            if (!is_known) return is_known.error();
-            if (!*is_known && !last.key().empty()) todo.try_emplace(split_path(last.key()).parent);
+        for (directories_ = wanted.directories; !directories_.empty();) {
+            const auto last = directories_.extract(std::prev(directories_.end()));
+            if (!synced_.contains(last.mapped().device)) LOCKSTEP_TRY(sync_names(last.key(), last.mapped()));
         }
         return {};
     }
@@ -127,19 +124,18 @@ private:
         return parent.empty() || lockstep::detail::is_shortage(now.error()) ? now.error() : open_on(device, parent);
     }
 
-    /// Returns whether the directory is surely the known one, whose own name is durable. Otherwise a user may have
-    /// moved, removed or replaced it, and that change must become durable too.
-    result<bool> sync_names(const std::string& path, const file_status& known) {
+    /// Unless the directory is surely the known one, a user may have moved, removed or replaced it. That change must
+    /// become durable too.
+    result<> sync_names(const std::string& path, const file_status& known) {
         auto opened = fs_.open_directory_at(root_, path);
-        if (opened.error() == errc::permission_denied) {
-            LOCKSTEP_TRY(sync_device_of({path, known}));
-            return false;
-        }
-        if (is_changed_by_user(opened.error())) return false;
-        if (!opened) return opened.error();
-        LOCKSTEP_TRY(as_final(fs_.sync_directory(*opened)));
-        const auto now = fs_.status(*opened);
-        return now && same_inode(*now, known) && !may_be_coarse(known.birth_ns);
+        if (!opened && !is_changed_by_user(opened.error())) return opened.error();
+        if (opened) LOCKSTEP_TRY(as_final(fs_.sync_directory(*opened)));
+        if (opened.error() == errc::permission_denied) LOCKSTEP_TRY(sync_device_of({path, known}));
+        if (path.empty()) return {};
+        const auto now = opened ? fs_.status(*opened) : result<file_status>(opened.error());
+        if (!now || !same_inode(*now, known) || may_be_coarse(known.birth_ns))
+            directories_.try_emplace(split_path(path).parent);
+        return {};
     }
 
     /// A failed fsync must not be repeated, whatever its cause.
@@ -150,6 +146,7 @@ private:
     FileSystem& fs_;
     directory& root_;
     std::uint64_t thin_bytes_min_;
+    std::map<std::string, file_status> directories_;  ///< that are still to be synced
     std::set<std::uint64_t> synced_;   ///< devices
     std::set<std::uint64_t> flushed_;  ///< those of `synced_` on which a file was fsynced since
 };

@@ -105,7 +105,8 @@ struct journal_state {
 
     // A start adds the rest.
 
-    /// Journal records were lost, so a file in staging may contain a user's edit even if no intent names it.
+    /// Journal records were lost. The others may be outdated, and a file in staging may contain a user's edit even if
+    /// no intent names it.
     bool damaged = false;
     bool knows_all_own_edits = false;  ///< `proposed` is complete
     bool lacks_move_intents = false;   ///< the last run may have been one of version 0.4 or older
@@ -130,8 +131,7 @@ inline void forget_last_run(journal_state& state) {
 /// Applies the next record of a journal. Errors: those of decode_record().
 LOCKSTEP_DECL result<> replay_record(journal_state& state, byte_view bytes);
 
-/// Replays the readable records of a damaged journal. Keeps the intents and the list of directories that were made
-/// writable. Drops all local records, since a lost journal record may have superseded any of them.
+/// Replays the readable records of a damaged journal. A lost record may have superseded any of them.
 LOCKSTEP_DECL journal_state replay_damaged_journal(const std::vector<byte_buffer>& records);
 
 /// Call if the files may have changed in any way: after a boot, or a restore. The next scan reads every file again.

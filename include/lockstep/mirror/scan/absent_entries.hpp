@@ -30,7 +30,7 @@ class absent_entries {
 
 public:
     /// `searched` is called whenever a search has ended.
-    absent_entries(Context& context, const ignore_keeper& ignore, unique_function<void()> searched)
+    absent_entries(Context& context, ignore_keeper& ignore, unique_function<void()> searched)
         : context_(context), ignore_(ignore), searched_(std::move(searched)) {}
 
     /// Call when the watcher has lost events. The others then prove no removal, until the scans have caught up.
@@ -195,7 +195,7 @@ private:
     }
 
     Context& context_;
-    const ignore_keeper& ignore_;
+    ignore_keeper& ignore_;
     unique_function<void()> searched_;
     sync::edit_tracker& tracker_ = context_.tracker;
     const sync::local_tree& local_ = tracker_.local();

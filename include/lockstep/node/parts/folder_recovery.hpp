@@ -5,9 +5,11 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/folder/apply.hpp>
+#include <lockstep/folder_codec/command.hpp>
 #include <lockstep/member/member_concepts.hpp>
+#include <lockstep/mirror/recovery/past_versions.hpp>
 #include <lockstep/mirror/recovery/recovery_job.hpp>
-#include <lockstep/mirror/recovery/seen_versions.hpp>
 #include <lockstep/mirror/write/unwritable.hpp>
 #include <lockstep/node/state/state_directory.hpp>
 
@@ -15,6 +17,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace lockstep {
 
@@ -38,6 +41,15 @@ public:
         records_are_older_ = identity.unmatched && !identity.copied_from.empty();
     }
 
+    /// Without a whole journal, the node's own snapshot and log tell what the disk may hold. Call both before it catches
+    /// up, since another node's snapshot may replace them.
+    void snapshot_loaded(const folder::tree& committed) {
+        if (recorded_.damaged) past_.oldest = committed;
+    }
+    void see_logged(log_index index, const shared_bytes& command) {
+        if (recorded_.damaged) own_log_.emplace_back(index, command);
+    }
+
     /// Call before this run proposes its session, which makes the cluster forget how far the last one has got.
     void caught_up(const folder::tree& committed) {
         if (is_done_ || !state_) return;
@@ -55,13 +67,13 @@ public:
     }
     /// Call after applying a command. After the state directory was restored from a backup, remembers each file version:
     /// the replicated directory may be newer than the backup, and already contain that version.
-    void after(log_index index, const folder::command& command, const folder::outcome& outcome) {
+    void after(const folder::command& command, const folder::outcome& outcome, const folder::tree& committed) {
         using kind = folder::outcome_kind;
         const bool is_void =
             outcome.kind == kind::no_op || outcome.kind == kind::refused || outcome.kind == kind::invalid;
         if (!is_done_ && is_void && command.session.node == state_->identity().node)
             changes_.without_effect.insert({command.session, command.sequence});
-        if (records_are_older_) seen_.add(index, command, outcome);
+        if (records_are_older_) past_.add(committed, outcome.touched);
     }
 
     /// Starts recovery, and calls `recovered` once it has succeeded. After an error, is_due() returns true when it is
@@ -70,10 +82,11 @@ public:
         LOCKSTEP_ASSERT(state_ && !is_done_);
         changes_.scope = scope;
         auto job = [&fs = fs_, state = state_, root, disk = recorded_, changes = changes_, tree = committed,
-                    older = records_are_older_, seen = seen_, state_path = member_.options().directory,
+                    older = records_are_older_, past = past_, log = own_log_, state_path = member_.options().directory,
                     is_reader = member_.kind() == member_kind::reader]() mutable {
-            if (older) {
-                auto matched = sync::match_seen_files(fs, root, std::move(disk.synced), tree, seen);
+            if (older || disk.damaged) {
+                past.newest = older ? tree : replay(log, state->identity().node, changes.ended, past);
+                auto matched = sync::match_past_files(fs, root, std::move(disk.synced), past);
                 if (!matched) return attempt{sync::failed_recovery(matched.error()), root.native_path};
                 disk.synced = std::move(*matched);
             }
@@ -116,6 +129,26 @@ private:
         std::string path;  ///< the directory that the attempt worked on last
     };
 
+    using logged_commands = std::vector<std::pair<log_index, shared_bytes>>;
+
+    /// Adds the versions of the log to `past`, and returns its last tree. It ends before an edit of this node that was
+    /// never committed: that file must stay a user's edit.
+    static folder::tree replay(const logged_commands& log, node_id self, const sync::ended_sessions& ended,
+                               sync::past_versions& past) {
+        folder::tree tree = past.oldest;
+        for (const auto& [index, bytes] : log) {
+            const auto command = decode_command(bytes);
+            if (!command) break;
+            const auto later = ended.lower_bound(command->session.number);
+            const bool was_applied =
+                later != ended.end() && (later->first > command->session.number || command->sequence <= later->second);
+            if (command->session.node == self && command->sequence != 0 && !was_applied) break;
+            const folder::outcome outcome = folder::apply(tree, index, *command);
+            past.add(tree, outcome.touched);
+        }
+        return tree;
+    }
+
     /// If this run ends before its recovery, a snapshot may hide the session's end from the next one. Without the
     /// record, that run can only guess from the committed tree, so an error does not stop this one.
     void store_applied(sync::applied_record now) {
@@ -155,10 +188,11 @@ private:
             member_.observe(report::level::info, "the disk and the directory are usable again: replication starts");
         error_ = {};
         records_are_older_ = false;
-        seen_ = {};
+        past_ = {};
+        own_log_ = {};
         changes_ = {};
         rt_.offload(
-            lane::reads, [large = std::move(recorded_)]() mutable { large = {}; }, [] {});
+            lane::reads, [large = std::exchange(recorded_, {})]() mutable { large = {}; }, [] {});
         is_done_ = true;
         recovered_(std::move(recovered));
     }
@@ -171,7 +205,8 @@ private:
     std::shared_ptr<state_type> state_;
     sync::journal_state recorded_;
     sync::committed_changes changes_;  ///< without the tree
-    sync::seen_versions seen_;         ///< file versions seen in the log; collected only if records_are_older_
+    sync::past_versions past_;         ///< only if the journal is damaged, or if records_are_older_
+    logged_commands own_log_;          ///< as it was at the start; only if the journal is damaged
     bool records_are_older_ = false;   ///< the journal comes from a backup, and may be older than the files
     bool is_done_ = false;
     error_code error_;

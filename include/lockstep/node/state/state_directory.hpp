@@ -421,13 +421,13 @@ private:
         return store::store_identity();
     }
 
-    /// Opens the journal, replacing it if it is damaged. After a replacement, the node compares all its files with the
-    /// committed tree, as it does when it joins a cluster with a non-empty directory.
+    /// Opens the journal, replacing it if it is damaged.
     start_result open_journal(const node_options& options, directory& root, opened& out) {
+        if (auto why = check_journal_exists(out); why.code) return why;
         auto dir = fs_.open_directory_at(home(), "");
         if (!dir) return locks_.about_state(dir.error());
         journal_ = std::make_shared<journal_type>(fs_, std::move(*dir), std::string(journal_file_name),
-                                                  locks_.state_path() + "/" + std::string(journal_file_name));
+                                                  journal_path());
         result<> replayed;
         const auto records = journal_->open([&](byte_view record) {
             if (replayed) replayed = sync::replay_record(out.disk, record);
@@ -435,9 +435,8 @@ private:
         if (records.damaged) {
             sometimes(probe::journal_begun_anew);
             out.disk = sync::replay_damaged_journal(journal_->salvage());
-            out.warnings.push_back(
-                records.error.detail + ": " + records.error.code.message() +
-                ". Created a new journal. This node compares all its files with the cluster's versions again");
+            const std::string what = records.error.detail + ": " + records.error.code.message();
+            if (auto why = note_lost_records(what + ". Created a new journal", out); why.code) return why;
             keep_strays(root, out);
             if (auto begun = journal_->rewrite(sync::compact_journal(out.disk)); !begun)
                 return locks_.about_state(begun.error(), "/" + std::string(journal_file_name) + ": ");
@@ -447,8 +446,33 @@ private:
             return with_remedy(locks_.about_state(replayed.error(), "/" + std::string(journal_file_name) + ": "));
         }
         journal_->compact_with({options.journal_bytes_min, sync::needed_records});
+        // Damage in the last records looks like a write that a crash has cut short. A clean stop leaves none.
+        if (journal_->bytes() < note_.journal_bytes && !note_.has_lost_records)
+            if (auto why = note_lost_records(journal_path() + " has lost its end", out); why.code) return why;
+        if (!note_.has_lost_records) return {};
+        out.disk.damaged = true;
+        out.disk.synced.set_root({});  // so that the first scan expects files without records
+        if (!records.damaged) keep_strays(root, out);
         return {};
     }
+
+    /// Call before the journal is opened, which makes a missing one anew.
+    start_result check_journal_exists(opened& out) {
+        const bool has_run = !is_new_ && identity_.session != 0;
+        const auto journal = sync::detail::conclusive(fs_.status_at(home(), journal_file_name));
+        if (!has_run || journal.error() != errc::not_found) return {};
+        return note_lost_records(journal_path() + " is missing", out);
+    }
+
+    /// The note outlasts a start that ends before its recovery, for example without a majority.
+    start_result note_lost_records(const std::string& what, opened& out) {
+        out.warnings.push_back(what + ". This node compares its files with the versions in its log");
+        note_.has_lost_records = true;
+        const auto noted = store::drawing([this] { return write_note(note_); });
+        return noted ? start_result{} : locks_.about_state(noted.error(), "/" + std::string(boot_file_name) + ": ");
+    }
+
+    std::string journal_path() const { return locks_.state_path() + "/" + std::string(journal_file_name); }
 
     void read_note() {
         if (const auto text = sync::detail::conclusive(storage::read_file(fs_, home(), boot_file_name)))

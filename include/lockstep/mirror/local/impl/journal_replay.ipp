@@ -156,7 +156,6 @@ LOCKSTEP_DECL result<> replay_record(journal_state& state, byte_view bytes) {
 LOCKSTEP_DECL journal_state replay_damaged_journal(const std::vector<byte_buffer>& records) {
     journal_state state;
     for (const auto& bytes : records) (void)replay_record(state, bytes);
-    state.synced = {};
     forget_last_run(state);
     state.damaged = true;
     return state;
