@@ -32,6 +32,7 @@ lockstep-sim --version
 echo "systemd accepts both units without a warning"
 systemd-analyze verify --man=no lockstep@shared.service 2>&1 | diff /dev/null -
 XDG_RUNTIME_DIR=/run systemd-analyze verify --man=no --user lockstep@shared.service 2>&1 | diff /dev/null -
+[ "$(cat /usr/lib/systemd/{system,user}/lockstep@.service | grep -cx Type=notify)" = 2 ]
 
 echo "each command has a man page with its options"
 for page in /usr/share/man/man1/lockstep*.1.gz; do zcat "$page" | groff -man -ww -z 2>&1 | diff /dev/null -; done

@@ -15,11 +15,6 @@ namespace {
 
 constexpr std::size_t measured_entries_max = 100'000;
 
-bool is_joining(const lockstep::node_status& status) {
-    return std::ranges::any_of(status.members.list,
-                               [&](const auto& one) { return one.id == status.id && one.joining; });
-}
-
 std::string files_text(const lockstep::node_status& status) {
     return counted(status.files, "file", "files") + " with " + size_text(status.bytes);
 }
@@ -35,6 +30,11 @@ std::string progress_text(const lockstep::node_status& status) {
 }
 
 }  // namespace
+
+bool is_joining(const lockstep::node_status& status) {
+    return std::ranges::any_of(status.members.list,
+                               [&](const auto& one) { return one.id == status.id && one.joining; });
+}
 
 std::uint64_t disk_use_of(const std::string& directory) {
     namespace fs = std::filesystem;

@@ -12,6 +12,9 @@
 
 namespace program {
 
+/// Whether the node is a member whose first copy is not complete.
+bool is_joining(const lockstep::node_status& status);
+
 /// The disk space of the files below `directory`. In a huge directory it is a lower bound, so that a start stays quick.
 std::uint64_t disk_use_of(const std::string& directory);
 

@@ -12,6 +12,7 @@
 #include "run_refusals.hpp"
 #include "socket_group.hpp"
 #include "spare_memory.hpp"
+#include "start_notice.hpp"
 #include "state_records.hpp"
 
 #include <lockstep/http/admin_server.hpp>
@@ -71,13 +72,14 @@ class running_node {
 public:
     /// `options` are those of `settings`, with the state's place. `directory` is the real path of the directory.
     running_node(const run_settings& settings, const lockstep::node_options& options, std::string directory,
-                 run_log& log)
+                 run_log& log, start_notice& notice)
         : settings_(settings), directory_(std::move(directory)), is_apart_(!options.state_directory.empty()),
-          state_(is_apart_ ? options.state_directory : options.directory + "/.lockstep"), log_(log),
+          state_(is_apart_ ? options.state_directory : options.directory + "/.lockstep"), log_(log), notice_(notice),
           node_(
               lockstep::make_folder_node<lockstep::tls_policies>(rt_, options, [this](const auto& r) { observe(r); })),
           admin_(rt_.context(), hooks_with_members(*node_, directory_, settings.insecure)),
-          signals_(rt_.context(), SIGTERM, SIGINT), timer_(rt_.context()), end_(rt_.context()), first_copy_(state_) {}
+          signals_(rt_.context(), SIGTERM, SIGINT), timer_(rt_.context()), end_(rt_.context()),
+          notice_timer_(rt_.context()), first_copy_(state_) {}
 
     /// Returns the exit status.
     int run() {
@@ -96,6 +98,7 @@ public:
         stop_on_hangup(signals_);
         await_signal();
         node_->start([this](const lockstep::start_result& result) { result.code ? refused(result) : started(); });
+        if (notice_.is_awaited()) tell_systemd();
         rt_.run();
         admin_.stop();
         node_->stop();
@@ -182,6 +185,7 @@ private:
         if (first_size_) tell_state_place();
         const bool has_joined = !settings_.node.join.empty() || node_->status().members.list.size() > 1;
         if (first_size_ && has_joined) first_copy_.begin(rt_.now());
+        is_serving_ = true;
         watch();
         write(level::info, serving_text());
     }
@@ -235,6 +239,16 @@ private:
         });
     }
 
+    /// Repeats until the node counts as started. A node that fails or stops before that never does.
+    void tell_systemd() {
+        notice_timer_.expires_after(start_notice::interval);
+        notice_timer_.async_wait([this](lockstep::error_code cancelled) {
+            if (cancelled || code_ != 0 || is_stopping_) return;
+            if (const auto warning = notice_.update(node_->status(), is_serving_, rt_.now())) observe(*warning);
+            if (notice_.is_awaited()) tell_systemd();
+        });
+    }
+
     /// A leader hands over before it stops. A second signal does not wait for that.
     void await_signal() {
         signals_.async_wait([this](lockstep::error_code cancelled, int) {
@@ -277,6 +291,7 @@ private:
     bool is_apart_;
     std::string state_;
     run_log& log_;
+    start_notice& notice_;
     lockstep::asio_runtime rt_;
     std::unique_ptr<lockstep::any_folder_node> node_;
     spare_memory memory_{rt_};
@@ -287,10 +302,12 @@ private:
     boost::asio::signal_set signals_;
     boost::asio::steady_timer timer_;  ///< of watch()
     boost::asio::steady_timer end_;
+    boost::asio::steady_timer notice_timer_;
     lockstep::status_changes changes_;
     first_copy first_copy_;
     std::optional<std::uint64_t> first_size_;  ///< at the first start: the disk use of the directory
     bool was_token_private_ = false;
+    bool is_serving_ = false;
     bool is_sharing_ = false;  ///< a job of share_again() runs
     int code_ = 0;
     bool is_stopping_ = false;
@@ -298,8 +315,9 @@ private:
 
 int run_to_end(const run_settings& settings, lockstep::node_options options, const std::string& directory,
                run_log& log) {
+    start_notice notice;
     for (;;) {
-        running_node node(settings, options, directory, log);
+        running_node node(settings, options, directory, log, notice);
         const int code = node.run();
         if (!node.starts_again()) return code;
         options.state_moved = false;  // a peer has disproved it
