@@ -77,7 +77,7 @@ jobs:
           restore-keys: ccache/${{ matrix.stages }}/
       - name: Build the latest release, for the tests of upgrades
         if: contains(matrix.stages, 'everyday') || matrix.stages == 'thorough'
-        run: tests/released/build_release.sh a4af00e9
+        run: tests/released/build_release.sh a05ecbb0
       - name: Run .ci/run
         env:
           STAGES: ${{ matrix.stages }}
