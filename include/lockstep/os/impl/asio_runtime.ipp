@@ -199,6 +199,8 @@ LOCKSTEP_DECL void asio_runtime::arm() {
     const time_point at = std::min(timers_.begin()->first.first, now() + std::chrono::hours(1));
     if (armed_for_ <= at) return;
     armed_for_ = at;
+    // A time that has passed needs no timer of the kernel.
+    if (at <= now()) return boost::asio::post(context_, [this] { dispatch([this] { fire(); }); });
     timer_.expires_at(std::chrono::steady_clock::time_point(at.time_since_epoch()));
     timer_.async_wait([this](const boost::system::error_code& error) {
         if (!error) dispatch([this] { fire(); });
