@@ -19,10 +19,6 @@ public:
     intent_recovery(recovering_disk<FileSystem>& disk, detail::entry_finder<FileSystem>& finder)
         : disk_(disk), finder_(finder) {}
 
-    /// Completes one intent. The file at `intent.staged` shows how far the step came:
-    /// - The new file: it was never renamed into place, and is deleted.
-    /// - A different file: the rename happened, and this is the old file, which may hold a user's edit.
-    /// - No file: only the file at `intent.path` can tell whether the step happened.
     void complete(intent_record intent) {
         const std::string volume = volume_of(records_, intent.path);
         if (is_displaced_intent(intent)) return find_displaced(std::move(intent), volume);
@@ -30,36 +26,55 @@ public:
         const std::string announced = intent.path;
         if (auto path = finder_.path_of(intent.record.where); path && !intent.path.empty()) intent.path = *path;
         if (undo_half_replacement(intent) || undo_half_rename(intent)) return;
-        auto in_staging = disk_.status_in_staging(intent.staged);
-        // The stat failed, so staging may hold a file with a user's edit. Keep the intent, or that file would be
-        // deleted.
-        if (!in_staging && in_staging.error() != errc::not_found) return wait_for_disk(std::move(intent), volume);
-        const bool nothing_happened = in_staging && !intent.removal && same_inode(*in_staging, intent.built);
-        sometimes(probe::intent_never_began, nothing_happened);
-        if (nothing_happened) {
-            disk_.discard(intent.staged, in_staging->type);
-            return;
-        }
+        const auto in_staging = disk_.status_in_staging(intent.staged);
         const auto at_path = disk_.status_of(intent.path);
-        disk_.unsynced.insert(split_path(intent.path).parent);
-        const known_record known = records_.find(intent.record.id);
-        // A local record with a later version normally overrides the intent. The exception: that record describes
-        // another inode, and the file that the intent built is at the path. The disk then holds the intent's version.
-        const bool replaced = known && !intent.removal && at_path && same_inode(*at_path, intent.built) &&
-                              !same_inode(known->disk, intent.built);
-        if (known && is_later(*known, intent.record) && !replaced) {
-            // The local record is newer than the intent, and stays. Only the old file in staging needs a check, below.
-        } else if (!intent.removal) {
-            find_built(intent, at_path, /*has_exchanged=*/in_staging.has_value());
-        } else if (known && (in_staging || finder_.has_left(*known))) {
-            sometimes(probe::copied_move_unrecorded, !disk_.staging_volume.empty());
-            records_.erase(known->id);
+        const progress found = progress_of(intent, in_staging, at_path);
+        sometimes(probe::intent_never_began, found == progress::not_begun);
+        switch (found) {
+            case progress::unknown: return wait_for_disk(std::move(intent), volume);
+            case progress::not_begun: return (void)disk_.discard(intent.staged, in_staging->type);
+            case progress::built: find_built(intent, at_path, /*has_exchanged=*/in_staging.has_value()); break;
+            case progress::removed:
+                sometimes(probe::copied_move_unrecorded, !disk_.staging_volume.empty());
+                records_.erase(intent.record.id);
+                break;
+            case progress::overtaken:
+            case progress::not_removed: break;
         }
+        disk_.unsynced.insert(split_path(intent.path).parent);
         intent.path = announced;
-        if (in_staging && intent.expected) examine(intent);
+        if (in_staging && intent.expected) examine(intent);  // the old file may hold a user's edit
     }
 
 private:
+    /// How far the step of an intent has come. The first row that fits applies.
+    ///
+    /// | case        | step    | at the name in staging | the entry                      | recovery                     |
+    /// |-------------|---------|------------------------|--------------------------------|------------------------------|
+    /// | unknown     | any     | the stat fails         |                                | keeps the intent             |
+    /// | not_begun   | write   | the new file           |                                | deletes the new file         |
+    /// | overtaken   | any     |                        | has a later record             | keeps that record            |
+    /// | built       | write   | the old file, or none  |                                | looks for the new file       |
+    /// | removed     | removal | the old file           | has a record                   | erases the record            |
+    /// | removed     | removal | none                   | has a record, and has left     | erases the record            |
+    /// | not_removed | removal |                        | is in place, or has no record  | changes nothing              |
+    enum class progress { unknown, not_begun, overtaken, built, removed, not_removed };
+
+    progress progress_of(const intent_record& intent, const result<file_status>& in_staging,
+                         const std::optional<file_status>& at_path) {
+        if (!in_staging && in_staging.error() != errc::not_found) return progress::unknown;
+        const auto is_built = [&](const file_status& disk) {
+            return !intent.removal && same_inode(disk, intent.built);
+        };
+        if (in_staging && is_built(*in_staging)) return progress::not_begun;
+        const known_record known = records_.find(intent.record.id);
+        // A later record of another inode does not count if the new file is at the path: the disk has that version.
+        const bool is_outdated = known && at_path && is_built(*at_path) && !is_built(known->disk);
+        if (known && is_later(*known, intent.record) && !is_outdated) return progress::overtaken;
+        if (!intent.removal) return progress::built;
+        return known && (in_staging || finder_.has_left(*known)) ? progress::removed : progress::not_removed;
+    }
+
     /// Records the new file or directory, if it has reached its path. A scan finds what a user has done to it since.
     void find_built(const intent_record& intent, const std::optional<file_status>& at_path, bool has_exchanged) {
         const bool is_there = at_path && same_inode(*at_path, intent.built);

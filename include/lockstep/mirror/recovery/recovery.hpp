@@ -91,6 +91,16 @@ private:
         unrecorded_changes(disk_, finder, changes_).run();
         drop_orphans();
         detail::forget_parts_beyond(changes_.scope, records_);
+        assert_recovered();
+    }
+
+    /// Each record has a path that a scan can compare, and each old file that may hold a user's edit has an intent,
+    /// without which it would be deleted from staging.
+    void assert_recovered() const {
+        records_.for_each(
+            [&](const local_record& r) { LOCKSTEP_ASSERT(r.parked || records_.is_rooted(r.where.parent)); });
+        for (const displaced_item& item : disk_.out.displaced)
+            LOCKSTEP_ASSERT(disk_.out.state.intents.contains(item.staged));
     }
 
     /// In the order of their steps, whose numbers end the names.
