@@ -123,8 +123,8 @@ namespace lockstep {
     X(intent_left_an_edit)                                                                                             \
     X(copied_move_unrecorded)                                                                                          \
     X(attributes_set_unrecorded)                                                                                       \
-    X(whole_tree_searched)                                                                                           \
-    X(past_version_recognised)                                                                                            \
+    X(whole_tree_searched)                                                                                             \
+    X(past_version_recognised)                                                                                         \
     X(torn_file_kept_beside)                                                                                           \
     X(move_done_unrecorded)                                                                                            \
     X(removed_elsewhere_while_down)                                                                                    \

@@ -47,7 +47,7 @@ struct mirror_context {
     log_index committed_index{1};  ///< the log index of `committed`
     std::uint64_t generation = 1;  ///< the barrier generation of new scans (edit_flushes.hpp)
     edit_flushes flushes{};
-    bool scanned_once = false;   ///< the whole directory was scanned since the start
+    bool scanned_once = false;  ///< the whole directory was scanned since the start
     /// Scans up to this barrier generation find no volume that is older than its records: a clean stop has proven that.
     std::uint64_t current_until = 0;
     replicated_rights rights{};  ///< changes only between two pieces of disk work

@@ -187,9 +187,7 @@ public:
         turn_soon();
     }
     /// Whether scans have compared all of the disk with its records.
-    bool has_seen_all() const {
-        return context_.scanned_once && is_scanned() && large_reader_.idle();
-    }
+    bool has_seen_all() const { return context_.scanned_once && is_scanned() && large_reader_.idle(); }
 
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
     /// is never called. `*until` may move to an earlier time; null means no deadline.
@@ -314,9 +312,9 @@ public:
     }
     /// Whether no work is pending. Scans scheduled for later, such as the second scan of a new file, do not count.
     bool idle() const {
-        return started_ && !busy_ && context_.scans.idle() && reader_.absent().idle() && writer_.idle() && displaced_.idle() &&
-               tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() && large_reader_.idle() &&
-               builder_.idle() && ignore_.next_due() == never && context_.set_back.size() == 0;
+        return started_ && !busy_ && context_.scans.idle() && reader_.absent().idle() && writer_.idle() &&
+               displaced_.idle() && tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() &&
+               large_reader_.idle() && builder_.idle() && ignore_.next_due() == never && context_.set_back.size() == 0;
     }
     void stop() { stopped_ = true; }
 
@@ -642,9 +640,9 @@ private:
     large_file_builder<context_type> builder_{context_,
                                               [this](const auto& file, error_code e) { large_file_built(file, e); }};
 
-    std::vector<entry_id> distrusted_;  ///< until the next turn
+    std::vector<entry_id> distrusted_;          ///< until the next turn
     std::vector<sync::local_record> verified_;  ///< likewise
-    bool awaits_first_scan_ = false;    ///< some committed files are not in the backlog, and are not checked yet
+    bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet
     bool started_ = false;
     bool stopped_ = false;
     bool busy_ = false;  ///< a piece of disk work is running

@@ -68,7 +68,8 @@ private:
         check_piece(context_, check_, [this](error_code why) {
             is_reading_ = false;
             const bool has_ended = why || check_->has_passed();
-            const std::uint64_t left = has_ended ? 0 : listed_bytes_ - std::min<std::uint64_t>(listed_bytes_, context_.limits.piece_bytes);
+            const std::uint64_t left =
+                has_ended ? 0 : listed_bytes_ - std::min<std::uint64_t>(listed_bytes_, context_.limits.piece_bytes);
             bytes_left_ -= std::exchange(listed_bytes_, left) - left;
             if (has_ended) ended(std::exchange(check_, nullptr)->record(), why);
         });

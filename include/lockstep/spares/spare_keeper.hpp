@@ -281,7 +281,8 @@ private:
         if (!file) return end(j, errc::not_found);
         const duration age = file->read_at ? context_.now() - *file->read_at : fresh_for;
         if (!file->record.stamps_trusted && age < trusted_within) return end(j, errc::would_block);
-        const bool is_fresh = file->record.stamps_trusted && !file->record.suspect && !file->record.unverified && age < fresh_for;
+        const bool is_fresh =
+            file->record.stamps_trusted && !file->record.suspect && !file->record.unverified && age < fresh_for;
         compare(context_, {file->at, file->record.disk, is_fresh ? chunk_list() : chunks},
                 [this, j, chunks, file](error_code why) {
                     known_content* const still = content_of(j);

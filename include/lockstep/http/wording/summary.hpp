@@ -191,7 +191,8 @@ inline std::vector<std::string> shape_notes(const cluster& all) {
         notes.push_back(counted(thin_files, "file", "files") + " (" + size_text(number_of(all.status, "thin_bytes")) +
                         (thin_files == 1 ? ") is" : ") are") + " stored once on this node");
     if (const std::uint64_t bytes = number_of(group_of(all.status, "counters"), "unverified_bytes"); bytes != 0)
-        notes.push_back("This node checks its files after a boot: " + size_text(bytes) + " left. No edit waits for that");
+        notes.push_back("This node checks its files after a boot: " + size_text(bytes) +
+                        " left. No edit waits for that");
     if (all.readers.empty()) return notes;
     const auto count = [&](standing how) {
         return std::ranges::count(all.readers, how, [](const object* reader) { return standing_of(*reader); });

@@ -38,6 +38,9 @@ struct edit_syncs {
     bool empty() const noexcept { return inodes.empty() && directories.empty(); }
 };
 
+/// Whether sync_edits() has failed before an fsync, and must be repeated.
+inline bool must_sync_again(error_code why) { return why == errc::would_block || lockstep::detail::is_shortage(why); }
+
 namespace detail {
 
 /// Blocking.
@@ -140,26 +143,25 @@ private:
 
     /// A failed fsync must not be repeated, whatever its cause.
     static result<> as_final(const result<>& synced) {
-        return lockstep::detail::is_shortage(synced.error()) ? make_error_code(errc::io_error) : synced;
+        return must_sync_again(synced.error()) ? make_error_code(errc::io_error) : synced;
     }
 
     FileSystem& fs_;
     directory& root_;
     std::uint64_t thin_bytes_min_;
     std::map<std::string, file_status> directories_;  ///< that are still to be synced
-    std::set<std::uint64_t> synced_;   ///< devices
-    std::set<std::uint64_t> flushed_;  ///< those of `synced_` on which a file was fsynced since
+    std::set<std::uint64_t> synced_;                  ///< devices
+    std::set<std::uint64_t> flushed_;                 ///< those of `synced_` on which a file was fsynced since
 };
 
 }  // namespace detail
 
-/// Fails if an fsync has failed, or with a shortage, after which the caller retries. Scans deal with a missing root.
 /// Blocking.
 template <file_system FileSystem>
 result<> sync_edits(FileSystem& fs, const root_location& where, const edit_syncs& wanted) {
     if (wanted.empty()) return {};
     auto root = open_root(fs, where);
-    if (!root) return lockstep::detail::is_shortage(root.error()) ? result<>(root.error()) : result<>();
+    if (!root) return make_error_code(root.error() == errc::halted ? errc::halted : errc::would_block);
     return detail::edit_syncer<FileSystem>(fs, root->root, where.thin_bytes_min).run(wanted);
 }
 

@@ -471,7 +471,7 @@ private:
         std::string seen_at;       ///< that other path
         bool asked_there = false;  ///< the other path was scanned once more
         whereabouts located = whereabouts::unknown;
-        bool removed = false;      ///< there is evidence that somebody removed the entry
+        bool removed = false;  ///< there is evidence that somebody removed the entry
         /// Rounds for which the removal has waited for other scans. A round ends once the commands before sequence
         /// number `round_ends` are decided.
         unsigned rounds = 0;

@@ -65,14 +65,14 @@ public:
                 const result<> synced = sync::sync_edits(fs, root, *syncs);
                 // Closing the last descriptor of a removed file frees its blocks, which must not hold up the event loop.
                 for (auto& inode : syncs->inodes) inode.sync = {};
-                const bool goes_on = synced || detail::is_shortage(synced.error());
+                const bool goes_on = synced || sync::must_sync_again(synced.error());
                 return std::pair(synced, goes_on ? append(*journal, *records, is_synced) : result<>());
             },
             alive_.guard([this, records, syncs,
                           commands = std::exchange(commands_, {})](const std::pair<result<>, result<>>& results) {
                 const auto& [synced, written] = results;
                 if (synced.error() == errc::halted) return;
-                if (detail::is_shortage(synced.error())) syncs_.add(std::move(*syncs));
+                if (sync::must_sync_again(synced.error())) syncs_.add(std::move(*syncs));
                 else if (!synced) return reports_.write_failed("a file or directory", synced.error());
                 if (!reports_.journal_goes_on(written)) return;
                 if (!synced || !written || !held_commands_.empty()) hold(*records, commands);
@@ -93,7 +93,7 @@ private:
         return write();
     }
 
-    /// Keeps commands and their proposals until there are room and descriptors. Other notes could be outdated by then.
+    /// Keeps commands and their proposals until there are room, descriptors and a root. Other notes could be outdated by then.
     void hold(const std::vector<byte_buffer>& records, const std::vector<folder::command>& commands) {
         if (commands.empty()) return;
         if (held_commands_.empty()) retry_later();

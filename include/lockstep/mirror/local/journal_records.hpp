@@ -108,10 +108,10 @@ struct journal_state {
     /// Journal records were lost. The others may be outdated, and a file in staging may contain a user's edit even if
     /// no intent names it.
     bool damaged = false;
-    bool knows_all_own_edits = false;  ///< `proposed` is complete
-    bool lacks_move_intents = false;   ///< the last run may have been one of version 0.4 or older
+    bool knows_all_own_edits = false;   ///< `proposed` is complete
+    bool lacks_move_intents = false;    ///< the last run may have been one of version 0.4 or older
     bool has_durable_proposals = true;  ///< false if the last run was one of version 0.5 or older
-    bool rebooted = false;             ///< a power failure may have undone all that was not fsynced
+    bool rebooted = false;              ///< a power failure may have undone all that was not fsynced
     bool was_cut = false;  ///< the node had not stopped cleanly before a boot, and may not have read all changes since
     bool is_disk_current = false;  ///< a clean stop proves that no volume is older than its records
 };

@@ -241,7 +241,8 @@ public:
     /// Like for_each(), for the unverified files with ids above `after`, until f returns false.
     template <class F>
     void visit_unverified(entry_id after, F f) const {
-        by_id_.visit_from(after, [&](const packed_record& r) { return !r.unverified() || r.id() == after || f(r.unpacked()); });
+        by_id_.visit_from(
+            after, [&](const packed_record& r) { return !r.unverified() || r.id() == after || f(r.unpacked()); });
     }
 
     /// Calls f(id, before, after) with two known_records for each record that was stored anew, in order of id.

@@ -179,7 +179,8 @@ displaced_state check_displaced(FileSystem& fs, typename FileSystem::directory& 
     if (status->type != expected.disk.type) return edited;
     // An mtime later than the ctime may come from a node whose clock is ahead. A local write at just that time would
     // not change the mtime. So such a file must be hashed.
-    const bool stamps_suffice = expected.stamps_trusted && !expected.unverified && expected.disk.mtime_ns <= expected.disk.ctime_ns &&
+    const bool stamps_suffice = expected.stamps_trusted && !expected.unverified &&
+                                expected.disk.mtime_ns <= expected.disk.ctime_ns &&
                                 lockstep::detail::mapped_writes_in(fs, staging) != mapped_writes::unstamped;
     if (stamps_suffice && same_state_but_ctime(*status, expected.disk)) return same;
     if (status->size != expected.size) return edited;

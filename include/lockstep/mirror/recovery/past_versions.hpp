@@ -95,14 +95,16 @@ private:
     bool is_out_of_reach(const found_file& file) const {
         const known_record known = recorded_at(file.where);
         if (!known || same_inode(known->disk, file.disk)) return false;
-        return known->held != hold::none || known->disk.mount == mount_point::yes || file.disk.mount == mount_point::yes;
+        return known->held != hold::none || known->disk.mount == mount_point::yes ||
+               file.disk.mount == mount_point::yes;
     }
 
     void match(const found_file& file) {
         const known_record known = recorded_at(file.where);
         if (known && known->stamps_trusted && same_thing(known->disk, file.disk)) return;
         const std::vector<const folder::entry*> versions = past_.at(file.where);
-        const auto version = std::ranges::find_if(versions, [&](const folder::entry* e) { return is_version(file, *e); });
+        const auto version =
+            std::ranges::find_if(versions, [&](const folder::entry* e) { return is_version(file, *e); });
         if (version == versions.end() || (known && describes(*known, **version))) return;
         const bool has_known_mode =
             (known && known->disk.mode == file.disk.mode) || std::ranges::any_of(versions, [&](const folder::entry* e) {
@@ -113,7 +115,8 @@ private:
 
     static bool describes(const local_record& record, const folder::entry& e) {
         return record.id == e.id && record.content_version == e.content_version &&
-               record.placement_version == e.placement_version && record.mode == e.mode && record.mtime_ns == e.mtime_ns;
+               record.placement_version == e.placement_version && record.mode == e.mode &&
+               record.mtime_ns == e.mtime_ns;
     }
 
     bool is_version(const found_file& file, const folder::entry& e) {
@@ -142,7 +145,8 @@ private:
 
     void put(const folder::entry& e, const file_status& now, bool has_known_mode) {
         sometimes(probe::past_version_recognised);
-        if (const auto other = local_.child(e.where.parent, e.where.name); other && *other != e.id) local_.erase(*other);
+        if (const auto other = local_.child(e.where.parent, e.where.name); other && *other != e.id)
+            local_.erase(*other);
         local_record record;
         record.id = e.id;
         record.where = e.where;

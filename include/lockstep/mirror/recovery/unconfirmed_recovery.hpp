@@ -67,7 +67,8 @@ private:
         if (found && found->disk.type == record->disk.type && record->type != folder::entry_type::symlink) {
             record->mode = recorded_mode(*record, found->disk.mode);
             record->disk.mode = found->disk.mode;
-            if (record->type == folder::entry_type::file) record->mtime_ns = record->disk.mtime_ns = found->disk.mtime_ns;
+            if (record->type == folder::entry_type::file)
+                record->mtime_ns = record->disk.mtime_ns = found->disk.mtime_ns;
         }
         records_.put(*record);
     }

@@ -84,7 +84,8 @@ private:
     static bool has_left(const sync::finding& found, const sync::local_record& known) {
         if (found.missing != sync::hold::none || known.disk.inode == 0) return false;
         if (found.what == kind::vanished) return true;
-        const bool was_compared = found.what == kind::changed || found.what == kind::refreshed || found.what == kind::large;
+        const bool was_compared =
+            found.what == kind::changed || found.what == kind::refreshed || found.what == kind::large;
         const bool has_mount = found.disk.mount == mount_point::yes || known.disk.mount == mount_point::yes;
         return was_compared && known.type == folder::entry_type::directory && !has_mount &&
                !sync::same_inode(known.disk, found.disk);
@@ -203,8 +204,8 @@ private:
     std::map<entry_id, waiter> waiters_;
     // Each waiter passes through these sets.
     std::set<entry_id> unsought_;
-    std::set<entry_id> sought_;     ///< by `search_`
-    std::set<entry_id> following_;  ///< wait for `moved_`
+    std::set<entry_id> sought_;                 ///< by `search_`
+    std::set<entry_id> following_;              ///< wait for `moved_`
     std::multiset<std::uint64_t> generations_;  ///< of the waiters
     std::map<std::string, entry_id> replaced_;  ///< the waiters that have another directory, by path
     std::deque<sync::moved_inode> moved_;       ///< found by searches, and not yet by scans

@@ -22,7 +22,7 @@ struct moved_inode {
     std::string path;
     file_status disk;
     std::uint64_t replaced_inode = 0;  ///< the number in the record of that place, if it had one
-    std::vector<entry_id> sought{};  ///< those of the sought entries that are `entry`, or were above it
+    std::vector<entry_id> sought{};    ///< those of the sought entries that are `entry`, or were above it
 };
 
 template <file_system FileSystem>

@@ -313,9 +313,7 @@ private:
                           std::size_t steps_max) const {
         return folder::make_plan(
             wanted, tracker_.local(), entries,
-            [&](entry_id id) {
-                return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted);
-            },
+            [&](entry_id id) { return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted); },
             folder::plan_limits{steps_max, options_.batch_bytes_max}, context_.rights.metadata);
     }
 

@@ -41,7 +41,8 @@ struct boot_note {
             (void)std::from_chars(digits.data(), digits.data() + digits.size(), value);
             return value;
         };
-        return {std::string(line()), std::string(line()), number() != 0, number() != 0, number() != 0, number(), number()};
+        return {
+            std::string(line()), std::string(line()), number() != 0, number() != 0, number() != 0, number(), number()};
     }
     friend bool operator==(const boot_note&, const boot_note&) = default;
 };

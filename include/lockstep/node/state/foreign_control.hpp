@@ -21,7 +21,7 @@ template <file_system FileSystem>
 void clear_control(FileSystem& fs, typename FileSystem::directory& control) {
     if (auto marks = fs.open_directory_at(control, sync::marks_name)) (void)fs.remove_file(*marks, ".keep");
     for (const char* name : {"marks", "staging", "carried"}) (void)fs.remove_directory(control, name);
-    for (const char* name : {"marker", "unmarked", "place", "state-path", "lock", ".gitignore"})
+    for (const char* name : {"marker", "unmarked", "place", "state-path", "stopped", "lock", ".gitignore"})
         (void)fs.remove_file(control, name);
 }
 

@@ -426,8 +426,7 @@ private:
         if (auto why = check_journal_exists(out); why.code) return why;
         auto dir = fs_.open_directory_at(home(), "");
         if (!dir) return locks_.about_state(dir.error());
-        journal_ = std::make_shared<journal_type>(fs_, std::move(*dir), std::string(journal_file_name),
-                                                  journal_path());
+        journal_ = std::make_shared<journal_type>(fs_, std::move(*dir), std::string(journal_file_name), journal_path());
         result<> replayed;
         const auto records = journal_->open([&](byte_view record) {
             if (replayed) replayed = sync::replay_record(out.disk, record);

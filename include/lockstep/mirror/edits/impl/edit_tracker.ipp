@@ -254,10 +254,9 @@ LOCKSTEP_DECL bool edit_tracker::recognise(const finding& found, std::uint64_t g
 LOCKSTEP_DECL edit_tracker::flaw edit_tracker::flaw_of(const finding& found, const local_record& old) const {
     if (!found.content_changed || (old.doubted && torn_.is_whole(found, old, local_))) return flaw::none;
     if (old.doubted && torn_.may_be_torn(found, old)) return flaw::torn;
-    // A doubted file needs a new inode or another ctime, which only the kernel can set. Size and mtime prove nothing:
-    // they may have reverted to older values. Content on a rolled-back disk (`older`) is no edit either.
-    const bool since = !same_inode(old.disk, found.disk) || found.disk.ctime_ns != old.disk.ctime_ns;
-    const bool maybe_damage = found.older || (old.doubted && !since);
+    // No user has written a doubted file with the recorded stat result. Content on a rolled-back disk (`older`) is no
+    // edit either.
+    const bool maybe_damage = found.older || (old.doubted && same_state(old.disk, found.disk));
     return maybe_damage || is_damage(found, old) ? flaw::damaged : flaw::none;
 }
 
@@ -323,8 +322,8 @@ LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local
     folder::command command = describe(found, operation::replace);
     command.entry = old.id;
     command.where = old.where;
-    const bool is_torn = old.doubted && found.disk.type == file_type::regular &&
-                         !torn_.is_whole(found, old, local_) && torn_.may_be_torn(found, old);
+    const bool is_torn = old.doubted && found.disk.type == file_type::regular && !torn_.is_whole(found, old, local_) &&
+                         torn_.may_be_torn(found, old);
     sometimes(probe::torn_file_kept_beside, is_torn);
     if (is_torn) torn_paths_.push_back(found.path);
     command.content_base = is_torn ? log_index{} : version_seen(old);  // base 0 makes a conflict copy
