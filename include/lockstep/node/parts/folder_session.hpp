@@ -165,6 +165,8 @@ public:
     }
 
 private:
+    static constexpr std::uint8_t separate_attributes_format = 3;
+
     void send(folder::command command) {
         last_sent_ = command.sequence;
         command.hides_conflicts = options_.hides_conflicts && folder::detail::has_place(command.what);
@@ -188,9 +190,17 @@ private:
 
     /// Counts only the fields whose loss would give a file or a directory a wrong mode.
     static std::uint8_t format_shown_by(const folder::command& command) {
-        constexpr std::uint8_t separate_attributes_format = 3;
         if (folder::detail::uses_format_6(command)) return revival_log_format;
         return command.sets_mode && command.sets_mtime ? first_log_format : separate_attributes_format;
+    }
+
+    /// The first formats set a file's mode with each edit. That must not undo another node's chmod.
+    shared_bytes encode_for(std::uint8_t format, folder::command command) const {
+        const folder::entry* const now = committed_.find(command.entry);
+        if (format < separate_attributes_format && !command.sets_mode && now &&
+            (command.what != folder::operation::write || command.content_base == now->content_version))
+            command.mode = now->mode;
+        return encode_command_for(format, command);
     }
 
     /// Proposes commands, re-encoding any that are too new for some member to read. The format is checked on each send,
@@ -201,7 +211,7 @@ private:
             for (auto& command : piece)
                 if (version_of_command(command.view()) > newest) {
                     sometimes(probe::command_written_for_older_program);
-                    command = encode_command_for(newest, *decode_command(command));
+                    command = encode_for(newest, *decode_command(command));
                 }
             member_.propose(std::move(piece));
         }
