@@ -101,8 +101,10 @@ private:
 
     void match(const found_file& file) {
         const known_record known = recorded_at(file.where);
-        if (known && known->stamps_trusted && same_thing(known->disk, file.disk)) return;
         const std::vector<const folder::entry*> versions = past_.at(file.where);
+        if (known && known->stamps_trusted && same_thing(known->disk, file.disk) &&
+            !may_have_later_rights(*known, file, versions))
+            return;
         const auto version =
             std::ranges::find_if(versions, [&](const folder::entry* e) { return is_version(file, *e); });
         if (version == versions.end() || (known && describes(*known, **version))) return;
@@ -113,10 +115,18 @@ private:
         put(**version, file.disk, has_known_mode);
     }
 
+    /// No timestamp shows that a directory's rights have changed.
+    static bool may_have_later_rights(const local_record& known, const found_file& file,
+                                      const std::vector<const folder::entry*>& versions) {
+        return known.type == folder::entry_type::directory &&
+               (known.disk.mode != file.disk.mode ||
+                (!versions.empty() && versions.front()->metadata != known.metadata));
+    }
+
     static bool describes(const local_record& record, const folder::entry& e) {
         return record.id == e.id && record.content_version == e.content_version &&
                record.placement_version == e.placement_version && record.mode == e.mode &&
-               record.mtime_ns == e.mtime_ns;
+               record.mtime_ns == e.mtime_ns && record.metadata == e.metadata;
     }
 
     bool is_version(const found_file& file, const folder::entry& e) {

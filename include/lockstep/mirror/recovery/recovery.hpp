@@ -94,13 +94,13 @@ private:
         assert_recovered();
     }
 
-    /// Each record has a path that a scan can compare, and each old file that may hold a user's edit has an intent,
-    /// without which it would be deleted from staging.
+    /// Each record has a path that a scan can compare, and clear_staging() will delete no file that may hold a
+    /// user's edit.
     void assert_recovered() const {
         records_.for_each(
             [&](const local_record& r) { LOCKSTEP_ASSERT(r.parked || records_.is_rooted(r.where.parent)); });
         for (const displaced_item& item : disk_.out.displaced)
-            LOCKSTEP_ASSERT(disk_.out.state.intents.contains(item.staged));
+            LOCKSTEP_ASSERT(!item.staged.starts_with(staged_prefix) || disk_.out.state.intents.contains(item.staged));
     }
 
     /// In the order of their steps, whose numbers end the names.
