@@ -27,7 +27,7 @@ public:
             if (states.back()) claim(*states.back());
         const journal_state& state = disk_.out.state;
         for (const auto& [id, states] : edited) {
-            if (state.rebooted && !state.has_durable_proposals) doubt(id, states.front());
+            if (state.rebooted && !state.has_durable_proposals) doubt(id, states);
             if (is_away(states)) continue;
             note_whole(states);
             if (!state.has_durable_proposals) request_syncs(states);
@@ -54,9 +54,11 @@ private:
 
     /// Versions up to 0.5 proposed an edit before it was durable, so a power failure may have undone any part of it.
     /// With no versions and the rights of the disk in its record, whatever a scan finds yields to the committed entry.
-    void doubt(entry_id id, const known_record& durable) {
+    void doubt(entry_id id, const entry_states& states) {
         known_record record = records_.find(id);
         if (!record) return;
+        if (const auto earlier = undone_rename(*record, states)) record->where = *earlier;
+        const known_record& durable = states.front();
         if (!durable || durable->hash != record->hash || !same_inode(durable->disk, record->disk))
             record->content_version = {};
         record->placement_version = {};
@@ -71,6 +73,17 @@ private:
                 record->mtime_ns = record->disk.mtime_ns = found->disk.mtime_ns;
         }
         records_.put(*record);
+    }
+
+    /// The earlier name to which a file has returned. A scan waits before it proposes a file's move. The record gets its
+    /// versions back meanwhile, so that move would win.
+    std::optional<folder::placement> undone_rename(const local_record& last, const entry_states& states) {
+        if (last.type == folder::entry_type::directory || last.parked || finder_.in_place(last)) return std::nullopt;
+        for (const known_record& state : states)
+            if (state && !state->parked && same_inode(state->disk, last.disk) && is_free(state->where) &&
+                finder_.in_place(*state))
+                return state->where;
+        return std::nullopt;
     }
 
     /// A file that has left its name may have another one by now. The power may fail before a scan finds it.
