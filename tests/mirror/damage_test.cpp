@@ -178,7 +178,7 @@ TEST_CASE("a barrier waits for the edit of a renamed file that keeps size and mt
 TEST_CASE("a disk with a torn file is not whole before the conflict copy is committed") {
     decaying_world w(70'000);
     w.write(2, "f", w.other);
-    w[2].boot.boot_ns = w[2].boot.cut_ns = w.disk().clock_ns() + 1'000'000'000;
+    w[2].was_cut = true;
     w.leaderless(true);
     w.restart(2);
     w.pass_seconds(1);

@@ -4,6 +4,7 @@
 
 #include <lockstep/concepts/watcher.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
+#include <lockstep/mirror/recovery/unchanged_files.hpp>
 #include <lockstep/node/parts/folder_options.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/testing/faulty_file_system.hpp>
@@ -79,7 +80,8 @@ struct site {
     std::size_t applied = 0;
     session_id session;
     sync::ended_sessions ended;
-    sync::boot_times boot;  ///< if set, the next start follows that boot
+    bool was_cut = false;               ///< the next start follows a power failure
+    bool has_durable_proposals = true;  ///< if not, the next start finds the journal of version 0.5
     no_watcher watch;
     std::shared_ptr<memory_journal> journal = std::make_shared<memory_journal>();
     std::unique_ptr<sync_type> sync;
@@ -262,9 +264,12 @@ private:
             if (folder::apply(s.committed, log_index(s.applied), c).touched.empty())
                 without_effect.insert({c.session, c.sequence});
         }
-        state->rebooted = s.boot.boot_ns != 0;
-        state->boot = std::exchange(s.boot, {});
-        if (state->rebooted) sync::doubt_contents(*state);
+        state->rebooted = state->was_cut = std::exchange(s.was_cut, false);
+        state->has_durable_proposals = std::exchange(s.has_durable_proposals, true);
+        if (state->rebooted) {
+            auto top = fs_.open_directory(root.native_path).value();
+            sync::doubt_changed_files(fs_, top, *state);
+        }
         auto recovered = sync::run_recovery(fs_, root, std::move(*state), {s.committed, s.ended, without_effect});
         s.journal->records = test::vector_of(sync::compact_journal(recovered.state));
         s.sync->start(s.session, std::move(recovered), s.ignore_rules);

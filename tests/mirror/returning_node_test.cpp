@@ -3,9 +3,7 @@
 
 #include <tests/catch.hpp>
 
-#include <chrono>
 #include <functional>
-#include <thread>
 
 using namespace sync_test;
 using namespace lockstep;
@@ -25,35 +23,27 @@ job sets_mode(const char* name, int mode) {
 job removes(const char* name) {
     return [=](const native::path& root) { native::remove_all(root / name); };
 }
-job writes(const char* name) {
-    return [=](const native::path& root) { std::ofstream(root / name) << "new text"; };
-}
-job loses_bytes(const char* name) {
-    return [=](const native::path& root) {
-        const auto mtime = native::last_write_time(root / name);
-        native::resize_file(root / name, 0);
-        native::last_write_time(root / name, mtime);
-    };
+job writes(const char* name, const char* text = "new text") {
+    return [=](const native::path& root) { std::ofstream(root / name) << text; };
 }
 
 struct story {
     const char* name;
     job first;
-    job undone;     ///< what a power failure may do to `first` on its author's disk
     job meanwhile;  ///< on another node
 };
 
 std::vector<story> stories() {
     return {
-        {"a move and back", moves({{"a", "c"}}), moves({{"c", "a"}}), moves({{"c", "a"}})},
-        {"two moves", moves({{"a", "c"}}), moves({{"c", "a"}}), moves({{"c", "d/c"}})},
-        {"a move and a removal", moves({{"a", "c"}}), moves({{"c", "a"}}), removes("c")},
-        {"a directory's moves", moves({{"d", "e"}}), moves({{"e", "d"}}), moves({{"e", "f"}})},
-        {"two modes", sets_mode("a", 0666), sets_mode("a", 0640), sets_mode("a", 0600)},
-        {"a directory's modes", sets_mode("d", 0777), sets_mode("d", 0750), sets_mode("d", 0700)},
-        {"a finished job", writes("job"), removes("job"), moves({{"job", "done"}})},
-        {"a job in a removed directory", writes("d/job"), loses_bytes("d/job"), removes("d")},
-        {"a write and a move", writes("a"), loses_bytes("a"), moves({{"a", "c"}})},
+        {"a move and back", moves({{"a", "c"}}), moves({{"c", "a"}})},
+        {"two moves", moves({{"a", "c"}}), moves({{"c", "d/c"}})},
+        {"a move and a removal", moves({{"a", "c"}}), removes("c")},
+        {"a directory's moves", moves({{"d", "e"}}), moves({{"e", "f"}})},
+        {"two modes", sets_mode("a", 0666), sets_mode("a", 0600)},
+        {"a directory's modes", sets_mode("d", 0777), sets_mode("d", 0700)},
+        {"a finished job", writes("job"), moves({{"job", "done"}})},
+        {"a job in a removed directory", writes("d/job"), removes("d")},
+        {"a write and a move", writes("a"), moves({{"a", "c"}})},
     };
 }
 
@@ -68,22 +58,29 @@ struct two_nodes : world {
         what(path(node, ""));
         for (int looks = 0; looks < 8; ++looks) look(node);
     }
-    void boot() {
-        constexpr std::chrono::milliseconds beyond_a_tick(20);  // of the files' clock
-        std::this_thread::sleep_for(beyond_a_tick);
-        (*this)[2].boot = {disk().clock_ns(), disk().clock_ns()};
-        std::this_thread::sleep_for(beyond_a_tick);
+    /// Ends the run of node 2 by a power failure, which loses nothing by itself.
+    void cut_power(bool has_durable_proposals = true) {
+        (*this)[2].sync.reset();
+        (*this)[2].was_cut = true;
+        (*this)[2].has_durable_proposals = has_durable_proposals;
     }
-    /// A power failure leaves an earlier ctime than the proposal's. The calls that imitate it cannot.
-    void date_proposals_at_boot() {
-        for (byte_buffer& bytes : (*this)[2].journal->records) {
-            auto record = sync::decode_record(bytes).value();
-            auto* const edit = std::get_if<sync::proposed_edit>(&record);
-            if (!edit || !edit->record) continue;
-            edit->record->disk.ctime_ns = disk().clock_ns();
-            bytes = sync::encode_record(record);
-        }
+    /// Node 2 commits an edit with version 0.5, loses it as `undone` does, and returns with this version.
+    void upgrade_after_power_failure(const job& committed, const job& undone) {
+        edit(2, committed);
+        cut_power(/*has_durable_proposals=*/false);
+        undone(path(2, ""));
+        restart(2);
+        settle();
+        CHECK(same());
     }
+    std::vector<std::string> conflict_copies() {
+        std::vector<std::string> texts;
+        for (const auto& file : native::directory_iterator(path(1, "")))
+            if (const std::string name = file.path().filename().string(); name.find(".conflict-") != name.npos)
+                texts.push_back(read(1, name));
+        return texts;
+    }
+    int mode_of(const char* name) { return static_cast<int>(native::status(path(1, name)).permissions()); }
     void expect_harmless_return(const job& meanwhile) {
         deliver(1);
         edit(1, meanwhile);
@@ -113,16 +110,14 @@ TEST_CASE("a receiver that has only the intents of its last batch proposes nothi
     }
 }
 
-TEST_CASE("an author that has only its proposals proposes nothing again, whatever a power failure has undone") {
-    const bool is_undone = GENERATE(false, true);
+TEST_CASE("an author that has only its proposals proposes nothing again, after a kill or a power failure") {
+    const bool was_cut = GENERATE(false, true);
     for (const story& s : stories()) {
-        CAPTURE(s.name, is_undone);
+        CAPTURE(s.name, was_cut);
         two_nodes w;
         w.edit(2, s.first);
         w[2].sync.reset();
-        if (is_undone) s.undone(w.path(2, ""));
-        w.boot();
-        if (is_undone) w.date_proposals_at_boot();
+        w[2].was_cut = was_cut;
         w.expect_harmless_return(s.meanwhile);
     }
 }
@@ -133,24 +128,58 @@ TEST_CASE("a file that was moved over another and then removed stays removed aft
     const std::size_t commands = w.log().size();
     w.look(2);
     REQUIRE(w.log().size() == commands + 1);  // the write of d/a; the removal of a waits for its grace period
-    w[2].sync.reset();
+    w.cut_power();
     removes("d/a")(w.path(2, ""));
-    w.boot();
     w.restart(2);
     w.settle();
     CHECK_FALSE(native::exists(w.path(1, "d/a")));
 }
 
-TEST_CASE("a user who goes back to the recorded state after the boot loses neither bytes nor a narrow mode") {
+TEST_CASE("going back to the recorded state after a boot is an edit") {
     two_nodes w;
     w.edit(2, writes("a"));
     w.edit(2, sets_mode("d", 0777));
-    w[2].sync.reset();
-    w.boot();
+    w.cut_power();
     w.write(2, "a", "a");
     sets_mode("d", 0750)(w.path(2, ""));
     w.restart(2);
     w.settle();
-    CHECK(w.picture(1).find("a.conflict-n2-") != std::string::npos);
-    CHECK(native::status(w.path(1, "d")).permissions() == static_cast<native::perms>(0750));
+    CHECK(w.read(1, "a") == "a");
+    CHECK(w.conflict_copies().empty());
+    CHECK(w.mode_of("d") == 0750);
+}
+
+TEST_CASE("a committed file that version 0.5 has lost in a power failure is written again") {
+    two_nodes w;
+    w.upgrade_after_power_failure(writes("job"), removes("job"));
+    CHECK(w.read(2, "job") == "new text");
+    CHECK(w.conflict_copies().empty());
+}
+
+TEST_CASE("other bytes than version 0.5 has committed before a power failure become a conflict copy") {
+    const char* const name = GENERATE("a", "new");
+    const char* const left = GENERATE("", "new", "other text");
+    CAPTURE(name, left);
+    two_nodes w;
+    w.upgrade_after_power_failure(writes(name), writes(name, left));
+    CHECK(w.read(1, name) == "new text");
+    CHECK(w.conflict_copies() == std::vector<std::string>{left});
+}
+
+TEST_CASE("a mode that version 0.5 has lost in a power failure is set again") {
+    const char* const name = GENERATE("a", "d");
+    CAPTURE(name);
+    two_nodes w;
+    w.upgrade_after_power_failure(sets_mode(name, 0700), sets_mode(name, w.mode_of(name)));
+    CHECK(w.mode_of(name) == 0700);
+    CHECK(w.log().back().what == folder::operation::open_session);
+}
+
+TEST_CASE("a move that version 0.5 has lost in a power failure is made again") {
+    const char* const name = GENERATE("a", "d");
+    CAPTURE(name);
+    two_nodes w;
+    w.upgrade_after_power_failure(moves({{name, "moved"}}), moves({{"moved", name}}));
+    CHECK(native::exists(w.path(1, "moved")));
+    CHECK_FALSE(native::exists(w.path(1, name)));
 }

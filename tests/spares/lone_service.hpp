@@ -88,6 +88,7 @@ private:
     log_index synced() const override { return {}; }
     std::vector<sync::retired_file> displaced() const override { return {}; }
     bool distrust(const sync::local_record&) override { return false; }
+    void verified(const sync::local_record&) override {}
     void standing_of(const std::string&, unique_function<void(path_standing)>) override {}
     std::string waiting_for() const override { return {}; }
     bool adopt_twin(const sync::retired_file&) override { return false; }

@@ -8,8 +8,7 @@ using namespace lockstep::sync;
 
 namespace {
 
-// Times, in their order.
-constexpr std::int64_t long_ago = 10, recorded = 20, before_boot = 30, boot = 40, after_boot = 50;
+constexpr std::int64_t recorded = 20;
 
 local_record recorded_page() {
     local_record page;
@@ -23,51 +22,35 @@ local_record recorded_page() {
     return page;
 }
 
-enum class torn : std::uint8_t { never, if_empty, always };
-
-struct change {
-    const char* name;
-    std::int64_t birth_ns, mtime_ns, ctime_ns;
-    torn after_clean_stop, after_cut;
-};
+bool may_be_torn(const finding& found, const local_record& old, bool was_cut) {
+    journal_state state;
+    state.was_cut = was_cut;
+    return sync::detail::torn_files(state).may_be_torn(found, old);
+}
 
 }  // namespace
 
-TEST_CASE("an unread change may be torn only if its bytes are from before the boot") {
-    const change c =
-        GENERATE(change{"written before the boot", recorded, before_boot, before_boot, torn::if_empty, torn::always},
-                 change{"unpacked before the boot", before_boot, long_ago, before_boot, torn::if_empty, torn::always},
-                 change{"written before the boot, chown after it", before_boot, before_boot, after_boot, torn::if_empty,
-                        torn::if_empty},
-                 change{"unpacked before the boot, chown after it", before_boot, long_ago, after_boot, torn::if_empty,
-                        torn::if_empty},
-                 change{"written after the boot", recorded, after_boot, after_boot, torn::never, torn::never},
-                 change{"cp -p after the boot", recorded, long_ago, after_boot, torn::never, torn::never},
-                 change{"unpacked after the boot", after_boot, before_boot, after_boot, torn::never, torn::never});
+TEST_CASE("the form of a changed file decides whether it may be torn, whatever its timestamps are") {
+    const std::int64_t stamp = GENERATE(recorded - 1, recorded, recorded + 1);
     const bool was_cut = GENERATE(false, true);
-    const bool is_empty = GENERATE(false, true);
-    CAPTURE(c.name, was_cut, is_empty);
-    journal_state state;
-    state.boot = {boot, was_cut ? boot : 0};
     finding found;
-    found.disk = {
-        .type = file_type::regular, .inode = 7, .mtime_ns = c.mtime_ns, .ctime_ns = c.ctime_ns, .birth_ns = c.birth_ns};
-    found.looks_torn = is_empty;
-    const torn wanted = was_cut ? c.after_cut : c.after_clean_stop;
-    CHECK(sync::detail::torn_files(state).may_be_torn(found, recorded_page()) ==
-          (wanted == torn::always || (wanted == torn::if_empty && is_empty)));
+    found.disk = {.type = file_type::regular, .inode = 7, .mtime_ns = stamp, .ctime_ns = stamp, .birth_ns = recorded};
+    found.looks_torn = GENERATE(false, true);
+    CHECK(may_be_torn(found, recorded_page(), was_cut) == found.looks_torn);
 }
 
-TEST_CASE("cp -p of a recent archive after the boot is an edit, although the archive ends in zeros") {
-    journal_state state;
-    state.boot = {boot, boot};
+TEST_CASE("a file of several pages that was overwritten in place may be torn, unless the node had stopped cleanly") {
+    local_record old = recorded_page();
     finding found;
-    found.disk = recorded_page().disk;
-    found.disk.size = 10240;
-    found.disk.mtime_ns = before_boot;
-    found.disk.ctime_ns = after_boot;
-    found.looks_torn = true;
-    CHECK_FALSE(sync::detail::torn_files(state).may_be_torn(found, recorded_page()));
+    found.disk = old.disk;
+    found.size = old.size = 4097;
+    CHECK(may_be_torn(found, old, /*was_cut=*/true));
+    CHECK_FALSE(may_be_torn(found, old, /*was_cut=*/false));
+
+    SECTION("but not with another size") { ++found.size; }
+    SECTION("but not with another inode") { ++found.disk.inode; }
+    SECTION("but not within one page") { found.size = old.size = 4095; }
+    CHECK_FALSE(may_be_torn(found, old, /*was_cut=*/true));
 }
 
 TEST_CASE("bytes are whole if the node has read them from the same inode") {

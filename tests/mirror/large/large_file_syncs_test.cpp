@@ -6,7 +6,7 @@ using namespace sync_test;
 
 namespace {
 
-/// Node 1 has proposed a large file, and its disk has not ended an fsync of that file.
+/// Node 1 has read a large file, and its disk has not ended an fsync of that file.
 struct slow_sync_world : world {
     slow_sync_world() : world(2) {
         mirror_options& options = (*this)[1].options;
@@ -18,54 +18,52 @@ struct slow_sync_world : world {
         runtime().hold(lane::large);
         write(1, "large", std::string(20'000, 'x'));
         look(1);
-        REQUIRE(log().back().path == "large");
         REQUIRE(runtime().jobs_waiting(lane::large) != 0);
     }
-    bool is_all_written() {
-        mirror_status status;
-        (*this)[1].sync->fill(status);
-        return status.to_write == 0;
+    bool is_proposed(const std::string& path) {
+        return std::ranges::any_of(log(), [&](const folder::command& c) { return c.path == path; });
     }
-    /// Ends the slow fsyncs, and returns the number of fsyncs in the batch that follows.
-    std::uint64_t syncs_of_next_batch() {
-        while (runtime().jobs_waiting(lane::large) != 0) runtime().run_one_job(lane::large);
-        const std::uint64_t before = disk().syncs();
+    void end_syncs() {
+        runtime().hold(lane::large, false);
         runtime().run_until_idle();
-        return disk().syncs() - before;
     }
 };
 
 }  // namespace
 
-TEST_CASE("edits arrive while a user's large file is fsynced, and no batch fsyncs it again") {
+TEST_CASE("a large file is proposed only after its fsync, and no other edit waits for that") {
     slow_sync_world w;
-    w.write(2, "small", "text");
+    w.write(1, "sent", "text");
+    w.write(2, "received", "text");
+    w.look(1);
     w.look(2);
     w.deliver(1);
-    CHECK(w.read(1, "small") == "text");
-    CHECK_FALSE(w.is_all_written());
-    CHECK(w.syncs_of_next_batch() == 1);  // of the directory
-    CHECK(w.is_all_written());
+    CHECK(w.is_proposed("sent"));
+    CHECK(w.read(1, "received") == "text");
+    CHECK_FALSE(w.is_proposed("large"));
+    w.end_syncs();
+    CHECK(w.is_proposed("large"));
 }
 
-TEST_CASE("a batch fsyncs a large file that was not at its path for the earlier fsync") {
+TEST_CASE("a large file is not fsynced again after its commit") {
     slow_sync_world w;
+    w.end_syncs();
+    REQUIRE(w.is_proposed("large"));
+    const std::uint64_t before = w.disk().syncs();
     w.deliver(1);
-    native::rename(w.path(1, "large"), w.path(1, "away"));
-    w.write(1, "large", "another file");
-    while (w.runtime().jobs_waiting(lane::large) != 0) w.runtime().run_one_job(lane::large);
-    native::rename(w.path(1, "away"), w.path(1, "large"));
-    CHECK(w.syncs_of_next_batch() == 2);
+    CHECK(w.disk().syncs() == before);
+    mirror_status status;
+    w[1].sync->fill(status);
+    CHECK(status.to_write == 0);
 }
 
 TEST_CASE("a failed fsync of a large file stops the node, although the next one succeeds") {
     slow_sync_world w;
-    w.deliver(1);
     w.disk().fail_syncs(errc::io_error);
     w.runtime().run_one_job(lane::large);
     w.disk().fail_syncs({});
-    CHECK(w.syncs_of_next_batch() == 0);
-    CHECK_FALSE(w.is_all_written());
+    w.end_syncs();
+    CHECK_FALSE(w.is_proposed("large"));
     REQUIRE_FALSE(w[1].reports.empty());
     CHECK(w[1].reports.back().starts_with("fatal: "));
     CHECK(w[1].reports.back().find("large: ") != std::string::npos);

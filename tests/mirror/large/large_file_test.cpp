@@ -117,8 +117,7 @@ struct reading_world : large_world {
     unused no_watcher;
     context_type context{exchange.rt, fs(), no_watcher, nullptr, exchange, root(), options, no_files, {}};
     std::vector<sync::finding> ended;
-    lockstep::detail::large_file_syncs<context_type> syncs{context, [](entry_id) {}};
-    large_file_reader<context_type> reader{context, syncs, [this](const large_read& r) { ended.push_back(r.found); }};
+    large_file_reader<context_type> reader{context, [this](const large_read& r) { ended.push_back(r.found); }};
 };
 
 }  // namespace

@@ -146,9 +146,22 @@ TEST_CASE("after a power failure, the timestamps of recorded files are not trust
     file.stamps_trusted = false;
     file.doubted = true;
     CHECK(*state.synced.find(file.id) == file);
-    CHECK(*state.synced.find(link.id) == link);  // the target of a symlink cannot change
+    CHECK(state.synced.find(link.id)->doubted);  // a torn file may have taken its name
     CHECK_FALSE(state.intents.at("new-1-1").expected->stamps_trusted);
     CHECK(std::get<sync::local_record>(sync::decode_record(sync::encode_record(file)).value()) == file);
+}
+
+TEST_CASE("the journal tells an unverified file from a trusted and from a doubted one") {
+    auto trusted = record(1, "a");
+    trusted.stamps_trusted = true;
+    auto unverified = trusted;
+    unverified.unverified = true;
+    auto doubted = record(1, "a");
+    doubted.doubted = true;
+    for (const sync::local_record& r : {trusted, unverified, doubted}) {
+        const auto state = test::replay_journal(encoded({r})).value();
+        CHECK(test::replay_journal(said(state)).value().synced.find(r.id) == r);
+    }
 }
 
 TEST_CASE("a record is refused if it is truncated, has trailing bytes or has a newer format") {
@@ -185,14 +198,15 @@ TEST_CASE("replay keeps the last record of each entry and drops completed intent
     CHECK(state.loosened.size() == 1);
 }
 
-TEST_CASE("replay of a damaged journal keeps only unfinished intents and mode changes") {
+TEST_CASE("replay of a damaged journal keeps its readable records") {
     auto records =
         encoded({record(1, "a"), intent("new-1-1", 2), intent("new-1-2", 4), sync::intent_done_record{"new-1-1"},
                  sync::loosened_record{"mode-1-0", "d", {}}, record(3, "c")});
     records.insert(records.begin() + 2, byte_buffer(5));
     const auto state = sync::replay_damaged_journal(records);
     CHECK(state.damaged);
-    CHECK(state.synced.size() == 0);
+    CHECK(state.synced.resolve("a") == id(1));
+    CHECK(state.synced.resolve("c") == id(3));
     CHECK(state.intents.size() == 1);
     CHECK(state.intents.contains("new-1-2"));
     CHECK(state.loosened.size() == 1);

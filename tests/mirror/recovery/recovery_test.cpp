@@ -61,7 +61,7 @@ struct mounted_world : disk_world {
     local_record file;
 };
 
-/// The new file "c" was committed, and the power failed before its record was written.
+/// Version 0.5 has committed the new file "c", and the power failed before its record was written.
 struct rebooted_world : disk_world {
     rebooted_world() {
         write("c", "old and new");
@@ -72,7 +72,7 @@ struct rebooted_world : disk_world {
     recovered_disk recover() {
         journal_state state;
         state.rebooted = true;
-        state.boot = {.boot_ns = proposed.disk.ctime_ns, .cut_ns = proposed.disk.ctime_ns};
+        state.has_durable_proposals = false;
         state.proposed[lost].push_back(
             {lost.session, lost.sequence, folder::operation::create, lost, {}, {}, proposed});
         committed_changes changes;
@@ -251,14 +251,14 @@ TEST_CASE("a new file whose name recovery cannot sync does not count as the comm
     CHECK(record->content_version == (is_denied ? log_index{} : log_index(7)));
 }
 
-TEST_CASE("recovery after a boot syncs what users have done to an unrecorded file") {
+TEST_CASE("recovery after a boot syncs what users have done to an unrecorded file of version 0.5") {
     rebooted_world w;
     w.rename("c", "d");
     REQUIRE_FALSE(w.recover().root_error);
     CHECK(w.disk().is_durable_name(*w.disk().find("/r"), "d"));
 }
 
-TEST_CASE("older or torn bytes that a user has moved after a power failure do not count as the committed version") {
+TEST_CASE("bytes that a user has moved after a power failure of version 0.5 do not count as the committed version") {
     rebooted_world w;
     w.wait(1s);
     const bool is_torn = GENERATE(false, true);
@@ -311,10 +311,11 @@ TEST_CASE("recovery records no cycle when a directory and its parent have change
     }
 }
 
-TEST_CASE("an unmounted disk does not count as having the last commit before a power failure") {
+TEST_CASE("an unmounted disk counts as having the last commit, unless version 0.5 made it before a power failure") {
     mounted_world w;
     journal_state state = w.start().state;
     state.rebooted = GENERATE(false, true);
+    state.has_durable_proposals = GENERATE(false, true);
     folder::entry committed = committed_file("new");
     committed.id = w.file.id;
     w.write("media/f", "new");
@@ -326,7 +327,8 @@ TEST_CASE("an unmounted disk does not count as having the last commit before a p
 
     const known_record record = run_recovery(w.fs(), w.root(), state, changes).state.synced.find(w.file.id);
     REQUIRE(record);
-    CHECK(record->content_version == (state.rebooted ? log_index{} : committed.content_version));
+    const bool may_be_lost = state.rebooted && !state.has_durable_proposals;
+    CHECK(record->content_version == (may_be_lost ? log_index{} : committed.content_version));
 }
 
 TEST_CASE("an edit of a displaced file is found once its disk is mounted again") {

@@ -1,6 +1,5 @@
-// Synced records of a directory that was copied, and what a node that catches up on a copied state learns from the log.
+// Synced records of a directory that was copied.
 #include <lockstep/mirror/recovery/relocated_records.hpp>
-#include <lockstep/mirror/recovery/seen_versions.hpp>
 
 #include <tests/mirror/disk_fixture.hpp>
 
@@ -70,57 +69,6 @@ TEST_CASE("a copied file with other permissions than its record gets those of th
     REQUIRE(here != 0755);
     const auto known = w.relocate(std::move(state)).synced;
     CHECK(known.find(id(1))->mode == here);  // so that the planner restores the committed mode
-
-    folder::tree committed;
-    folder::entry e;
-    e.id = id(1);
-    e.where = {root_entry, "f"};
-    e.mode = 0755;
-    e.mtime_ns = w.status("f").mtime_ns;
-    e.hash = sha256(as_bytes("text"));
-    e.size = 4;
-    e.content_version = e.placement_version = log_index(3);
-    committed.put(e);
-    auto root = w.fs().open_directory("/r").value();
-    CHECK(sync::seen_files<files>(w.fs(), root, {}).run(committed, {}).find(id(1))->mode == here);
-}
-
-TEST_CASE("a copied file that is newer than the records is identified by its command in the log") {
-    copied_world w;
-    w.write("f", "second");
-    w.write("gone", "made and removed");
-    w.write("undecided", "an edit that was proposed too early");
-    folder::tree committed;
-    sync::seen_versions seen;
-    const auto commit = [&](const std::string& path, std::uint64_t n, const std::string& text, std::uint64_t index,
-                            folder::outcome_kind outcome = folder::outcome_kind::applied) {
-        folder::command c;
-        c.what = folder::operation::write;
-        c.where = {root_entry, path};
-        c.path = path;
-        c.mode = 0644;
-        c.mtime_ns = w.status(path).mtime_ns;
-        c.hash = sha256(as_bytes(text));
-        c.size = text.size();
-        seen.add(log_index(index), c, {outcome, id(n), {}});
-    };
-    commit("f", 1, "second", 20);
-    commit("gone", 2, "made and removed", 21);
-    commit("undecided", 3, "an edit that was proposed too early", 22, folder::outcome_kind::gap);
-    folder::entry newest;
-    newest.id = id(1);
-    newest.where = {root_entry, "f"};
-    newest.hash = sha256(as_bytes("the third"));
-    newest.size = 9;
-    newest.content_version = newest.placement_version = log_index(30);
-    committed.put(newest);
-    auto root = w.fs().open_directory("/r").value();
-    const auto known = sync::seen_files<files>(w.fs(), root, {}).run(committed, seen);
-    REQUIRE(known.find(id(1)));
-    CHECK(known.find(id(1))->content_version == log_index(20));
-    CHECK(known.find(id(1))->doubted);  // not hashed yet: different content becomes a conflict copy
-    REQUIRE(known.find(id(2)));         // so that it is removed here, too
-    CHECK_FALSE(known.find(id(3)));     // it is proposed again
 }
 
 TEST_CASE("a file that cannot be looked up for lack of descriptors keeps its record") {

@@ -159,6 +159,7 @@ TEST_CASE("another disk at a mount point is detected even if its top has the sam
     confirm.what = sync::disk_action::kind::confirm;
     confirm.entry = id(1);
     confirm.path = "media";
+    confirm.sync_content = true;  // as for each mount point
     confirm.record = *local.find(id(1));
     sync::disk_request request{w.root(), {confirm}, 77};
     request.volume = "media";
