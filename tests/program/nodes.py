@@ -85,6 +85,10 @@ class Node:
             self.process.kill()
             self.process.wait()
 
+    def stop(self) -> None:
+        assert self.process
+        self.process.stop()
+
     def ask(self, *words: str) -> str:
         done = subprocess.run([os.environ["LOCKSTEP"], *words], cwd=self.directory, capture_output=True, text=True)
         assert done.returncode == 0, f"{words}: {done.stderr}"
@@ -96,6 +100,11 @@ class Node:
         draft.write_text(content)
         (self.directory / path).parent.mkdir(parents=True, exist_ok=True)
         draft.rename(self.directory / path)
+
+    def texts(self) -> dict[str, str]:
+        """The contents of all files, by path."""
+        paths = (path.relative_to(self.directory) for path in self.directory.rglob("*") if path.is_file())
+        return {str(path): (self.directory / path).read_text() for path in paths if path.parts[0] != ".lockstep"}
 
     def barrier(self) -> None:
         self.ask("barrier", "--timeout", f"{PATIENCE_S}s")
@@ -136,3 +145,13 @@ def cluster() -> Iterator[Cluster]:
             for log in sorted(Path(root).glob("node*/log")):
                 print(*log.read_text(errors="replace").splitlines()[-20:], sep="\n")
             raise
+
+
+def run_cases(cases: Sequence[Callable[[Cluster], None]], names: Sequence[str]) -> None:
+    """Runs the cases with these names, or else all of them. Each gets a cluster of its own."""
+    by_name = {case.__name__: case for case in cases}
+    for name in names or by_name:
+        began = time.monotonic()
+        with cluster() as nodes:
+            by_name[name](nodes)
+        print(f"{name}: {time.monotonic() - began:.1f} s")

@@ -1,4 +1,5 @@
 """Nodes on file systems of their own, whose power a test can cut. Needs root."""
+import contextlib
 import fcntl
 import os
 import struct
@@ -6,10 +7,10 @@ import subprocess
 import sys
 import time
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
-from nodes import Cluster, cluster, skip, tool
+from nodes import Cluster, run_cases, skip, tool
 
 FS_IOC_SHUTDOWN = 0x8004587D
 KEEP_LOG_UNWRITTEN = 2
@@ -49,21 +50,30 @@ class Machine:
     def write_back(self) -> None:
         subprocess.check_call(["sync", "--file-system", self.top])
 
-    def cut_power(self) -> None:
+    def cut_power(self, is_up_for_long: bool = False) -> None:
         """Loses all that the kernel has not written to the device. Then boots, but does not start the node."""
         self.node.kill()
         self.device()
         top = os.open(self.top, os.O_RDONLY)
         fcntl.ioctl(top, FS_IOC_SHUTDOWN, struct.pack("I", KEEP_LOG_UNWRITTEN))
         os.close(top)
-        self.reboot()
+        self.reboot(is_up_for_long)
 
-    def reboot(self) -> None:
-        """The node must have ended. Its next runs see another boot id, and an uptime that begins here."""
+    @contextlib.contextmanager
+    def unmounted(self) -> Iterator[Path]:
+        """Yields the image. The node must have ended."""
         subprocess.check_call(["umount", self.top])
-        time.sleep(1.1)  # the offset of the uptime has whole seconds
-        uptime = int(time.clock_gettime(time.CLOCK_BOOTTIME))
+        yield self.image
         subprocess.check_call(["mount", "-o", "loop,noatime", self.image, self.top])
+
+    def reboot(self, is_up_for_long: bool = False) -> None:
+        """The node must have ended. Its next runs see another boot id, and an uptime that begins here.
+
+        With `is_up_for_long`, the disk goes to a machine that has booted before the test began.
+        """
+        with self.unmounted():
+            time.sleep(1.1)  # the offset of the uptime has whole seconds
+            uptime = 0 if is_up_for_long else int(time.clock_gettime(time.CLOCK_BOOTTIME))
         boot_id = self.image.with_suffix(".boot")
         boot_id.write_text(f"{uuid.uuid4()}\n")
         own_clock = ["unshare", "--mount", "--time", f"--boottime={-uptime}"]
@@ -79,9 +89,4 @@ def run_with_own_mounts(*cases: Callable[[Cluster], None]) -> None:
         if os.getuid() != 0 or subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
             skip("this user may not mount a disk")
         os.execvp("unshare", ["unshare", "--mount", sys.executable, "-Bu", sys.argv[0], "unshared", *sys.argv[1:]])
-    by_name = {case.__name__: case for case in cases}
-    for name in sys.argv[2:] or by_name:
-        began = time.monotonic()
-        with cluster() as nodes:
-            by_name[name](nodes)
-        print(f"{name}: {time.monotonic() - began:.1f} s")
+    run_cases(cases, sys.argv[2:])

@@ -65,7 +65,7 @@ def later_chmod_stays(nodes: Cluster) -> None:
     expect([(node.directory / "key").stat().st_mode & 0o777 for node in nodes.nodes], [0o600, 0o600])
 
 
-def torn_replacements_take_no_name(nodes: Cluster) -> None:
+def torn_replacements_take_no_name(nodes: Cluster, is_up_for_long: bool = False) -> None:
     old = dict.fromkeys("abcdefgh", "old")
     steady, author = begin(nodes, old)
     assert author.node.process
@@ -74,9 +74,13 @@ def torn_replacements_take_no_name(nodes: Cluster) -> None:
         (author.node.directory / name).unlink()
     write(author.node, dict.fromkeys(old, "new"))
     subprocess.check_call(["sync", author.node.directory])  # stores the names, but not the bytes
-    author.cut_power()
+    author.cut_power(is_up_for_long)
     found = files_after_return(steady, author)
     assert {found[name] for name in old} <= {"old", "new"}, found
+
+
+def torn_files_take_no_name_on_a_machine_that_booted_long_ago(nodes: Cluster) -> None:
+    torn_replacements_take_no_name(nodes, is_up_for_long=True)
 
 
 def finished_jobs_stay_finished(nodes: Cluster) -> None:
@@ -122,6 +126,7 @@ run_with_own_mounts(
     rotated_logs_keep_their_contents,
     later_chmod_stays,
     torn_replacements_take_no_name,
+    torn_files_take_no_name_on_a_machine_that_booted_long_ago,
     finished_jobs_stay_finished,
     removal_behind_a_barrier_stays,
     old_mtimes_after_a_boot_are_edits,
