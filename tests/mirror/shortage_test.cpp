@@ -50,6 +50,7 @@ TEST_CASE("no failed call lets a barrier pass before a fleeting name is durably 
 }
 
 TEST_CASE("no failed call lets a removal leave the node before its directory is synced") {
+    int stops = 0;
     for (std::uint64_t call = 1;; ++call) {
         CAPTURE(call);
         short_world w;
@@ -59,8 +60,11 @@ TEST_CASE("no failed call lets a removal leave the node before its directory is 
         w.report_removal("d/f");
         for (int second = 0; second < 30 && w.log().back().what != folder::operation::remove; ++second)
             w.pass_seconds(1);
-        REQUIRE(w.log().back().what == folder::operation::remove);
-        CHECK(w.disk().syncs() > syncs);
-        if (w.disk().calls() < calls + call) return;
+        const bool has_stopped = !w[1].reports.empty() && w[1].reports.back().starts_with("fatal: ");
+        if (has_stopped) ++stops;
+        REQUIRE((w.log().back().what == folder::operation::remove) != has_stopped);
+        if (!has_stopped) CHECK(w.disk().syncs() > syncs);
+        if (w.disk().calls() < calls + call) break;
     }
+    CHECK(stops == 1);  // if the fsync itself fails, it must not be repeated
 }

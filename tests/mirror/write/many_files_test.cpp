@@ -39,6 +39,7 @@ struct many_files : sync_test::disk_world {
             sync::disk_action& step = steps.emplace_back(write_step(n));
             write(step.path, "text");
             step.what = sync::disk_action::kind::confirm;
+            step.sync_content = true;
             step.record = record_at(step.path, n);
         }
         return materialise(steps);

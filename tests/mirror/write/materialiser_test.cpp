@@ -194,7 +194,7 @@ TEST_CASE("a new file is not recorded if its directory cannot be opened for the 
         }
 }
 
-TEST_CASE("a user's edit is synced before it is recorded, and is not recorded if the file has moved") {
+TEST_CASE("a save that led to no command is synced before it is recorded, and is not recorded if the file has moved") {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         INFO("seed " << seed);
         batch_world w(seed);
@@ -202,6 +202,7 @@ TEST_CASE("a user's edit is synced before it is recorded, and is not recorded if
         disk_action confirm = w.over(disk_action::kind::confirm, "a");
         confirm.record = w.record_at("a", 1);
         confirm.record.content_version = log_index(100);
+        confirm.sync_content = true;
         const bool stays = seed % 4 == 0;
         if (!stays) w.rename("a", "d/elsewhere");
         if (seed % 4 == 1) w.write("a", "another file");
