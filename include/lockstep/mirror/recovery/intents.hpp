@@ -54,6 +54,7 @@ private:
     /// | unknown     | any     | the stat fails         |                                | keeps the intent             |
     /// | not_begun   | write   | the new file           |                                | deletes the new file         |
     /// | overtaken   | any     |                        | has a later record             | keeps that record            |
+    /// | overtaken   | write   |                        | has the new file's record      | keeps that record            |
     /// | built       | write   | the old file, or none  |                                | looks for the new file       |
     /// | removed     | removal | the old file           | has a record                   | erases the record            |
     /// | removed     | removal | none                   | has a record, and has left     | erases the record            |
@@ -71,7 +72,9 @@ private:
         // A later record of another inode does not count if the new file is at the path: the disk has that version.
         const bool is_outdated = known && at_path && is_built(*at_path) && !is_built(known->disk);
         if (known && is_later(*known, intent.record) && !is_outdated) return progress::overtaken;
-        if (!intent.removal) return progress::built;
+        const bool is_recorded =
+            known && is_built(known->disk) && known->content_version == intent.record.content_version;
+        if (!intent.removal) return is_recorded ? progress::overtaken : progress::built;
         return known && (in_staging || finder_.has_left(*known)) ? progress::removed : progress::not_removed;
     }
 
