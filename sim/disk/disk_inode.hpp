@@ -8,6 +8,7 @@
 #include <lockstep/base/random.hpp>
 #include <lockstep/concepts/file_system.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -16,6 +17,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -71,7 +73,8 @@ struct disk_inode {
     /// Simulates a failed sync: only some changes reach the disk, but the kernel marks all of them clean.
     LOCKSTEP_DECL void sync_failed(random_generator& random, unsynced_counts& counts);
     /// Simulates a power failure: each unsynced change is lost, kept or torn at sector boundaries. If `being_synced`,
-    /// the first changes are kept, the next is torn, and the rest are lost. Returns whether the content changed.
+    /// the first changes are kept, the next is torn, and the rest are lost. Users' files always tear in that order, and
+    /// by pages. Returns whether the content changed.
     LOCKSTEP_DECL bool lose_power(random_generator& random, unsynced_counts& counts, bool being_synced = false);
 
     /// Makes reads at offset `at` return `bytes` instead of the true content.
@@ -108,11 +111,12 @@ struct disk_inode {
     std::uint64_t writers = 0;       ///< descriptors open for writing
     std::uint64_t times_opened = 0;
     bool locked = false;
-    bool top = false;            ///< the root of its file system
-    bool out_of_use = false;     ///< users avoid this directory, because a missing or extra mount hides their files
-    bool told_gone = false;      ///< watchers were notified of the deletion
-    std::uint64_t rewrites = 0;  ///< counts the changes of the content, except appends
-    std::uint64_t mark = 0;      ///< visit marker for the disk's current traversal
+    bool tears_by_pages = false;  ///< a user has written the file
+    bool top = false;             ///< the root of its file system
+    bool out_of_use = false;      ///< users avoid this directory, because a missing or extra mount hides their files
+    bool told_gone = false;       ///< watchers were notified of the deletion
+    std::uint64_t rewrites = 0;   ///< counts the changes of the content, except appends
+    std::uint64_t mark = 0;       ///< visit marker for the disk's current traversal
 
     byte_buffer content;  ///< for a symlink, its target
     std::map<std::string, std::shared_ptr<disk_inode>, std::less<>> entries;
@@ -147,6 +151,19 @@ void for_each_file(const disk_inode& inode, const F& f) {
 }
 
 inline constexpr std::size_t sector_bytes = 512;
+inline constexpr std::size_t memory_page_bytes = 4096;
+/// Fewer zeros at the end of a file cannot be told from a user's.
+inline constexpr std::size_t telling_zeros = 16;
+
+/// Whether a power failure can give a user's file this form, unless it has mixed the pages of two versions.
+inline bool has_torn_form(std::string_view bytes) {
+    const auto is_zero = [](std::string_view part) { return part.find_first_not_of('\0') == part.npos; };
+    for (std::size_t at = 0; at + memory_page_bytes <= bytes.size(); at += memory_page_bytes)
+        if (is_zero(bytes.substr(at, memory_page_bytes))) return true;
+    return bytes.size() % memory_page_bytes == 0 ||
+           is_zero(bytes.substr(bytes.size() - std::min(bytes.size(), telling_zeros)));
+}
+
 /// Beyond this number of unsynced changes, the oldest are written back, as a kernel may do at any time.
 inline constexpr std::size_t unsynced_changes_max = 512;
 

@@ -229,6 +229,7 @@ public:
     LOCKSTEP_DECL inode_ptr find(std::string_view path) const;
     /// Whether the directory entry `name`, or its absence, is certain to survive a power failure. For checkers.
     LOCKSTEP_DECL bool is_durable_name(const disk_inode& directory, std::string_view name) const;
+    LOCKSTEP_DECL bool has_unsynced_names(const disk_inode& directory) const;
     /// The serial number of the newest inode.
     std::uint64_t last_serial() const noexcept { return last_serial_; }
     std::size_t open_descriptors() const noexcept { return descriptors_.size(); }

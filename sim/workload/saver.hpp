@@ -41,9 +41,9 @@ public:
     std::uint64_t saves() const noexcept { return saves_; }
     /// The content of the last save.
     const std::string& last() const noexcept { return last_; }
-    /// False if a power failure or a full disk may have destroyed the last save, or it was_interrupted().
+    /// False if a power failure or a full disk may have destroyed the last save.
     bool is_sure() const noexcept { return sure_; }
-    /// Whether a power failure left these bytes in one of the saved files, or their timestamp is not after the boot.
+    /// Whether a power failure left these bytes in one of the saved files.
     bool was_interrupted(byte_view content) const { return interrupted_.contains(std::string(as_text(content))); }
 
     /// Whether `content` was saved after a power failure had left `torn`, and before the node next wrote the file.
@@ -92,11 +92,10 @@ private:
             return;
         }
         if (renames && !disk_.rename(root, at, root, name(), rename_mode::replace)) return;
-        if (disk_.clock_ns() <= disk_.boot_ns() && disk_.power_losses() != 0) interrupted_.insert(text);
         ++saves_;
         history_.given_up(as_bytes(last_));
         history_.closed(node_, name(), as_bytes(text), world_.now(), false);
-        sure_ = !interrupted_.contains(text);
+        sure_ = true;
         last_ = text;
     }
 

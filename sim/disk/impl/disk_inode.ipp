@@ -62,6 +62,45 @@ inline void redo_up_to_one(byte_buffer& image, const std::deque<disk_inode::chan
     counts.lost += changes.size() - torn - 1;
 }
 
+/// The forms that ext4, XFS and Btrfs leave of one write. A write in place mixes old and new pages, as long as the
+/// file has its `durable_size`. One that extends the file is cut at a page, and may keep its size with zeros.
+inline void redo_pages(byte_buffer& image, const disk_inode::change& c, std::size_t durable_size,
+                       random_generator& random) {
+    if (c.resize) return;
+    const std::uint64_t end = c.at + c.bytes.size(), old_size = image.size();
+    const auto redo_part = [&](std::uint64_t from, std::uint64_t to) {
+        put(image, from,
+            byte_view(c.bytes).subspan(static_cast<std::size_t>(from - c.at), static_cast<std::size_t>(to - from)));
+    };
+    if (end <= old_size) {
+        if (old_size != durable_size) return;
+        for (std::uint64_t at = c.at; at < end;) {
+            const std::uint64_t next = std::min(end, (at / memory_page_bytes + 1) * memory_page_bytes);
+            if (random.one_in(2)) redo_part(at, next);
+            at = next;
+        }
+        return;
+    }
+    const std::uint64_t cut = random.below(end) / memory_page_bytes * memory_page_bytes;
+    if (cut > std::max(c.at, old_size)) redo_part(c.at, cut);
+    if (random.one_in(2) && end >= image.size() + telling_zeros) image.resize(static_cast<std::size_t>(end));
+}
+
+/// Like redo_some(), for a user's file.
+inline void redo_some_pages(byte_buffer& image, const std::deque<disk_inode::change>& changes, random_generator& random,
+                            unsynced_counts& counts) {
+    if (changes.empty()) return;
+    const std::size_t durable_size = image.size();
+    const std::uint64_t mood = random.below(3);
+    const std::uint64_t kept = mood == 0 ? 0 : mood == 1 ? changes.size() : random.below(changes.size());
+    const std::uint64_t torn = mood == 2 ? 1 : 0;
+    for (std::uint64_t i = 0; i < kept; ++i) redo(image, changes[i]);
+    if (torn != 0) redo_pages(image, changes[kept], durable_size, random);
+    counts.kept += kept;
+    counts.torn += torn;
+    counts.lost += changes.size() - kept - torn;
+}
+
 }  // namespace detail
 
 LOCKSTEP_DECL void disk_inode::set_size(std::uint64_t size) {
@@ -157,7 +196,8 @@ LOCKSTEP_DECL void disk_inode::drop_unsynced() {
 
 LOCKSTEP_DECL void disk_inode::sync_failed(random_generator& random, unsynced_counts& counts) {
     byte_buffer image = durable_content();
-    detail::redo_some(image, unsynced, random, counts);
+    (tears_by_pages ? detail::redo_some_pages : detail::redo_some)(image, unsynced, random, counts);
+    if (tears_by_pages) image.resize(content.size());  // the size is in the inode, which the next sync writes
     unsynced.clear();
     durable = std::move(image);
     ++rewrites;
@@ -167,7 +207,8 @@ LOCKSTEP_DECL bool disk_inode::lose_power(random_generator& random, unsynced_cou
     bool is_torn = false;
     if (!unsynced.empty() || durable) {
         byte_buffer image = durable_content();
-        if (being_synced && !unsynced.empty()) detail::redo_up_to_one(image, unsynced, random, counts);
+        if (tears_by_pages) detail::redo_some_pages(image, unsynced, random, counts);
+        else if (being_synced && !unsynced.empty()) detail::redo_up_to_one(image, unsynced, random, counts);
         else detail::redo_some(image, unsynced, random, counts);
         is_torn = image != content;
         if (is_torn) before_loss = content;

@@ -147,6 +147,7 @@ LOCKSTEP_DECL result<> sim_disk::write_at(fd f, std::uint64_t at, byte_view in, 
     const std::uint64_t end = at + in.size();
     LOCKSTEP_TRY(make_room(d, end));
     foretell(*d.inode, at < d.inode->content.size() ? alteration::overwrite : alteration::append);
+    d.inode->tears_by_pages = d.owner == user;
     d.inode->write(at, in);
     if (!is_mapped || d.inode->pool->options.stamps_mappings) d.inode->mtime_ns = d.inode->ctime_ns = clock_ns(f);
     tell_changed(*d.inode, inode_change::content);
@@ -161,6 +162,7 @@ LOCKSTEP_DECL result<> sim_disk::resize(fd f, std::uint64_t size) {
     if (!d.writable) return make_error_code(errc::permission_denied);
     LOCKSTEP_TRY(make_room(d, size));
     foretell(*d.inode, size < d.inode->content.size() ? alteration::overwrite : alteration::append);
+    d.inode->tears_by_pages = d.owner == user;
     d.inode->resize(size);
     d.inode->mtime_ns = d.inode->ctime_ns = clock_ns(f);
     tell_changed(*d.inode, inode_change::content);

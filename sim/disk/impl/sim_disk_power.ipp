@@ -83,6 +83,12 @@ LOCKSTEP_DECL bool sim_disk::is_durable_name(const disk_inode& directory, std::s
     });
 }
 
+LOCKSTEP_DECL bool sim_disk::has_unsynced_names(const disk_inode& directory) const {
+    return std::ranges::any_of(unsynced_names_, [&](const name_change& c) {
+        return std::ranges::any_of(c.edits, [&](const name_edit& e) { return e.directory.get() == &directory; });
+    });
+}
+
 /// Whether `change` can survive a power failure, given the earlier changes that survived. No file system recovers with
 /// an entry moved into a missing directory, a removed directory that still has entries, or a cycle.
 LOCKSTEP_DECL bool sim_disk::may_follow(const name_change& change) const {
@@ -151,7 +157,8 @@ LOCKSTEP_DECL void sim_disk::lose_power() {
     ++power_losses_;
     root_->pool->power_lost_ns = clock_ns();
     for (const inode_ptr& top : volumes_) top->pool->power_lost_ns = clock_ns();
-    boot_ns_ = std::max(clock_ns(), clock_ ? clock_->wall_ns() : world_.wall_ns());
+    // Every other time, the disk returns on a machine that has booted before the failure.
+    if (power_losses_ % 2 == 0) boot_ns_ = std::max(clock_ns(), clock_ ? clock_->wall_ns() : world_.wall_ns());
     for (auto& [f, d] : descriptors_) {
         --d.inode->open;
         --d.inode->pool->descriptors;
