@@ -375,6 +375,7 @@ private:
             if (u->feed) u->feed->started(id);
         folders_.started(id);
         inspector_.started(id);
+        provenance_.started(id);
         events_missed_before_[id] = events_missed_by(id);
         losses_.at(id).started();
         if (losses_.at(id).lacks_records()) starts_without_records(id);

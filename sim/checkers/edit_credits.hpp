@@ -99,7 +99,6 @@ public:
     /// other paths: a large content may be on its way under the file's former name.
     void spend(const credit& spent, const std::string& path) {
         recovered_boots_ = session_boots_;
-        accounts_[spent.inode].last_spent = std::max(account_of(spent.inode).last_spent, spent.call);
         // A draft that was sent is a version, even if it was still open (crashes.md).
         if (spent.what == aspect::content) accounts_[spent.inode].closed.insert(spent.value);
         for (credit& c : accounts_[spent.inode].credits)
@@ -146,26 +145,11 @@ public:
                                    [this](std::uint64_t inode) { return account_of(inode).departed_at.has_value(); });
     }
 
-    /// Whether an inode at or above this path was unmounted, covered or denied when the node recovered.
-    bool was_unseen(std::string_view path) const {
-        const std::size_t slash = path.rfind('/');
-        if (slash != path.npos && was_unseen(path.substr(0, slash))) return true;
-        return std::ranges::any_of(paths_.inodes_at(path),
-                                   [this](std::uint64_t inode) { return account_of(inode).was_unseen; });
-    }
-
     /// Call while the node is down. Commands of its last session may still be on their way, and must not use these credits.
     void credit_all_in_next_session() noexcept { lacks_records_ = true; }
     void stopped_cleanly() noexcept { stopped_at_ = world_.now(); }
-    /// Notes what the node's recovery cannot see now.
-    void recovers() {
-        if (has_lost_power() || !stopped_at_) credit_unmounted();
-        note_unseen(*root_, /*is_unseen=*/false);
-        disk_.for_each_hidden([this](const disk_inode& top) { note_unseen(top, /*is_unseen=*/true); });
-    }
     /// Call once no command of the node's earlier processes can be committed.
     void session_opened() {
-        recovers();
         if (has_lost_power()) credit_returned_links();
         if (std::exchange(lacks_records_, false)) credit_all();
         session_boots_ = disk_.power_losses();
@@ -177,7 +161,6 @@ public:
             std::erase_if(accounts_[torn.inode].credits, [&](const credit& c) {
                 return c.what == aspect::content && c.value == torn.value && c.call < torn.call;
             });
-        credit_unsent_moves(*root_, std::nullopt);
     }
 
     /// Does nothing if a directory has moved since, because only a later scan may find what is missing in it.
@@ -193,11 +176,8 @@ private:
         std::set<std::uint64_t> closed;  ///< the contents with which users have closed the file, or a node placed it
         bool may_tear = false;           ///< a node must sync its own files before users see them
         bool is_torn = false;
-        bool was_unseen = false;
         std::optional<time_point> departed_at, acls_set_at;
-        time_point placed_at{};        ///< when the node last gave it a name
-        bool is_linked = false;        ///< a user has given it a second name
-        std::uint64_t last_spent = 0;  ///< the latest call of which a credit was spent
+        bool is_linked = false;  ///< a user has given it a second name
         std::optional<std::uint32_t> mode;
         std::map<std::uint32_t, std::uint64_t> modes_until;  ///< for each former mode, the call that ended it
         std::set<std::pair<aspect, std::uint64_t>> pieces;   ///< all values that its metadata has had
@@ -253,25 +233,9 @@ private:
     bool has_lost_power() const { return recovered_boots_ != disk_.power_losses(); }
 
     void placed(const disk_inode& inode) {
-        accounts_[inode.serial].placed_at = last_placed_at_ = world_.now();
+        last_placed_at_ = world_.now();
         if (inode.type == file_type::regular && !account_of(inode.serial).may_tear)
             accounts_[inode.serial].closed.insert(edit_history::key(inode.content));
-    }
-
-    /// Recovery cannot see what the node had last placed on these disks. That may return beside the cluster's version.
-    /// Without a power failure, only the last batch lacks its records.
-    void credit_unmounted() {
-        ++calls_;
-        disk_.for_each_hidden([&](const disk_inode& top) {
-            time_point last{};
-            for_each_file(top,
-                          [&](const disk_inode& file) { last = std::max(last, account_of(file.serial).placed_at); });
-            for_each_file(top, [&](const disk_inode& file) {
-                const account& a = account_of(file.serial);
-                if (!a.may_tear && (has_lost_power() || a.placed_at == last))
-                    add(file, aspect::torn, edit_history::key(file.content));
-            });
-        });
     }
 
     /// A power failure may bring back a hard link that a user had removed. Later writes then show under that name too.
@@ -284,47 +248,18 @@ private:
         });
     }
 
-    /// Edits in a moved directory are committed before its move. If the node ends in between, its first scan may send a
-    /// removal and a new directory instead (crashes.md). So the move counts again for the names with such edits.
-    void credit_unsent_moves(const disk_inode& directory, std::optional<std::uint64_t> moved_by) {
-        for (const auto& [name, inode] : directory.entries) {
-            const account& a = account_of(inode->serial);
-            if (moved_by && a.last_spent >= *moved_by) {
-                ++calls_;
-                departed(directory, name, *inode);
-                if (!a.is_torn) arrived(directory, name, *inode);
-            } else if (inode->is_directory()) {
-                credit_unsent_moves(*inode, moved_by ? moved_by : unsent_move(a));
-            }
-        }
-    }
-    /// The oldest rename of which the node has sent neither half. That of a directory above does not count.
-    static std::optional<std::uint64_t> unsent_move(const account& a) {
-        for (const credit& from : a.credits) {
-            const auto is_other_half = [&](const credit& to) {
-                return to.what == aspect::arrival && to.call == from.call && to.at != from.at;
-            };
-            if (from.what == aspect::departure && std::ranges::any_of(a.credits, is_other_half)) return from.call;
-        }
-        return std::nullopt;
-    }
-
-    void note_unseen(const disk_inode& inode, bool is_unseen) {
-        if (is_unseen) accounts_[inode.serial].was_unseen = true;
-        for (const auto& [name, below] : inode.entries) note_unseen(*below, is_unseen || disk_.denies(*below));
-    }
-
     void tore(const disk_inode& file) {
         if (!account_of(file.serial).may_tear) return;
         account& a = accounts_[file.serial];
         a.is_torn = true;
         add(file, aspect::torn, edit_history::key(file.content));
         const credit torn = a.credits.back();
-        constexpr std::size_t telling_zeros = 16;
-        const byte_view end = byte_view(file.content).last(std::min(file.content.size(), telling_zeros));
-        const bool looks_whole = std::ranges::any_of(end, [](std::byte b) { return b != std::byte{0}; });
-        if (stopped_at_ && looks_whole) return add(file, aspect::content, torn.value);
-        if (!a.closed.contains(torn.value)) return tears_.push_back(torn);
+        if (!has_torn_form(as_text(file.content))) {
+            // The file is as it once was, or mixes two versions. Only an unclean stop makes a node expect that.
+            if (stopped_at_) return add(file, aspect::content, torn.value);
+        } else if (!a.closed.contains(torn.value)) {
+            return tears_.push_back(torn);
+        }
         // The file is an earlier, whole version. An unsent rename may have survived, and then brings that version.
         for (credit c : std::vector(a.credits)) {
             c.value = torn.value;

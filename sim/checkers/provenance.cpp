@@ -1,6 +1,7 @@
 #include <sim/checkers/provenance.hpp>
 
 #include <sim/checkers/edit_credits.hpp>
+#include <sim/checkers/overlapping_faults.hpp>
 
 #include <lockstep/folder/conflict_original.hpp>
 
@@ -30,6 +31,15 @@ public:
             case set_attributes: return new_attributes();
             default: return {};
         }
+    }
+
+    /// Whether the command only makes a conflict copy, or adds and removes no entry although it is meant to.
+    bool is_harmless() const {
+        using enum folder::operation;
+        if (const folder::entry* const made = after_.find(own_id()))
+            return command_.what == write || made->where.name != command_.where.name;
+        const bool is_about_name = command_.what == create || command_.what == remove;
+        return is_about_name ? after_.size() == before_.size() : after_.entries_digest() == before_.entries_digest();
     }
 
     /// Like unfounded_change(), and after it.
@@ -203,31 +213,45 @@ private:
 
 }  // namespace
 
+struct provenance::watched_node {
+    watched_node(world& w, sim_disk& disk, const std::string& root, metadata_parts parts)
+        : credits(w, disk, root, parts), faults(w, disk) {}
+
+    edit_credits credits;
+    overlapping_faults faults;
+};
+
 provenance::provenance(world& w, std::string root) : world_(w), root_(std::move(root)) {}
 provenance::~provenance() = default;
 
 void provenance::watch(node_id id, sim_disk& disk, metadata_parts parts) {
-    credits_[id] = std::make_unique<edit_credits>(world_, disk, root_, parts);
+    nodes_[id] = std::make_unique<watched_node>(world_, disk, root_, parts);
 }
 
 void provenance::lost_records(node_id id) {
-    if (credits_.contains(id)) credits_.at(id)->credit_all();
+    if (nodes_.contains(id)) nodes_.at(id)->credits.credit_all();
 }
 
 void provenance::starts_without_records(node_id id) {
-    if (credits_.contains(id)) credits_.at(id)->credit_all_in_next_session();
+    if (nodes_.contains(id)) nodes_.at(id)->credits.credit_all_in_next_session();
+}
+
+void provenance::started(node_id id) {
+    if (nodes_.contains(id)) nodes_.at(id)->faults.started();
 }
 
 void provenance::stopped_cleanly(node_id id) {
-    if (credits_.contains(id)) credits_.at(id)->stopped_cleanly();
+    if (nodes_.contains(id)) nodes_.at(id)->credits.stopped_cleanly();
 }
 
 void provenance::recovered_late(node_id id) {
-    if (credits_.contains(id)) credits_.at(id)->recovers();
+    if (nodes_.contains(id)) nodes_.at(id)->faults.recovers();
 }
 
 void provenance::barrier_passed(node_id id, time_point asked) {
-    if (credits_.contains(id)) credits_.at(id)->revoke_departures(asked);
+    if (!nodes_.contains(id)) return;
+    nodes_.at(id)->credits.revoke_departures(asked);
+    nodes_.at(id)->faults.barrier_passed();
 }
 
 void provenance::applied(log_index index, const folder::command& command, const folder::tree& after) {
@@ -238,8 +262,9 @@ void provenance::applied(log_index index, const folder::command& command, const 
     const bool is_ignored = before.session(id) == after.session(id);  // repeated, out of order, or of an ended session
     if (is_ignored || folder::is_about_lock(command.what)) return;
     if (command.what == folder::operation::open_session) {
-        if (credits_.contains(id)) credits_.at(id)->session_opened();
-        return;
+        if (!nodes_.contains(id)) return;
+        nodes_.at(id)->faults.recovers();
+        return nodes_.at(id)->credits.session_opened();
     }
 
     world_.judged(checker_id::provenance);
@@ -250,7 +275,7 @@ void provenance::applied(log_index index, const folder::command& command, const 
                         std::to_string(index.value),
                     kind);
     };
-    if (!credits_.contains(id)) return fail("an edit", command.path);
+    if (!nodes_.contains(id)) return fail("an edit", command.path);
     if (command.what == folder::operation::move) {
         const folder::entry* const old = before.find(command.entry);
         // Two nodes may end the same temporary name. The second command changes nothing.
@@ -260,11 +285,12 @@ void provenance::applied(log_index index, const folder::command& command, const 
             return;
         if (old && lasting_name(old->where.name) != old->where.name) temporary_names_[old->id] = old->where.name;
     }
-    const bool is_about_name = command.what == folder::operation::create || command.what == folder::operation::remove;
-    if (is_about_name && after.size() == before.size() && credits_.at(id)->was_unseen(command.path)) return;
     if (command.what == folder::operation::remove && destroyed_.erase(command.path) != 0) return;
-    audit books(*credits_.at(id), command, before, after, has_old_formats_);
-    if (const std::string change = books.unfounded_change(); !change.empty()) return fail(change, command.path);
+    audit books(nodes_.at(id)->credits, command, before, after, has_old_formats_);
+    if (const std::string change = books.unfounded_change(); !change.empty()) {
+        if (!nodes_.at(id)->faults.overlap() || !books.is_harmless()) fail(change, command.path);
+        return;
+    }
     if (const std::string change = books.unfounded_metadata(); !change.empty()) return fail(change, command.path);
     if (const std::string path = books.directory_with_other_mode(directories_); !path.empty())
         return fail("a change of a returning directory's mode", path);

@@ -1,9 +1,9 @@
 // Checks that each committed change stems from a call of a user on the node that proposed it, and that each call counts
 // once. So a node without users proposes nothing, whatever happens to it.
-// - Bytes that a power failure has torn may only become a conflict copy or a new file. After a clean stop, that
-//   holds only if they are empty or end in 16 zeros.
-// - A command that changes nothing needs a call too, but does not use it up. A node may repeat a committed creation or
-//   removal without effect if its recovery could not see that path.
+// - Bytes that a power failure has torn may only become a conflict copy or a new file. After a clean stop, that does
+//   not hold for the mixed pages of two versions.
+// - A command that changes nothing needs a call too, but does not use it up.
+// - After two overlapping faults, a node may make a conflict copy, or repeat a command without effect.
 // - A removal is committed before the next barrier on its node passes, or never.
 // - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
 // - A new entry has an owner, ACLs and attributes that the author's disk had. A node changes none that it does not store,
@@ -24,8 +24,6 @@
 
 namespace lockstep::sim {
 
-class edit_credits;
-
 /// Must live until the last change of each disk.
 class provenance {
 public:
@@ -41,6 +39,8 @@ public:
     void lost_records(node_id id);
     /// Likewise, from the node's next session on.
     void starts_without_records(node_id id);
+    /// Call for each process of a node.
+    void started(node_id id);
     void stopped_cleanly(node_id id);
     /// Call if a node's recovery succeeds only at a later try. The first one begins with its session.
     void recovered_late(node_id id);
@@ -55,10 +55,13 @@ public:
     void applied(log_index index, const folder::command& command, const folder::tree& after);
 
 private:
+    struct watched_node;
+    void check_durable(log_index index, const folder::command& command);
+
     world& world_;
     std::string root_;
     bool has_old_formats_ = false;
-    std::map<node_id, std::unique_ptr<edit_credits>> credits_;
+    std::map<node_id, std::unique_ptr<watched_node>> nodes_;
     std::set<std::string> destroyed_;  ///< paths that may be removed once
     log_index judged_;
     folder::tree tree_;                                     ///< at `judged_`

@@ -58,6 +58,7 @@ private:
     std::shared_ptr<folder_program> make_program(machine& m, node_system& s) override {
         const node_id id = m.id();
         standings_.forget(id);
+        provenance_.started(id);
         auto p = std::make_shared<folder_program>(options_of(id), s,
                                                   [this, &m, who = s.who](const report& r) { reported(m, who, r); });
         p->node.on_applied = [this, id](const raft::entry& e, const folder::tree& tree) {

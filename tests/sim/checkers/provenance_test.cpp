@@ -197,39 +197,15 @@ TEST_CASE("a save in place of a destroyed version justifies the removal of that 
     }
 }
 
-TEST_CASE("a file that was sent before its directory's move may be new in the moved directory", "[provenance]") {
-    for (const char* text : {"newer", "other"}) {
-        audited_node n;
-        n.make("/data", "d");
-        n.commit(n.directory("d", 0755));
-        n.write("/data/d", "f", "old");
-        n.commit(n.file(operation::create, "d/f", "old"));
-        n.rename("/data", "d", "/data", "e");
-        n.write("/data/e", "f", "newer");
-        n.commit(n.file(operation::write, "d/f", "newer"));
-        n.restart();
-        n.commit(n.directory("e", 0755));
-        CHECK(n.accepts(n.file(operation::create, "e/f", text)) == (text == std::string("newer")));
-    }
-}
-
-TEST_CASE("a file that was made after its directory's move may be sent again if that move was lost", "[provenance]") {
-    const bool is_move_sent = GENERATE(false, true);
-    const bool restarts = GENERATE(false, true);
+TEST_CASE("only overlapping faults excuse a needless conflict copy, and nothing excuses a replacement",
+          "[provenance]") {
+    const int restarts = GENERATE(1, 2);
+    const bool is_copy = GENERATE(false, true);
     audited_node n;
-    n.make("/data", "d");
-    n.commit(n.directory("d", 0755));
-    n.rename("/data", "d", "/data", "e");
-    n.write("/data/e", "f", "new");
-    n.commit(n.file(operation::create, "d/f", "new"));
-    if (is_move_sent) n.commit(n.move("d", "e"));
-    if (restarts) n.restart();
-    const bool is_lost = restarts && !is_move_sent;
-    REQUIRE(n.accepts(n.about(operation::remove, is_move_sent ? "e/f" : "d/f")) == is_lost);
-    if (!is_lost) return;
-    n.commit(n.about(operation::remove, "d"));
-    n.commit(n.directory("e", 0755));
-    CHECK(n.accepts(n.file(operation::create, "e/f", "new")));
+    for (int start = 0; start <= restarts; ++start) n.checker.started(node_id(1));
+    folder::command edit = n.file(operation::write, "a", "never written");
+    if (is_copy) edit.content_base = {};
+    CHECK(n.accepts(edit) == (is_copy && restarts == 2));
 }
 
 TEST_CASE("a save that a power failure has emptied may only become a conflict copy", "[provenance]") {
