@@ -35,6 +35,7 @@ namespace lockstep::sim {
     X(content_checker)                                                                                                 \
     X(counted_commands)                                                                                                \
     X(counted_peers)                                                                                                   \
+    X(durable_proposals)                                                                                               \
     X(election_safety)                                                                                                 \
     X(election_timer)                                                                                                  \
     X(entry_provenance)                                                                                                \

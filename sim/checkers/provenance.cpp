@@ -1,5 +1,6 @@
 #include <sim/checkers/provenance.hpp>
 
+#include <sim/checkers/durable_proposals.hpp>
 #include <sim/checkers/edit_credits.hpp>
 #include <sim/checkers/overlapping_faults.hpp>
 
@@ -215,10 +216,11 @@ private:
 
 struct provenance::watched_node {
     watched_node(world& w, sim_disk& disk, const std::string& root, metadata_parts parts)
-        : credits(w, disk, root, parts), faults(w, disk) {}
+        : credits(w, disk, root, parts), faults(w, disk), syncs(w, disk) {}
 
     edit_credits credits;
     overlapping_faults faults;
+    durable_proposals syncs;
 };
 
 provenance::provenance(world& w, std::string root) : world_(w), root_(std::move(root)) {}
@@ -266,6 +268,7 @@ void provenance::applied(log_index index, const folder::command& command, const 
         nodes_.at(id)->faults.recovers();
         return nodes_.at(id)->credits.session_opened();
     }
+    if (nodes_.contains(id) && !(may_miss_syncs && may_miss_syncs(id))) nodes_.at(id)->syncs.check(index, command);
 
     world_.judged(checker_id::provenance);
     const auto fail = [&](const std::string& change, const std::string& path) {

@@ -8,6 +8,7 @@
 // - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
 // - A new entry has an owner, ACLs and attributes that the author's disk had. A node changes none that it does not store,
 //   unless its user moves one file over another.
+// It also passes each command to durable_proposals.hpp.
 // Source: README, "What it promises".
 #pragma once
 
@@ -17,6 +18,7 @@
 #include <lockstep/folder/tree.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -51,12 +53,13 @@ public:
     void replaces_destroyed(const std::string& path) { destroyed_.insert(path); }
     /// Call for each barrier that covers all edits from before `asked`.
     void barrier_passed(node_id id, time_point asked);
+    /// Optional. Whether a failed call or an unmount may have kept the node from syncing an edit.
+    std::function<bool(node_id)> may_miss_syncs;
     /// Call whenever a node has applied a command.
     void applied(log_index index, const folder::command& command, const folder::tree& after);
 
 private:
     struct watched_node;
-    void check_durable(log_index index, const folder::command& command);
 
     world& world_;
     std::string root_;

@@ -18,6 +18,7 @@ using folder::operation;
 struct audited_node : disk_bench {
     explicit audited_node(std::uint64_t number = 1) : disk_bench(number) {
         checker.watch(session.node, disk, all_metadata_parts);
+        checker.may_miss_syncs = [](node_id) { return true; };
         restart();
         write("/data", "a", "old");
         commit(file(operation::create, "a", "old"));
@@ -195,6 +196,29 @@ TEST_CASE("a save in place of a destroyed version justifies the removal of that 
         n.checker.replaces_destroyed(destroyed);
         CHECK(n.accepts(n.about(operation::remove, "a")) == (destroyed == std::string("a")));
     }
+}
+
+TEST_CASE("an edit must be durable before it is committed", "[provenance]") {
+    const bool is_synced = GENERATE(false, true);
+    audited_node n;
+    n.checker.may_miss_syncs = nullptr;
+    const auto commit = [&](const folder::command& command) {
+        if (is_synced) n.disk.sync_volume_of(n.disk.open_directory(sim_disk::user, "/").value());
+        n.commit(command);
+    };
+    SECTION("bytes") {
+        n.write("/data", "a", "new");
+        commit(n.file(operation::write, "a", "new"));
+    }
+    SECTION("a name") {
+        n.rename("/data", "a", "/data", "b");
+        commit(n.move("a", "b"));
+    }
+    SECTION("a mode") {
+        n.chmod("/data", "a", 0600);
+        commit(n.mode("a", 0600));
+    }
+    CHECK(n.failed_checker() == (is_synced ? "" : "durable_proposals"));
 }
 
 TEST_CASE("only overlapping faults excuse a needless conflict copy, and nothing excuses a replacement",
