@@ -135,6 +135,7 @@ LOCKSTEP_DECL std::string line_of(const story_step& step) {
     if (step.verb == story_verb::edit || step.verb == story_verb::race) text += detail::to_text(step.edit);
     if (step.verb == story_verb::race)
         text += " | " + std::to_string(step.rival.value) + detail::to_text(step.rival_edit);
+    for (const edit_order& later : step.later_edits) text += " ;" + detail::to_text(later);
     if (step.restarts) text += " restarting";
     if (step.verb == story_verb::crash) text += " " + std::string(outage_names[static_cast<std::size_t>(step.how)]);
     if (step.call != 0) text += (step.at_sync ? " sync " : " call ") + std::to_string(step.call);

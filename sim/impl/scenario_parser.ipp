@@ -382,6 +382,10 @@ private:
         if (next() != "|" || !story_node(step.rival) || step.rival == step.node)
             return "race: want |, another node and its edit";
         if (std::string wrong = story_edit(step.rival_edit); !wrong.empty()) return wrong;
+        while (peek() == ";") {
+            next();
+            if (std::string wrong = story_edit(step.later_edits.emplace_back()); !wrong.empty()) return wrong;
+        }
         step.restarts = peek() == "restarting";
         if (step.restarts) next();
         return {};

@@ -30,10 +30,14 @@ items_by_id by_id(const plain_tree& tree) {
     return all;
 }
 
-/// A move onto a file is an edit and a removal at once.
+/// A move onto a file is an edit and a removal at once. The name of a moved directory may be used again.
 bool overwrites_by_move(const plain_tree& base, const plain_tree& side) {
+    const items_by_id kept = by_id(side);
     return std::ranges::any_of(side, [&](const auto& entry) {
-        return base.contains(entry.first) && base.at(entry.first).id != entry.second.id;
+        const item& old = item_at(base, entry.first);
+        const bool has_moved = old.type == item_type::directory && kept.contains(old.id);
+        const bool is_in_other = item_at(base, parent_of(entry.first)).id != item_at(side, parent_of(entry.first)).id;
+        return old.exists() && old.id != entry.second.id && !has_moved && !is_in_other;
     });
 }
 
@@ -105,7 +109,7 @@ private:
         const item& own = kept_.at(by_other_than).what;
         return std::ranges::any_of(first_, [&](const auto& entry) {
             const auto& [id, other] = entry;
-            return id != by_other_than && other.where == where &&
+            return id != by_other_than && other.where == where && kept_.contains(id) && kept_.at(id).where == where &&
                    (other.what.type != own.type || other.what.bytes != own.bytes);
         });
     }

@@ -1,6 +1,7 @@
 #include <sim/turns/draw_story.hpp>
 
 #include <sim/all/fault_mix.hpp>
+#include <sim/disk/disk_inode.hpp>
 #include <sim/turns/plain_tree.hpp>
 #include <sim/turns/story_writer.hpp>
 
@@ -53,6 +54,7 @@ private:
         if (random_.one_in(4)) t.node.settle = 5ms;
         if (random_.one_in(2)) t.node.spares.thin_bytes_min = story_writer::log_bytes;
         if (random_.one_in(6)) t.disks_without_exchange = out_.what.nodes;
+        if (random_.one_in(4)) t.runtime.job_time_max = 8ms;
         large_one_in_ = one_of(random_, std::array{0u, 2u, 6u});
         make_legal(t);
     }
@@ -66,7 +68,8 @@ private:
     }
     std::uint64_t some_size() {
         if (random_.one_in(large_one_in_)) return story_writer::log_bytes + random_.between(1, 12'000);
-        return random_.one_in(20) ? 0 : one_of(random_, std::array{40u, 40u, 100u, 1500u});
+        return random_.one_in(15) ? random_.below(3) * memory_page_bytes
+                                  : one_of(random_, std::array{40u, 40u, 100u, 1500u});
     }
 
     edit_order any_edit() {
@@ -281,6 +284,71 @@ private:
         out_.crash(node, outage::keeping_all);
     }
 
+    /// The node runs without a majority, so it reads no file.
+    void start_offline(node_id node) {
+        if (random_.one_in(2)) out_.add(story_verb::stop, node);
+        out_.crash(node, any_outage());
+        out_.add(story_verb::cut, node);
+        out_.add(story_verb::start, node);
+        for (auto left = random_.between(1, 3); left != 0; --left) {
+            out_.wait(draw(random_, 100ms, 5s));
+            turn(node);
+        }
+        out_.crash(node, random_.one_in(3) ? any_outage() : outage::keeping_all);
+    }
+
+    void stop_at_rest(node_id node) {
+        out_.barrier(node);
+        out_.wait(500ms);
+        out_.add(story_verb::stop, node);
+    }
+    void lose_journal(node_id node) {
+        using enum story_verb;
+        stop_at_rest(node);
+        out_.add(one_of(random_, std::array{remove_journal, flip_in_journal, shorten_journal}), node);
+    }
+
+    /// The clock is wrong while users work on a stopped node, or from a boot until the network is up.
+    void slow_clock(node_id node) {
+        if (random_.one_in(2)) {
+            stop_at_rest(node);
+            out_.add(story_verb::slow_clock, node);
+            turn(node);
+        } else {
+            turn(node);
+            out_.crash(node, any_outage());
+            out_.add(story_verb::slow_clock, node);
+            out_.add(story_verb::cut, node);
+            out_.add(story_verb::start, node);
+            out_.wait(1s);
+        }
+        out_.add(story_verb::set_clock, node);
+        out_.add(story_verb::mend, node);
+        out_.add(story_verb::start, node);
+        out_.barrier(node);
+    }
+
+    /// A user files a folder away while the node is stopped, and a colleague works in it. A scan takes a step for each
+    /// level of the archive.
+    void reorganise(node_id node) {
+        using enum edit_verb;
+        lay_out(node);
+        std::string archive = "q";
+        for (auto left = random_.between(1, 12); left != 0; --left) edit(node, {mkdir, archive += "/y", {}});
+        edit(node, {write, "p/f", {}, some_size()});
+        const std::vector<std::vector<edit_order>> ways{
+            {{move, "p", archive + "/p"}, {touch, "z", {}}},
+            {{move, "p", archive + "/p"}, {mkdir, "p", {}}, {write, "p/f", {}, 40}},
+            {{move, "p", archive + "/p"}, {symlink, "p", "q"}},
+            {{move, "p", "w"}, {mkdir, "p", {}}, {move, "w", "p/old"}},
+            {{move, "p/f", archive + "/f"}, {remove_tree, "p", {}}}};
+        const std::vector<edit_order>& way = ways[random_.below(ways.size())];
+        const edit_order colleagues{random_.one_in(2) ? write : append, "p/f", {}, 40};
+        out_.race(other_than(node), colleagues, node, way.front());
+        out_.what.story.back().later_edits.assign(way.begin() + 1, way.end());
+        for (const edit_order& order : way) likely_ = guess(order).value_or(likely_);
+    }
+
     void move_on_without(node_id node) {
         const node_id author = other_than(node);
         out_.barrier(author);
@@ -313,7 +381,7 @@ private:
 
     void episode() {
         const node_id node = any_node();
-        switch (random_.below(18)) {
+        switch (random_.below(23)) {
             case 0: return race(node);
             case 1: edit_offline(node); break;
             case 2: stop_and_reboot(node); break;
@@ -324,6 +392,10 @@ private:
             case 7:
             case 8: cut_in_commit(node); break;
             case 9: fill_draft(node); break;
+            case 10: start_offline(node); break;
+            case 11: lose_journal(node); break;
+            case 12: return slow_clock(node);
+            case 13: return reorganise(node);
             default: crash_in_turn(node);
         }
         if (!random_.one_in(6)) move_on_without(node);

@@ -1,5 +1,7 @@
 #include <sim/turns/open_edits.hpp>
 
+#include <sim/disk/disk_inode.hpp>
+
 #include <range/v3/algorithm/any_of.hpp>
 #include <range/v3/algorithm/contains.hpp>
 #include <range/v3/algorithm/count.hpp>
@@ -13,8 +15,6 @@
 
 namespace lockstep::sim::turns {
 namespace {
-
-bool looks_torn(const item& file) { return file.bytes.empty() || file.bytes.back() == '\0'; }
 
 template <class Items>
 bool has_bytes_of(const Items& items, const item& wanted) {
@@ -62,18 +62,28 @@ void open_edits::add(const path_set& paths, const plain_tree& before, const plai
 
 void open_edits::join(open_edits other) { paths_.merge(other.paths_); }
 
-void open_edits::lost_power(const plain_tree& disk, bool was_stopped, const path_set& made) {
-    if (is_in_doubt()) return;
+void open_edits::lost_power(const plain_tree& disk) {
+    if (std::exchange(has_lost_power_, true) && is_in_doubt()) return;
     remains_ = covered_part(disk);
-    was_stopped_ = was_stopped;
     const auto is_suspect = [&](const item& file) {
-        return (!is_read_ || was_edited_and_moved(file)) && (!was_stopped || looks_torn(file));
+        return (!is_read_ || was_edited_and_moved(file)) && may_look_torn(file);
     };
-    // No disk reveals whether a user or the power failure has removed a new file.
-    const auto is_gone = [&](const std::string& path) { return paths_.contains(path) && !disk.contains(path); };
-    const bool looks_lost = !is_read_ && (ranges::any_of(made, is_gone) || has_late_attributes(made));
-    if (remains_ != last_tree() || looks_lost) doubt_ = doubt::lost;
+    if (remains_ != last_tree()) doubt_ = doubt::lost;
     else if (ranges::any_of(new_files(), is_suspect)) doubt_ = doubt::unproven;
+}
+
+void open_edits::followed_boot(const plain_tree& disk) {
+    lost_power(disk);
+    has_lost_power_ = false;
+}
+
+/// A file of its old size may also have been overwritten in place.
+bool open_edits::may_look_torn(const item& file) const {
+    const auto has_its_size = [&](const item& other) {
+        return other.bytes != file.bytes && other.bytes.size() == file.bytes.size();
+    };
+    return has_torn_form(file.bytes) ||
+           (file.bytes.size() > memory_page_bytes && ranges::any_of(all_states(), has_its_size));
 }
 
 void open_edits::committed(const plain_tree& cluster) {
@@ -95,43 +105,8 @@ bool open_edits::covers(const std::string& path) const {
     });
 }
 
-/// Whether the disk has gone back to bytes between two quick writes. The node may take those for a later write.
-bool open_edits::has_unseen_remains() const {
-    return ranges::any_of(paths_, [this](const auto& entry) {
-        const auto& states = entry.second.states;
-        const std::string& left = item_at(remains_, entry.first).bytes;
-        return states.size() > 2 && !left.empty() && left != states.front().bytes && left != states.back().bytes;
-    });
-}
-
-/// Whether a torn file has kept its size and its end. The node cannot tell its zeros from those of a later write.
-bool open_edits::has_hole() const {
-    constexpr std::size_t telling_zeros = 16;
-    const std::vector<item> states = all_states();
-    return ranges::any_of(remains_ | ranges::views::values, [&](const item& left) {
-        const std::size_t size = left.bytes.size(), last = left.bytes.find_last_not_of('\0');
-        return left.bytes.find('\0') != std::string::npos && last != std::string::npos &&
-               last + telling_zeros >= size &&
-               ranges::any_of(states, [&](const item& it) { return it.bytes.size() == size; });
-    });
-}
-
-/// Whether new rights or a touch follow another edit of a file. To the node, that may look like a loss in that edit.
-bool open_edits::has_late_attributes(const path_set& made) const {
-    const std::vector<item> states = all_states();
-    return ranges::any_of(last_tree(), [&](const auto& entry) {
-        const item& last = entry.second;
-        const auto had_other_attributes = [&](const item& it) {
-            return it.id == last.id &&
-                   (it.rights() != last.rights() || (it.bytes == last.bytes && it.mtime_ns != last.mtime_ns));
-        };
-        return ranges::any_of(states, had_other_attributes) &&
-               (made.contains(entry.first) || ranges::count(states, last.id, &item::id) > 2);
-    });
-}
-
 bool open_edits::is_committed() const {
-    if (has_temporary_name_ || has_unseen_remains() || has_hole()) return false;
+    if (has_temporary_name_) return false;
     return std::ranges::all_of(paths_, [&](const auto& entry) {
         const auto& [path, of] = entry;
         const auto is_its_draft = [&](const auto& saved) { return draft_of(saved.first) == entry.first; };
@@ -204,7 +179,7 @@ bool open_edits::allows(const std::string& path, const item& found) const {
     const bool is_emptied =
         found.bytes.empty() && !has_bytes_of(of.states, found) && !ranges::any_of(all_states(), was_empty_then);
     const bool is_whole = !is_file || (has_bytes_of(all_states(), found) && !is_emptied);
-    if (!is_whole) return has_remained && (of.has(item{}) || (was_stopped_ && !looks_torn(found)));
+    if (!is_whole) return has_remained && of.has(item{});
     // A file was written and moved, maybe with its directory. The move counts, and the unproven bytes are a conflict copy.
     const auto was_moved_here = [&](const auto& from) {
         const item& old = from.second.states[0];
@@ -244,9 +219,7 @@ std::optional<mismatch> open_edits::find_lost_file(const plain_tree& found) cons
         if (last.type == item_type::directory || (doubt_ == doubt::lost && !is_old)) continue;
         std::vector<item> versions = doubt_ == doubt::lost ? all_states() : std::vector{last};
         std::erase_if(versions, [&](const item& it) { return it.id != last.id; });
-        const auto stands_for_it = [&](const item& it) {
-            return has_bytes_of(versions, it) || (was_stopped_ && !looks_torn(it) && !has_bytes_of(all_states(), it));
-        };
+        const auto stands_for_it = [&](const item& it) { return has_bytes_of(versions, it); };
         // A file that was written, torn and moved over another lives on as the conflict copy of that one.
         const auto is_its_copy = [&](const auto& other) {
             return doubt_ == doubt::lost && paths_.at(entry.first).states[0].id != last.id && is_copy(other.first) &&

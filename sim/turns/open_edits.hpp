@@ -26,8 +26,10 @@ public:
 
     /// The node has had the time to read them.
     void were_read() { is_read_ = true; }
-    /// `disk` is what the power failure has left. `was_stopped`: the node had stopped cleanly.
-    void lost_power(const plain_tree& disk, bool was_stopped, const path_set& made);
+    /// `disk` is what the power failure has left.
+    void lost_power(const plain_tree& disk);
+    /// A node cannot tell edits after a boot from those before it.
+    void followed_boot(const plain_tree& disk);
     /// `cluster` is the tree of the other nodes. No path may go back behind it.
     void committed(const plain_tree& cluster);
 
@@ -44,7 +46,7 @@ public:
 private:
     enum class doubt : std::uint8_t {
         none,
-        unproven,  ///< the disk has kept everything, but the node cannot know that the new bytes are whole
+        unproven,  ///< the disk has kept everything, but new bytes have the form of torn ones
         lost,      ///< the disk has lost or torn something
     };
     struct past {
@@ -59,9 +61,7 @@ private:
     plain_tree last_tree() const;
     std::vector<item> all_states() const;
     std::vector<item> new_files() const;
-    bool has_unseen_remains() const;
-    bool has_hole() const;
-    bool has_late_attributes(const path_set& made) const;
+    bool may_look_torn(const item& file) const;
     bool was_edited_and_moved(const item& file) const;
     bool is_copy(const std::string& path) const;
     bool allows(const std::string& path, const item& found) const;
@@ -73,7 +73,7 @@ private:
     doubt doubt_ = doubt::none;
     bool has_temporary_name_ = false;  ///< in the cluster, until the last command of a rename
     bool is_read_ = false;
-    bool was_stopped_ = false;
+    bool has_lost_power_ = false;
 };
 
 }  // namespace lockstep::sim::turns

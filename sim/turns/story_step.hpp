@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 namespace lockstep::sim {
 
@@ -21,9 +22,15 @@ enum class story_verb : std::uint8_t {
     start,
     cut,
     mend,
+    slow_clock,  ///< the node's clock goes back by an hour
+    set_clock,
+    remove_journal,
+    flip_in_journal,
+    shorten_journal,
 };
-inline constexpr std::string_view story_verb_names[] = {"edit", "race",  "barrier", "wait", "crash",
-                                                        "stop", "start", "cut",     "mend"};
+inline constexpr std::string_view story_verb_names[] = {
+    "edit", "race",       "barrier",   "wait",           "crash",           "stop",           "start", "cut",
+    "mend", "slow-clock", "set-clock", "remove-journal", "flip-in-journal", "shorten-journal"};
 
 /// All but the first are power failures. They differ in the unsynced changes that the disk keeps.
 enum class outage : std::uint8_t {
@@ -54,6 +61,8 @@ struct story_step {
     std::uint64_t call = 0;  ///< unless it is 0, the crash waits for this call of the node, and the story goes on
     bool at_sync = false;    ///< `call` counts only syncs
     bool restarts = false;   ///< the rival restarts before its edit is committed, while a third node is down
+    /// If the rival has further edits, its node is stopped during all of them.
+    std::vector<edit_order> later_edits{};
     friend bool operator==(const story_step&, const story_step&) = default;
 };
 

@@ -1,7 +1,5 @@
 #include <sim/turns/turn_model.hpp>
 
-#include <sim/workload/rights_edits.hpp>
-
 #include <range/v3/view/concat.hpp>
 #include <range/v3/view/map.hpp>
 
@@ -15,20 +13,14 @@ mismatch on_node(node_id id, const mismatch& wrong) {
     return {wrong.kind, "node " + std::to_string(id.value) + ", " + wrong.text};
 }
 
-/// Adds the new paths of those that lie in a moved directory.
-void follow_move(const edit_order& move, path_set& paths) {
-    for (const std::string& path : path_set(paths))
-        if (path.starts_with(move.path + "/")) paths.insert(move.to + path.substr(move.path.size()));
-}
-
 }  // namespace
 
 turn_model::turn_model(std::uint64_t nodes) {
     for (node_id id(1); id.value <= nodes; ++id.value) users_[id] = {};
 }
 
-std::optional<plain_tree> turn_model::propose(const edit_order& edit, std::int64_t now_ns) {
-    return edited(tree_, edit, ++last_number_, now_ns);
+std::optional<plain_tree> turn_model::propose(const plain_tree& before, const edit_order& edit, std::int64_t now_ns) {
+    return edited(before, edit, ++last_number_, now_ns);
 }
 
 /// The paths that the edit names, with all that is below them, and with their conflict copies.
@@ -51,16 +43,6 @@ bool turn_model::is_turn_of(node_id author, const edit_order& edit, const plain_
             if ((id != author || edits.is_in_doubt()) && overlap(edits.paths(), touched)) return false;
     for (const std::string& path : ranges::views::concat(tree_, disk) | ranges::views::keys)
         if (item_at(tree_, path) != item_at(disk, path) && overlap({path}, touched)) return false;
-    // docs/operating/crashes.md: no disk reveals whether a user or the power failure has removed a new file.
-    const bool removes = edit.verb == edit_verb::remove || edit.verb == edit_verb::remove_tree;
-    if (removes && overlap(users_.at(author).maybe_lost, touched)) return false;
-    // That includes a new file that a move has replaced, once the other file leaves its name again.
-    const bool uncovers = edit.verb == edit_verb::move && overlap(users_.at(author).moved_over, {edit.path});
-    if (uncovers && overlap(users_.at(author).maybe_lost, {edit.path})) return false;
-    // Nor whether a user or the power failure has given a file its former rights or name.
-    const path_set& maybe_undone = users_.at(author).maybe_undone;
-    if (changes_rights(edit.verb) && maybe_undone.contains(edit.path)) return false;
-    if (edit.verb == edit_verb::move && maybe_undone.contains(edit.to)) return false;
     return !overlap(users_.at(author).unseen, touched);
 }
 
@@ -75,21 +57,8 @@ void turn_model::edit(node_id author, const edit_order& edit, plain_tree after) 
     if (const std::string draft = draft_of(edit.path); edit.verb == edit_verb::save)
         joined.add({draft}, tree_, {{draft, after.at(edit.path)}});
     joined.add(touched, tree_, after);
+    if (users_.at(author).has_booted) joined.followed_boot(after);
     open.push_back(std::move(joined));
-    if (edit.verb == edit_verb::move && tree_.contains(edit.to) && users_.at(author).made.contains(edit.to))
-        users_.at(author).moved_over.insert(edit.to);
-    for (const std::string& path : touched)
-        if (after.contains(path) &&
-            (!tree_.contains(path) || edit.verb == edit_verb::save || edit.verb == edit_verb::move))
-            users_.at(author).made.insert(path);
-    if (changes_rights(edit.verb) || (edit.verb == edit_verb::move && !tree_.contains(edit.to)))
-        users_.at(author).reversible.insert(edit.path);
-    if (path_set& lost = users_.at(author).maybe_lost; edit.verb == edit_verb::move && overlap(lost, {edit.path}))
-        lost.insert(edit.to);
-    if (edit.verb == edit_verb::move) {
-        follow_move(edit, users_.at(author).reversible);
-        follow_move(edit, users_.at(author).maybe_undone);
-    }
     tree_ = std::move(after);
 }
 
@@ -102,10 +71,9 @@ void turn_model::had_time_to_read(node_id author) {
     for (open_edits& edits : users_.at(author).open) edits.were_read();
 }
 
-void turn_model::lost_power(node_id author, const plain_tree& disk, bool was_stopped) {
-    for (open_edits& edits : users_.at(author).open) edits.lost_power(disk, was_stopped, users_.at(author).made);
-    users_.at(author).maybe_lost = users_.at(author).made;
-    users_.at(author).maybe_undone = users_.at(author).reversible;
+void turn_model::lost_power(node_id author, const plain_tree& disk) {
+    for (open_edits& edits : users_.at(author).open) edits.lost_power(disk);
+    users_.at(author).has_booted = true;
 }
 
 bool turn_model::awaits_name(node_id author, const plain_tree& found) const {

@@ -21,15 +21,16 @@ public:
 
     const plain_tree& tree() const noexcept { return tree_; }
     /// The tree that an edit would make, or nothing if the edit is impossible.
-    std::optional<plain_tree> propose(const edit_order& edit, std::int64_t now_ns);
+    std::optional<plain_tree> propose(const plain_tree& before, const edit_order& edit, std::int64_t now_ns);
     /// Whether the user at this node may make that edit without racing with another, or with the node's recovery.
     bool is_turn_of(node_id author, const edit_order& edit, const plain_tree& after, const plain_tree& disk) const;
     void edit(node_id author, const edit_order& edit, plain_tree after);
     /// Takes the result of a race. Precondition: each node has passed a barrier since its last edit.
     void replace(const plain_tree& tree);
 
+    bool has_open_edits(node_id author) const { return !users_.at(author).open.empty(); }
     void had_time_to_read(node_id author);
-    void lost_power(node_id author, const plain_tree& disk, bool was_stopped);
+    void lost_power(node_id author, const plain_tree& disk);
     /// See open_edits::awaits_name().
     bool awaits_name(node_id author, const plain_tree& found) const;
     /// `reached` includes `asker`. An allowed result of the asker's edits becomes final.
@@ -39,11 +40,7 @@ private:
     struct user {
         std::vector<open_edits> open;  ///< their paths do not overlap
         path_set unseen;               ///< changed by others since a barrier last reached this node
-        path_set made;                 ///< new, or saved anew, since this node's last barrier
-        path_set maybe_lost;           ///< those of them that a power failure has met
-        path_set moved_over;           ///< those of `made` that a move has replaced
-        path_set reversible;           ///< given rights, or moved to a free name, since this node's last barrier
-        path_set maybe_undone;         ///< those of them that a power failure has met
+        bool has_booted = false;       ///< since this node's last barrier
     };
 
     path_set touched_by(const edit_order& edit, const plain_tree& after) const;

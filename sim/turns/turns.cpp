@@ -6,9 +6,12 @@
 #include <sim/turns/user_disk.hpp>
 #include <sim/workload/rights_edits.hpp>
 
+#include <range/v3/view/concat.hpp>
+
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <span>
 #include <utility>
 
 namespace lockstep::sim::turns {
@@ -17,6 +20,7 @@ namespace {
 constexpr duration answer_within = std::chrono::seconds(120);  ///< for a barrier, and for a clean stop
 constexpr duration read_within = std::chrono::seconds(2);      ///< after that, a running node has read an edit
 constexpr duration named_within = std::chrono::seconds(4);     ///< a node ends a temporary name of its own
+constexpr duration clock_error = std::chrono::hours(1);
 constexpr duration boot_time = std::chrono::milliseconds(100);
 
 void judge(world& w, const std::string& when, const std::optional<mismatch>& wrong) {
@@ -83,8 +87,10 @@ private:
         std::optional<story_step> armed;  ///< a crash that waits for its call
         time_point boots_until{};
         bool is_cut_off = false;
-        bool is_stopped = false;   ///< cleanly
-        bool is_watching = false;  ///< it has passed a barrier since its start
+        bool is_stopped = false;  ///< cleanly
+        bool has_slow_clock = false;
+        bool lacks_journal = false;  ///< until its next barrier
+        bool is_watching = false;    ///< it has passed a barrier since its start
     };
 
     machine& box(node_id id) const { return *on_.machines[id.value - 1]; }
@@ -108,6 +114,7 @@ private:
             case story_verb::barrier: return barrier(step.node);
             case story_verb::wait: return wait(step.time);
             case story_verb::crash:
+                if (nodes_[step.node].lacks_journal) return;
                 if (step.call == 0) return crash(step.node, step.how);
                 nodes_[step.node].armed = step;
                 return;
@@ -115,19 +122,32 @@ private:
             case story_verb::start: return start(step.node);
             case story_verb::cut: return cut_off(step.node, true);
             case story_verb::mend: return cut_off(step.node, false);
+            case story_verb::slow_clock: return set_clock(step.node, true);
+            case story_verb::set_clock: return set_clock(step.node, false);
+            case story_verb::remove_journal:
+            case story_verb::flip_in_journal:
+            case story_verb::shorten_journal: return harm_journal(step);
         }
     }
 
-    std::optional<plain_tree> propose(node_id author, const edit_order& order) {
+    std::optional<plain_tree> propose(node_id author, const edit_order& order, const plain_tree& before) {
         if ((parts_needed_by(order) & ~on_.parts) != 0) return std::nullopt;
-        return model_.propose(order, box(author).disk().clock_ns());
+        return model_.propose(before, order, box(author).disk().clock_ns());
+    }
+
+    /// Without a journal, edits have no base (docs/operating/crashes.md). Only a clean stop tells a slow clock from a
+    /// disk that was rolled back (docs/operating/disks.md).
+    bool may_edit(node_id id) const {
+        const node_state& node = nodes_.at(id);
+        return !node.lacks_journal && (!node.has_slow_clock || node.is_stopped);
     }
 
     void edit(const story_step& step) {
         await_boot(step.node);
-        auto after = propose(step.node, step.edit);
+        auto after = propose(step.node, step.edit, model_.tree());
         if (!after) return;
-        if (!model_.is_turn_of(step.node, step.edit, *after, disk(step.node).tree())) return put_off_.push_back(step);
+        if (!may_edit(step.node) || !model_.is_turn_of(step.node, step.edit, *after, disk(step.node).tree()))
+            return put_off_.push_back(step);
         disk(step.node).carry_out(step.edit, *after);
         model_.edit(step.node, step.edit, std::move(*after));
         ++played_.edits;
@@ -135,17 +155,24 @@ private:
 
     void race(const story_step& step) {
         gather();
+        if (!step.later_edits.empty()) stop(step.rival);
         const plain_tree base = model_.tree();
-        const auto first = propose(step.node, step.edit);
-        const auto second = propose(step.rival, step.rival_edit);
-        if (w_.failed() || !first || !second || !merged(base, *first, *second, ".copy")) return;
+        const auto first = propose(step.node, step.edit, base);
+        std::vector<std::pair<edit_order, plain_tree>> rivals;
+        std::optional<plain_tree> second = base;
+        for (const edit_order& order : ranges::views::concat(std::span(&step.rival_edit, 1), step.later_edits)) {
+            if (second) second = propose(step.rival, order, *second);
+            if (second) rivals.emplace_back(order, *second);
+        }
+        if (w_.failed() || !first || !second || !merged(base, *first, *second, ".copy")) return start(step.rival);
         cut_off(step.rival, true);
         disk(step.node).carry_out(step.edit, *first);
-        disk(step.rival).carry_out(step.rival_edit, *second);
-        played_.edits += 2;
+        for (const auto& [order, after] : rivals) disk(step.rival).carry_out(order, after);
+        played_.edits += 1 + rivals.size();
         pass_barrier(step.node);
         if (step.restarts) restart_rival(step);
         cut_off(step.rival, false);
+        start(step.rival);
         pass_barrier(step.rival);
         const plain_tree found = disk(step.rival).tree();
         plain_tree both = *merged(base, *first, *second, copy_mark_in(found, base, step.rival), on_.hides_conflicts);
@@ -178,6 +205,7 @@ private:
         }
         ++played_.barriers;
         nodes_[asker].is_watching = true;
+        nodes_[asker].lacks_journal = false;
         listings reached;
         for (const auto& [id, node] : nodes_)
             if (id == asker || (is_present(id) && std::ranges::count(ended.not_waited_for, id) == 0))
@@ -218,7 +246,7 @@ private:
         if (how == outage::process) return box(id).crash(crash_kind::process);
         disk(id).prepare_for(how);
         box(id).cut_power();
-        model_.lost_power(id, disk(id).tree(), node.is_stopped);
+        model_.lost_power(id, disk(id).tree());
     }
 
     void stop(node_id id) {
@@ -244,11 +272,31 @@ private:
         on_.network.set_apart(id, is_cut);
     }
 
+    void set_clock(node_id id, bool is_slow) {
+        if (std::exchange(nodes_[id].has_slow_clock, is_slow) != is_slow)
+            box(id).step_clock(is_slow ? -clock_error.count() : clock_error.count());
+    }
+
+    /// This is the node's one fault: it has no work, and does not crash before its next barrier.
+    void harm_journal(const story_step& step) {
+        const inode_ptr journal = box(step.node).disk().find(on_.root + "/.lockstep/synced");
+        if (!nodes_[step.node].is_stopped || model_.has_open_edits(step.node) || !journal) return;
+        nodes_[step.node].lacks_journal = true;
+        nodes_[step.node].armed.reset();
+        const std::uint64_t at = random_.below(journal->content.size());
+        if (step.verb == story_verb::remove_journal)
+            return disk(step.node).carry_out({edit_verb::remove, ".lockstep/synced", {}}, {});
+        if (step.verb == story_verb::flip_in_journal) journal->altered[at] = std::byte{1};
+        else journal->resize(at);
+        journal->sync(/*attributes=*/true);
+    }
+
     /// Ends all faults, and lets each node pass a barrier.
     void gather() {
         for (auto& [id, node] : nodes_) node.armed.reset();
         for (const auto& [id, node] : nodes_) {
             cut_off(id, false);
+            set_clock(id, false);
             start(id);
         }
         for (const auto& [id, node] : nodes_) barrier(id);
@@ -256,6 +304,7 @@ private:
 
     const stage& on_;
     world& w_;
+    random_generator random_ = w_.fork("journals");
     turn_model model_;
     std::map<node_id, node_state> nodes_;
     std::vector<story_step> put_off_;  ///< edits that came out of turn
