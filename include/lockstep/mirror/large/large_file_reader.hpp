@@ -377,9 +377,9 @@ private:
             if (sending_ <= descriptors_max) found.sync = std::move(sync);
             return was_read(k, std::move(found));
         }
-        found.is_synced = true;
         if (r.known && r.known->hash == found.hash && sync::same_state(r.known->disk, found.disk))
             return was_read(k, std::move(found));
+        found.is_synced = true;
         syncs_.run(k.second, std::move(sync), [this, k, number = r.number, read = std::move(found)]() mutable {
             if (still(k, number)) was_read(k, std::move(read));
         });
