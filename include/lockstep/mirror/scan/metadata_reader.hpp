@@ -43,6 +43,7 @@ public:
     /// or a long read may have recorded one from after a user's chown. The event of that chown names the file.
     bool may_differ(const local_record& known, const scan_target& how) const {
         if (known.doubted || known.suspect) return false;  // only a read of the content may refresh such a record
+        if (known.unverified) return true;
         return known.type != folder::entry_type::file || known.seen->known() != parts_ || (!how.inside && !how.deep);
     }
 
