@@ -47,6 +47,20 @@ def edit_follows_a_folder_whose_name_is_used_again(nodes: Cluster) -> None:
     )
 
 
+def edit_follows_a_file_that_left_a_link_behind(nodes: Cluster) -> None:
+    steady, laptop = nodes.add(), nodes.add()
+    steady.save("plan", "old")
+    steady.save("shelf/top/list", "list")
+    steady.barrier()
+
+    laptop.stop()
+    (laptop.directory / "plan").rename(laptop.directory / "shelf/top/plan")
+    (laptop.directory / "plan").symlink_to("shelf/top/plan")
+    steady.save("plan", "new")
+    expect_after_return(steady, laptop, {"plan": "new", "shelf/top/plan": "new", "shelf/top/list": "list"})
+    assert (steady.directory / "plan").is_symlink()
+
+
 def return_with_harmed_journal(nodes: Cluster, harm: Callable[[Path], object], warning: str) -> None:
     steady, idle = nodes.add(), nodes.add()
     for path in ("kept", "edited", "removed", "renamed", "folder/inside"):
@@ -90,6 +104,7 @@ run_cases(
     [
         edits_follow_folders_that_moved_into_a_large_tree,
         edit_follows_a_folder_whose_name_is_used_again,
+        edit_follows_a_file_that_left_a_link_behind,
         missing_journal_revives_nothing,
         cut_journal_revives_nothing,
         flipped_bit_in_the_journal_revives_nothing,
