@@ -108,12 +108,22 @@ TEST_CASE("a valid record stays, and an outdated one is replaced") {
     CHECK(matched.find(id(2))->content_version == log_index(20));
 }
 
-TEST_CASE("of the modes that no version had, only a narrower one is a user's edit") {
+TEST_CASE("a mode is a user's edit only if it takes a right away") {
     unrecorded_world w;
     w.write("f", "text", 0640);
     w.commit(w.entry_at("f", 1, 10));
     w.set_mode("f", 0666);
     CHECK(w.match().find(id(1))->mode == 0666);  // so that the planner restores the committed mode
-    w.set_mode("f", 0600);
+    w.set_mode("f", GENERATE(0600u, 0604u));
     CHECK(w.match().find(id(1))->disk.mode == 0640);  // so that a scan finds a chmod
+}
+
+TEST_CASE("a narrower mode is a user's edit even if an earlier version had it") {
+    unrecorded_world w;
+    w.write("f", "text", 0600);
+    folder::entry e = w.entry_at("f", 1, 10);
+    w.commit(e);
+    e.mode = 0644;
+    w.commit(e);
+    CHECK(w.match().find(id(1))->disk.mode == 0644);
 }

@@ -108,11 +108,17 @@ private:
         const auto version =
             std::ranges::find_if(versions, [&](const folder::entry* e) { return is_version(file, *e); });
         if (version == versions.end() || (known && describes(*known, **version))) return;
-        const bool has_known_mode =
-            (known && known->disk.mode == file.disk.mode) || std::ranges::any_of(versions, [&](const folder::entry* e) {
-                return e->mode == (file.disk.mode & folder::mode_bits_of(e->type));
-            });
-        put(**version, file.disk, has_known_mode);
+        const bool is_recorded = known && known->disk.mode == file.disk.mode;
+        put(**version, file.disk, !is_recorded && is_users_mode(file.disk, **version, versions));
+    }
+
+    /// A user's chmod that takes rights away must stay. Any other mode yields to the committed one.
+    static bool is_users_mode(const file_status& disk, const folder::entry& e,
+                              const std::vector<const folder::entry*>& versions) {
+        const std::uint32_t mode = disk.mode & folder::mode_bits_of(e.type);
+        if (e.type == folder::entry_type::symlink || folder::wider_bits(e.mode, mode) == 0) return false;
+        return folder::wider_bits(mode, e.mode) == 0 ||
+               std::ranges::find(versions, mode, &folder::entry::mode) == versions.end();
     }
 
     /// No timestamp shows that a directory's rights have changed.
@@ -153,7 +159,7 @@ private:
                (e.type == folder::entry_type::directory || keeps_mtime(*there, last->mtime_ns));
     }
 
-    void put(const folder::entry& e, const file_status& now, bool has_known_mode) {
+    void put(const folder::entry& e, const file_status& now, bool has_users_mode) {
         sometimes(probe::past_version_recognised);
         if (const auto other = local_.child(e.where.parent, e.where.name); other && *other != e.id)
             local_.erase(*other);
@@ -166,12 +172,11 @@ private:
         record.content_version = e.content_version;
         record.placement_version = e.placement_version;
         record.disk = now;
-        // A later batch sets the committed mtime and mode. Only a user's chmod that takes rights away must stay.
+        // A later batch sets the committed mtime and mode.
         const bool is_file = e.type == folder::entry_type::file;
         record.mtime_ns = !is_file || keeps_mtime(now, e.mtime_ns) ? e.mtime_ns : now.mtime_ns;
         record.mode = now.mode & folder::mode_bits_of(e.type);
-        if (!has_known_mode && e.type != folder::entry_type::symlink && folder::wider_bits(record.mode, e.mode) == 0)
-            record.mode = record.disk.mode = e.mode;
+        if (has_users_mode) record.mode = record.disk.mode = e.mode;
         record.stamps_trusted = e.type == folder::entry_type::directory;
         // If the hash differs although size and mtime match, the cause may be a power failure instead of an edit.
         record.doubted = !record.stamps_trusted;
