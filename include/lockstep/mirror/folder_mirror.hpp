@@ -187,7 +187,9 @@ public:
         turn_soon();
     }
     /// Whether scans have compared all of the disk with its records.
-    bool has_seen_all() const { return context_.scanned_once && is_scanned() && large_reader_.idle(); }
+    bool has_seen_all() const { return has_seen_disk() && is_scanned() && large_reader_.idle(); }
+    /// Whether the first scan has ended, and the directory is still there.
+    bool has_seen_disk() const { return context_.scanned_once && !paused_for_; }
 
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
     /// is never called. `*until` may move to an earlier time; null means no deadline.

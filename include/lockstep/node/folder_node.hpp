@@ -93,8 +93,9 @@ public:
             renewal_.finish();
             tree_.history().recording().finish();
             if (directory_ && phase_ != folder_phase::recovering && !member_.disk().hangs()) {
-                const bool has_seen_all = replicates() && mirror_->has_seen_all();
-                directory_->note_stop(has_seen_all ? &mirror_->tracker().local() : nullptr, rt_.random());
+                const auto* const seen =
+                    replicates() && mirror_->has_seen_disk() ? &mirror_->tracker().local() : nullptr;
+                directory_->note_stop(seen, /*has_read_all=*/seen && mirror_->has_seen_all(), rt_.random());
             }
         }
         alive_.end();

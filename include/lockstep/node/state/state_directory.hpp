@@ -143,9 +143,9 @@ public:
         return recovered.state.rebooted ? noted : result<>();
     }
 
-    /// Notes a clean stop. `seen` is the local tree if scans have compared all of the disk with it, or else null. `mark`
-    /// is a random number. Precondition: record() is not running. Blocking.
-    void note_stop(const sync::local_tree* seen, std::uint64_t mark) {
+    /// Notes a clean stop. `seen` is the local tree if a scan has compared the disk with it, or else null. `mark` is a
+    /// random number. Precondition: record() is not running. Blocking.
+    void note_stop(const sync::local_tree* seen, bool has_read_all, std::uint64_t mark) {
         // A job may still use `journal_`, so the file is opened again.
         auto file = fs_.open_file(home(), journal_file_name, open_mode::read, 0);
         const auto journal = file ? fs_.status(*file) : result<file_status>(file.error());
@@ -153,8 +153,8 @@ public:
         detail::boot_note stopped = note_;
         stopped.running_in.clear();
         stopped.journal_bytes = journal->size;
+        if (has_read_all) stopped.was_cut = false;
         if (seen) {
-            stopped.was_cut = false;
             auto root = fs_.open_directory(locks_.root_path());
             if (root && detail::write_stop_marks(fs_, *root, *seen, mark)) stopped.stop_mark = mark;
         }
