@@ -101,6 +101,21 @@ inline void redo_some_pages(byte_buffer& image, const std::deque<disk_inode::cha
     counts.lost += changes.size() - kept - torn;
 }
 
+/// What a failed sync leaves of a user's file: the last writes lose their bytes. Their sizes stay, since the next sync
+/// writes the inode.
+inline void redo_sizes(byte_buffer& image, const std::deque<disk_inode::change>& changes, random_generator& random,
+                       unsynced_counts& counts) {
+    const std::uint64_t kept = random.below(changes.size() + 1);
+    for (std::size_t i = 0; i < changes.size(); ++i) {
+        const disk_inode::change& c = changes[i];
+        const std::size_t end = static_cast<std::size_t>(c.at) + c.bytes.size();
+        const bool is_lost = i >= kept && !c.resize;
+        if (is_lost) image.resize(std::max(image.size(), end));
+        else redo(image, c);
+        ++(is_lost ? counts.lost : counts.kept);
+    }
+}
+
 }  // namespace detail
 
 LOCKSTEP_DECL void disk_inode::set_size(std::uint64_t size) {
@@ -196,8 +211,9 @@ LOCKSTEP_DECL void disk_inode::drop_unsynced() {
 
 LOCKSTEP_DECL void disk_inode::sync_failed(random_generator& random, unsynced_counts& counts) {
     byte_buffer image = durable_content();
-    (tears_by_pages ? detail::redo_some_pages : detail::redo_some)(image, unsynced, random, counts);
-    if (tears_by_pages) image.resize(content.size());  // the size is in the inode, which the next sync writes
+    const std::size_t durable_size = image.size();
+    (tears_by_pages ? detail::redo_sizes : detail::redo_some)(image, unsynced, random, counts);
+    if (tears_by_pages && image.size() != durable_size && !has_torn_form(as_text(image))) image = content;
     unsynced.clear();
     durable = std::move(image);
     ++rewrites;
