@@ -39,6 +39,8 @@ public:
         using enum folder::operation;
         if (const folder::entry* const made = after_.find(own_id()))
             return command_.what == write || made->where.name != command_.where.name;
+        if (const folder::entry* const moved = command_.what == move ? after_.find(command_.entry) : nullptr)
+            return moved->where.name != command_.where.name;
         const bool is_about_name = command_.what == create || command_.what == remove;
         return is_about_name ? after_.size() == before_.size() : after_.entries_digest() == before_.entries_digest();
     }
