@@ -409,12 +409,13 @@ private:
         const bool all_scanned = is_scanned();
         if (all_scanned && rights_.scans_ended()) return turn();
         if (context_.scanned_once) {
+            if (context_.current_until == sync::scan_queue::background && idle())
+                context_.current_until = context_.generation++;
             if (large_reader_.idle() && builder_.idle()) reader_.all_files_read();
             // Listings wait for the end of all edits. Record them here, since the next scan can be far off.
             if (!paused_for_) reader_.write_records();
         } else if (all_scanned) {
             context_.scanned_once = true;
-            if (context_.current_until != 0) context_.current_until = context_.generation++;
             if (std::exchange(awaits_first_scan_, false)) context_.node.progress();
             return turn();
         }
