@@ -4,12 +4,14 @@
 
 #include <range/v3/algorithm/any_of.hpp>
 #include <range/v3/algorithm/contains.hpp>
+#include <range/v3/algorithm/copy_if.hpp>
 #include <range/v3/algorithm/count.hpp>
 #include <range/v3/range/conversion.hpp>
 #include <range/v3/view/concat.hpp>
 #include <range/v3/view/map.hpp>
 
 #include <algorithm>
+#include <iterator>
 #include <span>
 #include <utility>
 
@@ -68,8 +70,10 @@ void open_edits::lost_power(const plain_tree& disk) {
     const auto is_suspect = [&](const item& file) {
         return (!is_read_ || was_edited_and_moved(file)) && may_look_torn(file);
     };
+    const std::vector<item> written = new_files();
+    ranges::copy_if(written, std::back_inserter(suspects_), is_suspect);
     if (remains_ != last_tree()) doubt_ = doubt::lost;
-    else if (ranges::any_of(new_files(), is_suspect)) doubt_ = doubt::unproven;
+    else if (!suspects_.empty()) doubt_ = doubt::unproven;
 }
 
 void open_edits::followed_boot(const plain_tree& disk) {
@@ -164,7 +168,7 @@ bool open_edits::is_copy(const std::string& path) const { return !paths_.contain
 bool open_edits::allows(const std::string& path, const item& found) const {
     const bool is_file = found.type == item_type::file;
     const bool has_remained = is_file && has_bytes_of(remains_ | ranges::views::values, found);
-    if (is_copy(path)) return has_remained;
+    if (is_copy(path)) return has_remained || has_bytes_of(suspects_, found);
     static const past untouched{std::vector<item>(1)};
     const past& of = paths_.contains(path) ? paths_.at(path) : untouched;
     if (of.has(found)) return true;

@@ -69,7 +69,8 @@ private:
     std::optional<mismatch> find_lost_file(const plain_tree& found) const;
 
     std::map<std::string, past> paths_;
-    plain_tree remains_;  ///< the covered paths after the power failure that raised the doubt
+    plain_tree remains_;          ///< the covered paths after the power failure that raised the doubt
+    std::vector<item> suspects_;  ///< whole files that a node may take for torn
     doubt doubt_ = doubt::none;
     bool has_temporary_name_ = false;  ///< in the cluster, until the last command of a rename
     bool is_read_ = false;
