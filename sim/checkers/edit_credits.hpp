@@ -176,6 +176,7 @@ private:
         std::set<std::uint64_t> closed;  ///< the contents with which users have closed the file, or a node placed it
         bool may_tear = false;           ///< a node must sync its own files before users see them
         bool is_torn = false;
+        bool has_failed_sync = false;
         std::optional<time_point> departed_at, acls_set_at;
         bool is_linked = false;  ///< a user has given it a second name
         std::optional<std::uint32_t> mode;
@@ -184,7 +185,9 @@ private:
     };
 
     void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
-    void sync_failed(const disk_inode& file) override { accounts_[file.serial].may_tear = true; }
+    void sync_failed(const disk_inode& file) override {
+        accounts_[file.serial].may_tear = accounts_[file.serial].has_failed_sync = true;
+    }
     void file_changed(const disk_inode& file, event_kind kind) override {
         if (kind == event_kind::closed_write && account_of(file.serial).may_tear)
             accounts_[file.serial].closed.insert(edit_history::key(file.content));
@@ -256,7 +259,8 @@ private:
         const credit torn = a.credits.back();
         if (!has_torn_form(as_text(file.content))) {
             // The file is as it once was, or mixes two versions. Only an unclean stop makes a node expect that.
-            if (stopped_at_) return add(file, aspect::content, torn.value);
+            // A failed sync may also have left a hole that later writes enclose.
+            if (stopped_at_ || a.has_failed_sync) return add(file, aspect::content, torn.value);
         } else if (!a.closed.contains(torn.value)) {
             return tears_.push_back(torn);
         }
