@@ -33,7 +33,7 @@ struct model_bench {
             old = edit(words);
         REQUIRE(!model.barrier_passed(author, {{author, old}, {other, old}}));
     }
-    plain_tree after(const std::string& words) { return model.propose(edit_from(words), ++now).value(); }
+    plain_tree after(const std::string& words) { return model.propose(model.tree(), edit_from(words), ++now).value(); }
     plain_tree edit(const std::string& words, node_id at = author) {
         model.edit(at, edit_from(words), after(words));
         return model.tree();
@@ -74,12 +74,12 @@ TEST_CASE_METHOD(model_bench, "without a power cut, only the map is right") {
 
 TEST_CASE_METHOD(model_bench, "the model refuses impossible edits") {
     for (const char* words : {"write x/a 1", "write d 1", "move d d/s", "move a d", "move x a", "remove d", "mkdir a"})
-        CHECK(!model.propose(edit_from(words), now));
+        CHECK(!model.propose(model.tree(), edit_from(words), now));
 }
 
 TEST_CASE_METHOD(model_bench, "a power cut excuses nothing of a committed edit") {
     const plain_tree right = edit(GENERATE("save a 30", "remove a", "chmod a 600", "move d e"));
-    model.lost_power(author, old, false);
+    model.lost_power(author, old);
     CHECK(verdict(old) == "right");
     REQUIRE(!model.barrier_passed(other, {{other, right}}));
     CHECK(verdict(old) != "right");
@@ -90,7 +90,7 @@ TEST_CASE_METHOD(model_bench, "torn bytes may appear only as a conflict copy, or
     edit("write a 30");
     edit("write new 30");
     const item torn = with_bytes("a", "").at("a");
-    model.lost_power(author, with(with(old, "a", torn), "new", torn), GENERATE(false, true));
+    model.lost_power(author, with(with(old, "a", torn), "new", torn));
     CHECK(verdict(with(old, copy_of_a, torn)) == "right");
     CHECK(verdict(with(old, "new", torn)) == "right");
     CHECK(verdict(with(old, "a", torn)) == "wrong bytes of an uncommitted edit");
@@ -98,20 +98,20 @@ TEST_CASE_METHOD(model_bench, "torn bytes may appear only as a conflict copy, or
     CHECK(verdict(with(old, "b", {})) == "missing path");
 }
 
-TEST_CASE_METHOD(model_bench, "an edit that the disk has kept is a conflict copy only if the node cannot trust it") {
+TEST_CASE_METHOD(model_bench, "an edit that the disk has kept is a conflict copy only if it looks torn") {
     const bool is_read = GENERATE(false, true);
-    const bool was_stopped = GENERATE(false, true);
-    const plain_tree right = edit("write a 30");
+    const bool is_one_page = GENERATE(false, true);
+    const plain_tree right = edit(is_one_page ? "write a 4096" : "write a 30");
     if (is_read) model.had_time_to_read(author);
-    model.lost_power(author, right, was_stopped);
+    model.lost_power(author, right);
     CHECK(verdict(right) == "right");
     CHECK(verdict(old) == "wrong bytes");
-    CHECK((verdict(with(old, copy_of_a, right.at("a"))) == "right") == (!is_read && !was_stopped));
+    CHECK((verdict(with(old, copy_of_a, right.at("a"))) == "right") == (!is_read && is_one_page));
 }
 
 TEST_CASE_METHOD(model_bench, "a moved file keeps a name, and the allowed result is final") {
     const plain_tree moved = edit("move a c");
-    model.lost_power(author, old, false);
+    model.lost_power(author, old);
     CHECK(verdict(moved) == "right");
     CHECK(verdict(with(old, "a", {})) == "lost file");
     REQUIRE(!model.barrier_passed(author, {{author, old}}));

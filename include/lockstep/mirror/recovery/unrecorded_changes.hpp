@@ -121,11 +121,12 @@ private:
     /// Suppose that an editor saved with `mv f f~` and a new `f`, and the edit was committed but did not reach the
     /// journal. With the old inode in the record, `f~` could be taken for the moved `f`, and be overwritten.
     ///
-    /// The inode stays if no file is at the path and the change is known to come from another node. A user may then
-    /// have really moved the file, and the change belongs at the new path.
+    /// The inode stays if nothing of its type is at the path, and the change is known to come from another node. A user
+    /// may then have really moved the file, and the change belongs at the new path.
     void forget_if_replaced(local_record record) {
         const auto now = finder_.occupant(record);
-        if (now ? same_inode(now->disk, record.disk) : disk_.out.state.knows_all_own_edits) return;
+        const bool has_successor = now && now->disk.type == record.disk.type;
+        if (has_successor ? same_inode(now->disk, record.disk) : disk_.out.state.knows_all_own_edits) return;
         sometimes(probe::replaced_while_unrecorded);
         // Otherwise a power failure could bring the old inode back, and no record would know it.
         finder_.sync_parent(record.where);
