@@ -254,9 +254,11 @@ LOCKSTEP_DECL bool edit_tracker::recognise(const finding& found, std::uint64_t g
 LOCKSTEP_DECL edit_tracker::flaw edit_tracker::flaw_of(const finding& found, const local_record& old) const {
     if (!found.content_changed || (old.doubted && torn_.is_whole(found, old, local_))) return flaw::none;
     if (old.doubted && torn_.may_be_torn(found, old)) return flaw::torn;
-    // No user has written a doubted file with the recorded stat result. Content on a rolled-back disk (`older`) is no
-    // edit either.
-    const bool maybe_damage = found.older || (old.doubted && same_state(old.disk, found.disk));
+    // No user has written a doubted file that has its recorded ctime and size. Content on a rolled-back disk (`older`)
+    // is no edit either.
+    const bool is_untouched =
+        same_inode(old.disk, found.disk) && found.disk.ctime_ns == old.disk.ctime_ns && found.size == old.size;
+    const bool maybe_damage = found.older || (old.doubted && is_untouched);
     return maybe_damage || is_damage(found, old) ? flaw::damaged : flaw::none;
 }
 
