@@ -209,7 +209,7 @@ TEST_CASE("a power failure follows the durability rules of each file system, and
         CHECK(devices.contains(f.status("/data").device));  // device numbers are reassigned
         seen.insert(f.read("/data/usual/not"));
     }
-    CHECK(seen == std::set<std::string>{"(none)", "", "N", std::string(1, '\0')});
+    CHECK(seen == std::set<std::string>{"(none)", "", "N"});
 }
 
 TEST_CASE("a disk whose mount point was lost in a power failure stays unmounted") {

@@ -10,6 +10,8 @@ using namespace lockstep::sim;
 
 namespace {
 
+constexpr std::uint64_t node = 7;  ///< an owner of descriptors
+
 std::string content_of(const sim_disk& disk, std::string_view path) {
     const inode_ptr inode = disk.find(path);
     return inode ? std::string(as_text(inode->content)) : "(none)";
@@ -20,8 +22,8 @@ struct fixture {
         root = disk.open_directory(sim_disk::user, "/").value();
     }
 
-    sim_disk::fd make(std::string_view name, std::string_view content) {
-        const auto f = disk.open_file(sim_disk::user, root, name, open_mode::create_or_open, 0644).value();
+    sim_disk::fd make(std::string_view name, std::string_view content, std::uint64_t owner = sim_disk::user) {
+        const auto f = disk.open_file(owner, root, name, open_mode::create_or_open, 0644).value();
         REQUIRE(disk.write_at(f, 0, as_bytes(content)));
         return f;
     }
@@ -76,13 +78,13 @@ TEST_CASE("a power failure may keep overwritten bytes without their ctime, but n
     CHECK(with_old_ctime == std::set<std::string>{"new", "old"});
 }
 
-TEST_CASE("an unsynced overwrite is lost, kept or torn at sectors") {
+TEST_CASE("a node's unsynced overwrite is lost, kept or torn at sectors") {
     const std::string old(2048, 'o');
     const std::string fresh(2048, 'n');
     bool lost = false, kept = false, torn = false;
     for (std::uint64_t seed = 0; seed < 200; ++seed) {
         fixture f(seed);
-        const auto file = f.make("a", old);
+        const auto file = f.make("a", old, node);
         REQUIRE(f.disk.sync(file, false));
         REQUIRE(f.disk.sync_directory(f.root));
         REQUIRE(f.disk.write_at(file, 0, as_bytes(fresh)));
@@ -102,6 +104,20 @@ TEST_CASE("an unsynced overwrite is lost, kept or torn at sectors") {
         if (left != old && left != fresh) CHECK(counts.torn == 1);
     }
     CHECK((lost && kept && torn));
+}
+
+TEST_CASE("a user's new file is empty, cut at a page, or ends in zeros, unless it is whole") {
+    const std::string page(memory_page_bytes, 'n'), rest(100, 'n');
+    std::set<std::string> seen;
+    for (std::uint64_t seed = 0; seed < 2000; ++seed) {
+        fixture f(seed);
+        f.make("a", page + rest);
+        REQUIRE(f.disk.sync_directory(f.root));
+        f.lose_power();
+        seen.insert(content_of(f.disk, "/a"));
+    }
+    const std::string zeros(rest.size(), '\0');
+    CHECK(seen == std::set<std::string>{"", page, page + zeros, std::string(page.size(), '\0') + zeros, page + rest});
 }
 
 TEST_CASE("a failed sync is final: a later one that succeeds does not bring its data back") {
@@ -253,7 +269,7 @@ TEST_CASE("a power failure during a sync tears the write") {
     std::set<std::string> seen;
     for (std::uint64_t seed = 0; seed < 50; ++seed) {
         fixture f(seed);
-        const auto file = f.make("a", old);
+        const auto file = f.make("a", old, node);
         REQUIRE(f.disk.sync(file, false));
         REQUIRE(f.disk.sync_directory(f.root));
         REQUIRE(f.disk.write_at(file, 0, as_bytes(fresh)));
