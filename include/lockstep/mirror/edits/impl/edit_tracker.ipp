@@ -256,8 +256,8 @@ LOCKSTEP_DECL edit_tracker::flaw edit_tracker::flaw_of(const finding& found, con
     if (old.doubted && torn_.may_be_torn(found, old)) return flaw::torn;
     // No user has written a doubted file that has its recorded ctime and size. Content on a rolled-back disk (`older`)
     // is no edit either.
-    const bool is_untouched =
-        same_inode(old.disk, found.disk) && found.disk.ctime_ns == old.disk.ctime_ns && found.size == old.size;
+    const bool is_untouched = same_inode(old.disk, found.disk) && found.disk.ctime_ns == old.disk.ctime_ns &&
+                              found.disk.size == old.disk.size;
     const bool maybe_damage = found.older || (old.doubted && is_untouched);
     return maybe_damage || is_damage(found, old) ? flaw::damaged : flaw::none;
 }
