@@ -1,8 +1,10 @@
 // Looks at the whole tree before an entry counts as gone. Without an event, a scan cannot tell a removed entry from one
 // that has moved to a place which no scan has reached yet. So these findings wait for a tree_search:
 //
-//   a missing name, or a file in place of another type    then waits until scans have found all that has moved away
-//   another directory at a known name                     is new if the known entry has moved, and otherwise that one
+//   a missing name, a file in place of a directory, or a link in place of a file
+//       then waits until scans have found all that has moved away
+//   another directory in place of a directory
+//       is new if the known one has moved, and otherwise that one
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -87,9 +89,10 @@ private:
         const bool was_compared =
             found.what == kind::changed || found.what == kind::refreshed || found.what == kind::large;
         const bool has_mount = found.disk.mount == mount_point::yes || known.disk.mount == mount_point::yes;
-        // Another file in place of a file is a save.
-        const bool is_save = known.type != folder::entry_type::directory && known.disk.type == found.disk.type;
-        return was_compared && !is_save && !has_mount && !sync::same_inode(known.disk, found.disk);
+        // A program that moves a file often leaves a link behind. Anything else in place of a file replaces it.
+        const bool may_have_moved = known.type == folder::entry_type::directory ||
+                                    (known.type == folder::entry_type::file && found.disk.type == file_type::symlink);
+        return was_compared && may_have_moved && !has_mount && !sync::same_inode(known.disk, found.disk);
     }
 
     /// The new directory takes the name as one that was renamed into place does. That also works if the old one has
