@@ -124,8 +124,8 @@ public:
             const bool is_saved = saved.contains(plan.founding) && saved.at(plan.founding) == member;
             plan.watch->lost_writes(member);
             plan.seats.at(host) = {.member = member, .may_found = !is_saved, .has_older_log = is_only_log};
-            if (is_saved) continue;
-            if (group == first_group) plan.to_erase.insert(host);
+            if (is_saved) plan.to_erase.erase(host);  // a wipe may have come just before
+            else if (group == first_group) plan.to_erase.insert(host);
             else plan.begin_move(host, host);
         }
     }
