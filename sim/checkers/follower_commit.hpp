@@ -21,7 +21,11 @@ public:
 
     void started(node_id node, log_position snapshot) override {
         log_index told = nodes_[node].told;
-        if (const auto backup = backups_.extract(node)) told = std::min(backup.mapped(), record_.log(node).last());
+        if (const auto backup = backups_.extract(node)) {
+            noted_[node] = backup.mapped();
+            told = {};
+        }
+        told = std::max(told, std::min(noted_[node], record_.log(node).last()));
         nodes_[node] = {std::max({snapshot.index, applied_[node], told}), false, {}, {}};
     }
     /// Unless restored() follows, the files that come back may be of any earlier moments.
@@ -101,6 +105,7 @@ private:
     std::map<node_id, seen> nodes_;
     std::map<node_id, log_index> ever_known_;  ///< before any wipe
     std::map<node_id, log_index> backups_;     ///< what the state of a wiped node may record, until its next start
+    std::map<node_id, log_index> noted_;       ///< the same from then on. Its log may get those entries later
     std::map<node_id, log_index> applied_;     ///< the highest index that any process of the node has applied
     std::map<std::pair<node_id, node_id>, acknowledged> acks_;  ///< by (leader, follower)
 };
