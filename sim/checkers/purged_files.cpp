@@ -72,14 +72,16 @@ std::set<content_hash> purged_files::secrets_of(node_id node, const folder::purg
         return path.second < purge.index && folder::is_within(path.first, purge.path);
     };
     const auto is_known = [&](const auto& path) { return is_purged(path) && owed_.owes_tree(node, path.second); };
-    std::set<content_hash> secrets, others;
+    std::set<content_hash> secrets, unseen, elsewhere, others;
     for (const auto& [id, file] : owed_.past().files()) {
-        const bool is_named = std::ranges::all_of(file.paths, is_purged) || std::ranges::any_of(file.paths, is_known);
-        for (const committed_past::version& v : file.versions) {
-            if (v.ended > purge.index) others.insert(v.file.hash);
-            else if (is_named) secrets.insert(v.file.hash);
-        }
+        std::set<content_hash>& former = std::ranges::any_of(file.paths, is_known)    ? secrets
+                                         : std::ranges::all_of(file.paths, is_purged) ? unseen
+                                                                                      : elsewhere;
+        for (const committed_past::version& v : file.versions)
+            (v.ended > purge.index ? others : former).insert(v.file.hash);
     }
+    // A node that has not seen the purged file may know its content under another name.
+    std::ranges::set_difference(unseen, elsewhere, std::inserter(secrets, secrets.end()));
     for (auto later = logged_.upper_bound(purge.index); later != logged_.end(); ++later) others.insert(later->second);
     for (const content_hash& hash : others) secrets.erase(hash);
     return secrets;
