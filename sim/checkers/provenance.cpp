@@ -34,11 +34,13 @@ public:
         }
     }
 
-    /// Whether the command only makes a conflict copy, or adds and removes no entry although it is meant to.
-    bool is_harmless() const {
+    /// Whether the command only makes a conflict copy, a directory or a file that was never committed. It may also add
+    /// and remove no entry although it is meant to.
+    bool is_harmless(bool is_new_path) const {
         using enum folder::operation;
         if (const folder::entry* const made = after_.find(own_id()))
-            return command_.what == write || made->where.name != command_.where.name;
+            return command_.what == write || made->where.name != command_.where.name ||
+                   (command_.what == create && (is_directory() || is_new_path));
         if (const folder::entry* const moved = command_.what == move ? after_.find(command_.entry) : nullptr)
             return moved->where.name != command_.where.name;
         const bool is_about_name = command_.what == create || command_.what == remove;
@@ -291,9 +293,10 @@ void provenance::applied(log_index index, const folder::command& command, const 
         if (old && lasting_name(old->where.name) != old->where.name) temporary_names_[old->id] = old->where.name;
     }
     if (command.what == folder::operation::remove && destroyed_.erase(command.path) != 0) return;
+    const bool is_new_path = paths_.insert(command.path).second;
     audit books(nodes_.at(id)->credits, command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) {
-        if (!nodes_.at(id)->faults.overlap() || !books.is_harmless()) fail(change, command.path);
+        if (!nodes_.at(id)->faults.overlap() || !books.is_harmless(is_new_path)) fail(change, command.path);
         return;
     }
     if (const std::string change = books.unfounded_metadata(); !change.empty()) return fail(change, command.path);

@@ -3,7 +3,8 @@
 // - Bytes that a power failure has torn may only become a conflict copy or a new file. After a clean stop, that does
 //   not hold for the mixed pages of two versions.
 // - A command that changes nothing needs a call too, but does not use it up.
-// - After two overlapping faults, a node may make a conflict copy, or repeat a command without effect.
+// - After two overlapping faults, a node may make a conflict copy, or repeat a command without effect. A directory or an
+//   uncommitted file may return.
 // - A removal is committed before the next barrier on its node passes, or never.
 // - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
 // - A new entry has an owner, ACLs and attributes that the author's disk had. A node changes none that it does not store,
@@ -66,6 +67,7 @@ private:
     bool has_old_formats_ = false;
     std::map<node_id, std::unique_ptr<watched_node>> nodes_;
     std::set<std::string> destroyed_;  ///< paths that may be removed once
+    std::set<std::string> paths_;      ///< of all commands
     log_index judged_;
     folder::tree tree_;                                     ///< at `judged_`
     std::map<entry_id, folder::entry> directories_;         ///< the last state of each, also after its removal

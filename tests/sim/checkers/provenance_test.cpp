@@ -232,6 +232,16 @@ TEST_CASE("only overlapping faults excuse a needless conflict copy, and nothing 
     CHECK(n.accepts(edit) == (is_copy && restarts == 2));
 }
 
+TEST_CASE("overlapping faults may bring back an uncommitted file, but not a removed one", "[provenance]") {
+    const int restarts = GENERATE(1, 2);
+    const std::string name = GENERATE("a", "a.tmp");
+    audited_node n;
+    n.rename("/data", "a", "/elsewhere", "a");
+    n.commit(n.about(operation::remove, "a"));
+    for (int start = 0; start <= restarts; ++start) n.checker.started(node_id(1));
+    CHECK(n.accepts(n.file(operation::create, name, "never written")) == (name == "a.tmp" && restarts == 2));
+}
+
 TEST_CASE("a save that a power failure has emptied may only become a conflict copy", "[provenance]") {
     int emptied = 0;
     for (std::uint64_t number = 1; number <= 20; ++number) {
