@@ -147,6 +147,7 @@ TEST_CASE("a node that leaves and joins again still withholds its private files"
     fs::create_directory(one.dir / "app");
     one.write(".lockstepignore", "/app/password\n");
     one.found();
+    one.barrier();
     two.join(one.invitation());
     two.barrier();
     two.write("app/password", "x");
