@@ -125,6 +125,7 @@ public:
             return machines()[id.value - 1]->counts().last_failed_call != time_point{} ||
                    !mounts_.all_seen(id, time_point(duration(1)));
         };
+        provenance_.returned_after_restart = [this](std::uint32_t mode) { history_.may_have_opened(mode); };
         admin_.holds_back = [this] { return are_some_left_out(); };
         faults_->set_copies(
             [this](machine& m, bool is_clone) { return copies_.start(m, options_of(m.id()), is_clone); });

@@ -79,6 +79,14 @@ public:
         return {};
     }
 
+    std::vector<std::uint32_t> modes_of_returning_directories() const {
+        std::vector<std::uint32_t> modes;
+        const folder::entry* const edited = after_.find(after_.find(own_id()) ? own_id() : command_.entry);
+        for (auto* e = edited ? after_.find(edited->where.parent) : nullptr; e; e = after_.find(e->where.parent))
+            if (!before_.find(e->id)) modes.push_back(e->mode);
+        return modes;
+    }
+
     void spend(const std::set<std::uint64_t>& contents_of_entry) {
         if (before_.entries_digest() == after_.entries_digest()) return;
         for (const edit_credits::credit& c : claimed_) {
@@ -302,6 +310,8 @@ void provenance::applied(log_index index, const folder::command& command, const 
     if (const std::string change = books.unfounded_metadata(); !change.empty()) return fail(change, command.path);
     if (const std::string path = books.directory_with_other_mode(directories_); !path.empty())
         return fail("a change of a returning directory's mode", path);
+    if (command.session.number > 1 && returned_after_restart)
+        for (const std::uint32_t mode : books.modes_of_returning_directories()) returned_after_restart(mode);
     if (const folder::entry* const old = before.find(command.entry))
         contents_[old->id].insert(edit_history::key(old->hash));
     books.spend(contents_[command.entry]);

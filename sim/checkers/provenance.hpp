@@ -56,6 +56,8 @@ public:
     void barrier_passed(node_id id, time_point asked);
     /// Optional. Whether a failed call or an unmount may have kept the node from syncing an edit.
     std::function<bool(node_id)> may_miss_syncs;
+    /// Optional. Gets the mode of each directory that a restarted node brings back.
+    std::function<void(std::uint32_t)> returned_after_restart;
     /// Call whenever a node has applied a command.
     void applied(log_index index, const folder::command& command, const folder::tree& after);
 

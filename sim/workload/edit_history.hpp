@@ -89,6 +89,11 @@ public:
     }
     /// A user gave a directory this mode.
     void gave_mode(std::uint32_t mode) { modes_.insert(mode & 01777); }
+    /// A node that ends while it fills a read-only directory forgets that it has added the owner's rights (limits.md).
+    void may_have_opened(std::uint32_t mode) {
+        const auto opens_to_it = [mode](std::uint32_t given) { return (given | 0300) == mode; };
+        if (std::ranges::any_of(modes_, opens_to_it)) modes_.insert(mode);
+    }
     bool is_users_mode(std::uint32_t mode) const { return modes_.contains(mode & 01777); }
     /// Call once the node knows that its cluster refuses programs that lack sticky bits.
     void allow_sticky_bits(node_id node) { with_sticky_bits_.insert(node); }
