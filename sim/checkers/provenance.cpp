@@ -41,8 +41,9 @@ public:
         if (const folder::entry* const made = after_.find(own_id()))
             return command_.what == write || made->where.name != command_.where.name ||
                    (command_.what == create && (is_directory() || is_new_path));
-        if (const folder::entry* const moved = command_.what == move ? after_.find(command_.entry) : nullptr)
-            return moved->where.name != command_.where.name;
+        const bool seeks_name = command_.what == move || !before_.find(command_.entry);
+        if (const folder::entry* const placed = seeks_name ? after_.find(command_.entry) : nullptr)
+            return placed->where.name != command_.where.name;
         const bool is_about_name = command_.what == create || command_.what == remove;
         return is_about_name ? after_.size() == before_.size() : after_.entries_digest() == before_.entries_digest();
     }
