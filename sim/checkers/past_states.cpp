@@ -63,9 +63,10 @@ void past_states::compare(const reading& r, const folder::tree& tree) {
     ++trees_checked_;
     const committed_past& past = owed_.past();
     const auto after_purges = [&](folder::entry e) {
+        // After a start, even the newest tree comes from the records, until the node has applied its log.
         const bool may_be_purged = e.type == folder::entry_type::directory
-                                       ? !past.purges().empty() && r.index < past.purges().back().index
-                                       : owed_.may_be_purged(r.node, r.index, e.id);
+                                       ? !past.purges().empty() && e.content_version < past.purges().back().index
+                                       : owed_.may_be_purged(r.node, e.content_version, e.id);
         if (may_be_purged) e.metadata = e.metadata->only(~xattrs_part);
         return e;
     };
