@@ -23,6 +23,16 @@ inline void undo(byte_buffer& image, const disk_inode::change& c) {
     if (!c.old_bytes.empty()) put(image, c.at, c.old_bytes);
 }
 
+/// A write dirties whole pages, so their other bytes reach the disk too, even if a failed sync had dropped them.
+inline void write_back_pages(byte_buffer& image, byte_view cached, const std::deque<disk_inode::change>& changes) {
+    for (const auto& c : changes) {
+        const std::uint64_t from = c.at / memory_page_bytes * memory_page_bytes;
+        const std::uint64_t pages_end = (c.at + c.bytes.size() + memory_page_bytes - 1) / memory_page_bytes;
+        const std::uint64_t to = std::min<std::uint64_t>(cached.size(), pages_end * memory_page_bytes);
+        if (!c.resize && from < to) put(image, from, cached.subspan(from, to - from));
+    }
+}
+
 /// Applies a random subset of the write's sectors. Gaps beyond the old end of the file read as zeros.
 inline void redo_torn(byte_buffer& image, const disk_inode::change& c, random_generator& random) {
     if (c.resize) return;
@@ -184,8 +194,10 @@ LOCKSTEP_DECL void disk_inode::go_back_to(const inode_rights& former, std::int64
 }
 
 LOCKSTEP_DECL void disk_inode::sync(bool attributes) {
-    if (durable)
+    if (durable) {
         for (const auto& c : unsynced) detail::redo(*durable, c);
+        if (tears_by_pages) detail::write_back_pages(*durable, content, unsynced);
+    }
     unsynced.clear();
     if (!attributes) return;
     sync_rights();
