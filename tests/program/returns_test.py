@@ -61,13 +61,16 @@ def edit_follows_a_file_that_left_a_link_behind(nodes: Cluster) -> None:
     assert (steady.directory / "plan").is_symlink()
 
 
-def return_with_harmed_journal(nodes: Cluster, harm: Callable[[Path], object], warning: str) -> None:
+def return_with_harmed_journal(
+    nodes: Cluster, harm: Callable[[Path], object], warning: str, end: Callable[[Node], None] = Node.stop
+) -> None:
     steady, idle = nodes.add(), nodes.add()
     for path in ("kept", "edited", "removed", "renamed", "folder/inside"):
         steady.save(path, path)
         steady.barrier()
 
-    idle.stop()
+    idle.barrier()
+    end(idle)
     harm(idle.directory.with_name("state") / "synced")
     idle.save("added", "by its user")
     steady.save("edited", "by a colleague")
@@ -83,12 +86,17 @@ def missing_journal_revives_nothing(nodes: Cluster) -> None:
     return_with_harmed_journal(nodes, Path.unlink, "is missing")
 
 
-def cut_journal_revives_nothing(nodes: Cluster) -> None:
-    def cut(journal: Path) -> None:
-        data = journal.read_bytes()
-        journal.write_bytes(data[: data.index(b"edited")])
+def cut(journal: Path) -> None:
+    data = journal.read_bytes()
+    journal.write_bytes(data[: data.index(b"edited")])
 
+
+def cut_journal_revives_nothing(nodes: Cluster) -> None:
     return_with_harmed_journal(nodes, cut, "has lost its end")
+
+
+def cut_journal_of_a_killed_node_revives_nothing(nodes: Cluster) -> None:
+    return_with_harmed_journal(nodes, cut, "has lost its end", Node.kill)
 
 
 def flipped_bit_in_the_journal_revives_nothing(nodes: Cluster) -> None:
@@ -107,6 +115,7 @@ run_cases(
         edit_follows_a_file_that_left_a_link_behind,
         missing_journal_revives_nothing,
         cut_journal_revives_nothing,
+        cut_journal_of_a_killed_node_revives_nothing,
         flipped_bit_in_the_journal_revives_nothing,
     ],
     sys.argv[1:],

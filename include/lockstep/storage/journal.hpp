@@ -234,10 +234,10 @@ private:
         return failed_;
     }
 
-    /// A write to a full disk may have succeeded in part. Cut that part off before anything else is appended.
+    /// A failed write may have succeeded in part. Cut that part off, since it would look like damage.
     error_code undo_partial_write(const error_code& error) {
-        if (error == errc::no_space && fs_.resize(*file_, size_)) return error;
-        return fail(error);
+        const bool is_undone = fs_.resize(*file_, size_).has_value();
+        return is_undone && error == errc::no_space ? error : fail(error);
     }
 
     std::optional<shortening> begin_above(std::uint64_t bytes) {

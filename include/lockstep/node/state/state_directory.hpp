@@ -9,6 +9,7 @@
 #include <lockstep/mirror/local/journal_records.hpp>
 #include <lockstep/mirror/local/root.hpp>
 #include <lockstep/mirror/local/shortage.hpp>
+#include <lockstep/mirror/local/torn_bytes.hpp>
 #include <lockstep/mirror/recovery/own_edits.hpp>
 #include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/recovery/relocated_records.hpp>
@@ -445,14 +446,21 @@ private:
             return with_remedy(locks_.about_state(replayed.error(), "/" + std::string(journal_file_name) + ": "));
         }
         journal_->compact_with({options.journal_bytes_min, sync::needed_records});
-        // Damage in the last records looks like a write that a crash has cut short. A clean stop leaves none.
-        if (journal_->bytes() < note_.journal_bytes && !note_.has_lost_records)
+        const bool is_cut = journal_->bytes() < note_.journal_bytes || is_damaged_end(records.torn_bytes);
+        if (is_cut && !note_.has_lost_records)
             if (auto why = note_lost_records(journal_path() + " has lost its end", out); why.code) return why;
         if (!note_.has_lost_records) return {};
         out.disk.damaged = true;
         out.disk.synced.set_root({});  // so that the first scan expects files without records
         if (!records.damaged) keep_strays(root, out);
         return {};
+    }
+
+    /// Damage in the last records looks like an incomplete write. But without a boot, only a kill leaves such a write,
+    /// and the kernel then stops at a page.
+    bool is_damaged_end(std::uint64_t torn_bytes) const {
+        const bool is_same_boot = !note_.running_in.empty() && note_.running_in == fs_.boot_id();
+        return is_same_boot && torn_bytes != 0 && (journal_->bytes() + torn_bytes) % sync::page_bytes != 0;
     }
 
     /// Call before the journal is opened, which makes a missing one anew.
