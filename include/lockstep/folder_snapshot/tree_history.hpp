@@ -88,8 +88,8 @@ public:
         if (!keeper_.is_catching_up() || command.chunked || command.content.empty()) return;
         if (!keeps_logged_contents() || sha256(command.content.view()) != command.hash) return;
         const auto stored = [] {};
-        const auto waits_for_room = [] { return false; };
-        keeper_.exchange().store({{command.hash, command.content}}, stored, waits_for_room);
+        const auto is_worth_waiting = [this] { return !keeper_.exchange().is_disk_full(); };
+        keeper_.exchange().store({{command.hash, command.content}}, stored, is_worth_waiting);
     }
 
     /// Returns false if the message is not about purges.

@@ -138,7 +138,7 @@ private:
     };
 
     void resume(std::shared_ptr<pass> p) {
-        const bool goes_on = p->takes_all ? !exchange_.is_full() : !p->wanted.empty();
+        const bool goes_on = p->takes_all ? !exchange_.is_disk_full() : !p->wanted.empty();
         if (!goes_on || p->from > p->to) return p->done(std::move(p->wanted));
         member_.log().read(p->from, p->to, piece_bytes_, alive_.guard([this, p](std::vector<raft::entry> entries) {
             if (entries.empty()) return retry_or_end(p);
@@ -160,7 +160,8 @@ private:
     void store(const std::shared_ptr<pass>& p, std::vector<content::named_chunk> found) {
         auto stored = alive_.guard([this, p] { resume(p); });
         if (!p->takes_all) return exchange_.store_for_snapshot(std::move(found), std::move(stored));
-        exchange_.store(std::move(found), std::move(stored), [this, p] {  // asked only if the disk is full
+        exchange_.store(std::move(found), std::move(stored), [this, p] {  // asked only if the write must wait
+            if (!exchange_.is_disk_full()) return true;
             rt_.post(alive_.guard([p] { p->done({}); }));
             return false;
         });

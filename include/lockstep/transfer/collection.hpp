@@ -99,9 +99,7 @@ public:
 
     /// A node with a full disk accepts committed entries without their manifests, and has no room to fetch them. It
     /// must collect all the same. A majority has stored the chunks of those entries.
-    bool lacks_room() const {
-        return (exchange_.is_full() && exchange_.why_full() == errc::no_space) || unused_.is_disk_nearly_full(stored());
-    }
+    bool lacks_room() const { return exchange_.is_disk_full() || unused_.is_disk_nearly_full(stored()); }
 
 private:
     enum class stage : std::uint8_t {

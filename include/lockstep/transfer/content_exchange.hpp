@@ -105,6 +105,8 @@ public:
     /// Of the store's disk, as last measured.
     std::optional<std::uint64_t> free_bytes() const { return store_.status().free_bytes; }
     bool is_full() const noexcept { return writer_.is_full(); }
+    /// Unlike is_full(), this is false if only descriptors are short.
+    bool is_disk_full() const noexcept { return is_full() && why_full() == errc::no_space; }
     void set_lacks_room(bool lacks_room) { writer_.set_lacks_room(lacks_room); }
     error_code why_full() const noexcept { return writer_.why_full(); }
 
