@@ -43,6 +43,7 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         const bool same = same_state_but_ctime(old.disk, found.disk);
         if (same) record.disk = found.disk;
         else scan_again({.path = found.path}, {}, generation);  // for note_read(), since the move may wait for long
+        drifted_.insert(old.id);                                // the new ctime may also hide a chmod and its reversal
         record.stamps_trusted = false;
         scan_target there{.path = found.path, .grace_over = true};
         // If the file was moved by link() and unlink(), a program may have it open under its old name.
