@@ -56,8 +56,8 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     }
     // A user may have run chmod just after set_mode(). Put our mode in the local record, so that the next scan sees the
     // difference. If the mode did not change at all, the file system cannot store it, and the record keeps the old
-    // mode.
-    if (now->mode != before->mode) now->mode = mode;
+    // mode. One that stores owners stores modes too.
+    if (now->mode != before->mode || batch.request.scope.has_owners()) now->mode = mode;
     // A user may also have written to the file meanwhile, which makes mtime and ctime equal. Keep that mtime out of the
     // local record, so that the next scan sees it as part of the edit.
     const bool is_written = now->mtime_ns == now->ctime_ns && !keeps_mtime(*now, action.record.mtime_ns);
