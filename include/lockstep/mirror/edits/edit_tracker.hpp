@@ -180,8 +180,7 @@ public:
     /// Call after the entry was made durable, and its local record written to the journal.
     void recorded(entry_id entry) {
         drifted_.erase(entry);
-        // A moved file is fsynced before it is read, and a power failure may have left older bytes in it.
-        if (const known_record record = local_.find(entry); !record || !record->doubted) unseen_.erase(entry);
+        unseen_.erase(entry);
     }
     /// Call when the disk holds the committed state of the entry. See local_tree::share().
     void share(entry_id entry, const folder::tree& committed) {

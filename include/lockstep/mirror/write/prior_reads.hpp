@@ -75,8 +75,7 @@ private:
                               context_.rights.metadata.outdated(here->metadata, e->metadata) != 0);
         const bool leaves_path = !keeps_content || e->where != here->where;
         std::vector<sync::local_record> files;
-        const bool is_unread = (here->doubted && e && e->where != here->where) || (here->unverified && !keeps_content);
-        if (gets_attributes || is_unread) files.push_back(*here);
+        if (gets_attributes || (here->unverified && !keeps_content)) files.push_back(*here);
         if ((gets_attributes || leaves_path) && here->disk.links <= links_max)
             for (const std::string& path : local_.other_paths_of(*here))
                 if (const sync::known_record other = local_.find_path(path)) files.push_back(*other);
