@@ -109,6 +109,12 @@ concept erases_records = requires(L& l, const L& cl, unique_function<void(storag
     { cl.has_older_segments() } -> std::same_as<bool>;
 };
 
+/// Optional: a `log_storage` may fail in work that no call waits for. An idle node would never hear of that.
+template <class L>
+concept tells_failure = requires(const L& l) {
+    { l.failure() } -> std::same_as<const storage_error&>;
+};
+
 /// Optional: a `log_storage` may keep about `bytes` of the space of dropped records, and write later records over them.
 /// A node that erases records never calls this.
 template <class L>

@@ -528,6 +528,8 @@ private:
     // --- time -------------------------------------------------------------------------------------------------------
 
     void tick() {
+        if constexpr (tells_failure<typename P::log_storage>)
+            if (replica_ && log_.failure().code) return life_.fail_writing_log(log_.failure());
         if (replica_)
             links_.report(core()->configuration().value, [this](raft::input_value&& in) { step(std::move(in)); });
         disk_.look(rt_);

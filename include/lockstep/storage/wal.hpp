@@ -143,6 +143,9 @@ public:
     /// Whether a segment from before the last begin_segment() is still on the disk.
     bool has_older_segments() const noexcept { return first_segment_ < begun_segment_; }
 
+    /// The error of all later writes, if there is one.
+    const storage_error& failure() const noexcept { return failed_; }
+
     /// Fails with not_found if the log has no record at `from`.
     void read(log_index from, log_index to, std::size_t bytes_max, records_handler done) {
         if (closed_ || reader_ == nullptr || from <= base_ || from > to || from > last_index()) {
@@ -402,8 +405,8 @@ private:
         waiting_.clear();
     }
 
-    /// Runs `f`, which removes an old segment or preallocates the next one. Nobody waits for its result, so an error is
-    /// reported by the next append.
+    /// Runs `f`, which removes an old segment or preallocates the next one. Nobody waits for its result, so failure() and
+    /// the next append report an error.
     template <class F>
     void run_maintenance(F f) {
         busy_ = true;
