@@ -50,11 +50,22 @@ struct lossy_transport : stream_transport<testing::manual_runtime, network::node
     lossy_transport(testing::manual_runtime& rt, network::node& streams) : stream_transport(rt, streams), rt_(rt) {}
     bool send(node_id to, channel on, shared_bytes frame) {
         if (lose_one_in != 0 && rt_.random() % lose_one_in == 0) return false;
+        if (replaces_next_proposal) forge(frame);
         return stream_transport::send(to, on, std::move(frame));
     }
     static inline std::uint64_t lose_one_in = 0;
+    static inline std::optional<numbered_command> replaces_next_proposal;
 
 private:
+    static void forge(shared_bytes& frame) {
+        envelope sent = decode_envelope(frame).value();
+        auto* message = std::get_if<raft::message>(&sent.body);
+        auto* proposal = message != nullptr ? std::get_if<raft::forwarded_proposal>(&message->body) : nullptr;
+        if (proposal == nullptr) return;
+        proposal->commands = {encode_numbered(*std::exchange(replaces_next_proposal, std::nullopt))};
+        frame = encode_envelope(sent.group, sent.body);
+    }
+
     testing::manual_runtime& rt_;
 };
 

@@ -90,6 +90,26 @@ TEST_CASE("a read barrier on any node sees all commands that another node applie
     }
 }
 
+TEST_CASE("a node stops with wrong_node when another process opens a session under its id") {
+    test_cluster c;
+    c.start_all();
+    const std::uint64_t follower = c.leader() % 3 + 1;
+    history_node& node = *c.at(follower).node;
+    log_index session;
+    node.on_applied = [&](const raft::entry& e) {
+        const auto command = decode_numbered(e.data);
+        if (command && command->origin == node.id()) session = command->session;
+    };
+    REQUIRE(c.propose(follower, "first"));
+    REQUIRE(c.all_have(1));
+
+    lossy_transport::replaces_next_proposal = {numbered_command::what::open, node.id(), session, 77, {}};
+    REQUIRE(c.propose(follower, "second"));
+    REQUIRE(c.rt.run_until([&] { return node.failed(); }));
+    CHECK(node.failure() == errc::wrong_node);
+    CHECK(c.at(follower).observer.tell("another process has started with this node's id"));
+}
+
 TEST_CASE("a restarted node replays the log and proposes in a new session") {
     test_cluster c;
     c.start_all();

@@ -191,7 +191,7 @@ private:
         if (command.kind == numbered_command::what::open) {
             member_.worked();
             if (!origin_.opening_applied(index, command, sessions_.session_of(options_.id), rt_.now()))
-                member_.life().fail("another process has started with this node's id: this node stops");
+                member_.life().fail_as_superseded();
         } else if (auto applied = origin_.command_applied(command, what, rt_.now())) {
             rt_.post(alive_.guard([applied = std::move(applied), index] { applied(index); }));
         }

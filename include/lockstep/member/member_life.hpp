@@ -43,6 +43,10 @@ public:
         else observer_.observe({report::level::fatal, std::move(cause)});
     }
 
+    /// Calls fail() when the log shows that another process has opened a session under this node's id.
+    void fail_as_superseded() {
+        fail("another process has started with this node's id: this node stops", errc::wrong_node);
+    }
     /// Calls fail() for a file of the state directory that cannot be written.
     void fail_writing(const std::string& file, const error_code& why) {
         const std::string path = options_.directory + "/" + file;
