@@ -26,7 +26,7 @@ struct contents {
         unique_function<void()> done;
     };
 
-    bool is_full() const { return !has_room; }
+    bool is_disk_full() const { return !has_room; }
     bool complete(const shared_bytes& manifest) const { return here.contains(sha256(manifest.view())); }
     int ensure(const shared_bytes& manifest, node_id source, unique_function<void()> done) {
         ++asked;

@@ -3,6 +3,7 @@
 // An entry that is already committed may pass without its data: see chunk_fetcher::excuse().
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/unique_function.hpp>
@@ -49,7 +50,7 @@ public:
                 for (const auto& w : queued)
                     if (w->message.term >= m.term) excuse(*w, append->commit);
         auto missing = missing_of(*append);
-        if (exchange_.is_full()) {
+        if (exchange_.is_disk_full()) {
             let_committed_pass(append->commit);
             passed_ +=
                 std::erase_if(missing, [&](const missing_content& wanted) { return wanted.index <= append->commit; });
@@ -145,6 +146,13 @@ public:
         std::size_t count = 0;
         for (const auto& [from, queue] : queues_) count += queue.size();
         return count;
+    }
+
+    void check_invariants() const {
+        std::size_t bytes = 0;
+        for (const auto& [from, queue] : queues_)
+            for (const auto& message : queue) bytes += message->bytes;
+        LOCKSTEP_ASSERT(bytes == bytes_);
     }
 
 private:
