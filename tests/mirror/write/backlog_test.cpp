@@ -110,6 +110,23 @@ TEST_CASE("an edit overtakes a tree only if it has another author or another top
     CHECK(b.take(2) == ids{entry(1), entry(2)});
 }
 
+TEST_CASE("an entry that is moved back is planned later, and a barrier still waits for its first change") {
+    backlog b;
+    for (std::uint64_t n : {1u, 2u, 3u}) b.add(entry(n), log_index{2 * n});
+    b.move_back(entry(1), log_index{5});
+    b.add(entry(1), log_index{9});
+    b.check_invariants();
+    CHECK(b.first() == log_index{2});
+    CHECK(b.take(9) == ids{entry(2), entry(1), entry(3)});
+}
+
+TEST_CASE("an edit that keeps its place holds back the later ones of its directory") {
+    backlog b = with_tree();
+    for (std::uint64_t n = 101; n <= 103; ++n) b.add(entry(n), log_index{n}, {{copying.author, entry(1001)}});
+    const auto keeps_place = [](entry_id id, const sync::write_flow&) { return id == entry(102); };
+    CHECK(b.take_overtaking(8, keeps_place) == ids{entry(101)});
+}
+
 TEST_CASE("an author's many small directories leave room for another author") {
     backlog b;
     for (std::uint64_t n = 1; n <= 100; ++n) b.add(entry(n), log_index{n}, {{node_id(1), entry(n)}});

@@ -22,7 +22,7 @@ public:
     /// Notes that the change at `index` is not on the disk yet, and makes the entry ready for take(). An entry that is
     /// already in the backlog keeps its earlier index, and its earlier flows.
     void add(entry_id id, log_index index, std::optional<write_flow> flow = {}) {
-        const auto [at, fresh] = entries_.try_emplace(id, waiting{index, {}});
+        const auto [at, fresh] = entries_.try_emplace(id, waiting{index, index, {}});
         if (fresh) by_index_.emplace(index, id);
         // Changes of unknown authors may be this author's, so they are not overtaken in their directory.
         if (flow && ready_in({no_node, flow->top}) != 0) flow->author = no_node;
@@ -33,6 +33,14 @@ public:
         }
         deferred_.erase(id);
         make_ready(id);
+    }
+
+    /// Lets the entry wait behind all changes before `index`, even if an earlier change of it is missing too.
+    void move_back(entry_id id, log_index index) {
+        const bool was_ready = hide(id);
+        waiting& entry = entries_.at(id);
+        entry.place = std::max(entry.place, index);
+        if (was_ready) make_ready(id);
     }
 
     /// Hides the entry from take() until the next ready_all() or add().
@@ -60,11 +68,10 @@ public:
     void reached(entry_id id, log_index index) {
         const auto at = entries_.find(id);
         if (at == entries_.end() || at->second.since > index) return;
-        const bool was_ready = hide(id);
         by_index_.erase({at->second.since, id});
         at->second.since = index + 1;
         by_index_.emplace(index + 1, id);
-        if (was_ready) make_ready(id);
+        move_back(id, index + 1);
     }
 
     /// Takes up to `count_max` ready entries, the oldest first. They are not ready again before add() or ready_all().
@@ -106,7 +113,7 @@ public:
     /// Whether an older entry than `id` is ready in another flow that may be of the same author.
     bool has_older_elsewhere(entry_id id, const write_flow& flow) const {
         const auto has_older = [&](node_id author) {
-            return by_author_.contains(author) && by_author_.at(author).has_older({*since(id), id}, flow.top);
+            return by_author_.contains(author) && by_author_.at(author).has_older(key_of(id), flow.top);
         };
         return has_older(flow.author) || has_older(no_node);
     }
@@ -155,7 +162,8 @@ public:
     void check_invariants() const {
         LOCKSTEP_ASSERT(by_index_.size() == entries_.size());
         for (const auto& [id, entry] : entries_) LOCKSTEP_ASSERT(by_index_.contains({entry.since, id}));
-        for (const key& ready : ready_) LOCKSTEP_ASSERT(by_index_.contains(ready) && !deferred_.contains(ready.second));
+        for (const key& ready : ready_)
+            LOCKSTEP_ASSERT(ready == key_of(ready.second) && !deferred_.contains(ready.second));
         for (const entry_id id : deferred_) LOCKSTEP_ASSERT(entries_.contains(id));
     }
 
@@ -163,21 +171,23 @@ private:
     using key = std::pair<log_index, entry_id>;
     struct waiting {
         log_index since;
+        log_index place;                ///< in the order of planning; at least `since`
         std::vector<write_flow> flows;  ///< of its unwritten changes
     };
 
+    key key_of(entry_id id) const { return {entries_.at(id).place, id}; }
     void make_ready(entry_id id) {
         const waiting& entry = entries_.at(id);
-        if (!ready_.emplace(entry.since, id).second) return;
-        for (const write_flow& flow : entry.flows) by_author_[flow.author].insert(flow.top, {entry.since, id});
+        if (!ready_.emplace(entry.place, id).second) return;
+        for (const write_flow& flow : entry.flows) by_author_[flow.author].insert(flow.top, {entry.place, id});
     }
     /// Returns whether the entry was ready.
     bool hide(entry_id id) {
         const auto at = entries_.find(id);
-        if (at == entries_.end() || ready_.erase({at->second.since, id}) == 0) return false;
+        if (at == entries_.end() || ready_.erase({at->second.place, id}) == 0) return false;
         for (const write_flow& flow : at->second.flows) {
             auto& queues = by_author_.at(flow.author);
-            queues.erase(flow.top, {at->second.since, id});
+            queues.erase(flow.top, {at->second.place, id});
             if (queues.empty()) by_author_.erase(flow.author);
         }
         return true;

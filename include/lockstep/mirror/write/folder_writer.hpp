@@ -62,6 +62,7 @@ public:
         const sync::write_flow flow{author, sync::top_directory_of(id, committed_, tracker_.local())};
         if (author != no_node) turns_.changed(flow);
         backlog_.add(id, index, flow);
+        if (turns_.withdraws(id)) backlog_.move_back(id, index);
     }
     /// Symlink changes and directory renames that are delayed until the files they expose are on this disk.
     sync::publications& publications() noexcept { return publications_; }

@@ -26,6 +26,13 @@ public:
             context_.shorten_turns();
     }
 
+    /// Whether a directory or link is to leave the name that it has on this disk. It then waits for all earlier edits.
+    bool withdraws(entry_id id) const {
+        const sync::known_record here = context_.tracker.local().find(id);
+        return here && here->type != folder::entry_type::file &&
+               context_.committed.child(here->where.parent, here->where.name) != id;
+    }
+
     /// The entries for a short batch. Those of the last such batch are among them, and need no step.
     std::vector<entry_id> take_overtaking() {
         return backlog_.take_overtaking(
