@@ -248,7 +248,9 @@ public:
     /// Call only while no background job runs.
     void check_invariants() const {
         if (!core()) return;
+        core()->check_invariants();
         member_.members().known().check_invariants();
+        commands_.check_invariants();
         keeper_.check_invariants();
         machine_.check_invariants();
     }
@@ -457,9 +459,7 @@ private:
         for (const auto& [ticket, pending] : std::exchange(snapshot_calls_, {})) pending.done(why, {});
     }
 
-    void superseded() {
-        member_.life().fail("another process has started with this node's id: this node stops", errc::wrong_node);
-    }
+    void superseded() { member_.life().fail_as_superseded(); }
 
     /// A leader keeps the entries that a connected follower still lacks, as far as they are in the tail.
     void cut_log() {

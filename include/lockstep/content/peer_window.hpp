@@ -27,6 +27,7 @@ public:
     };
 
     std::uint64_t bytes() const noexcept { return bytes_; }
+    std::uint64_t requested() const noexcept { return requested_; }
     /// The initial window admits a second query also behind the largest chunk. A single query would measure no rate.
     bool has_room() const noexcept { return requested_ <= bytes_; }
     /// The size for the next query. The first one is small, because it measures the latency.

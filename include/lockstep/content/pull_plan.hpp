@@ -3,6 +3,7 @@
 // answers fill the link and flood neither the network nor the node.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/sha256.hpp>
 #include <lockstep/base/time.hpp>
@@ -206,6 +207,17 @@ public:
 
     std::size_t chunks() const noexcept { return wanted_.size(); }
     std::uint64_t bytes() const noexcept { return bytes_; }
+
+    void check_invariants() const {
+        std::uint64_t wanted = 0;
+        for (const auto& [hash, one] : wanted_) wanted += one.chunk.bytes;
+        LOCKSTEP_ASSERT(wanted == bytes_);
+        for (const auto& [node, peer] : peers_) {
+            std::uint64_t requested = 0;
+            for (const std::uint64_t id : peer.queries) requested += queries_.at(id).request.bytes;
+            LOCKSTEP_ASSERT(requested == peer.window.requested());
+        }
+    }
 
 private:
     enum class progress : std::uint8_t { open, asked, arrived };

@@ -223,6 +223,9 @@ public:
     void check_invariants() const {
         keeper_.check_invariants();
         history().check_invariants();
+        spares().check_invariants();
+        gate_.check_invariants();
+        cache().check_invariants();
     }
 
 private:

@@ -123,6 +123,16 @@ public:
         if (has_more) member_.turn_soon();
     }
 
+    void check_invariants() const {
+        std::size_t bytes = 0, numbered = 0;
+        for (const call& one : calls_) {
+            bytes += one.bytes;
+            numbered += one.number != 0;
+        }
+        LOCKSTEP_ASSERT(bytes == bytes_ && numbered == numbered_);
+        origin_.check_invariants();
+    }
+
 private:
     struct call {
         std::uint64_t ticket = 0;

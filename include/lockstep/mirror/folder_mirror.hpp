@@ -327,11 +327,12 @@ public:
                 std::to_string(displaced_.size());
         return text + writer_.explain();
     }
-    /// Asserts the invariants of the edit tracker, its local tree and the backlog. For the simulator: it visits every
+    /// Asserts the invariants of its parts. For the simulator: it visits every
     /// local record.
     void check_invariants() const {
         tracker_.check_invariants();
         writer_.check_invariants();
+        large_reader_.check_invariants();
     }
 
 private:

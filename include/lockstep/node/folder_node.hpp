@@ -228,11 +228,13 @@ public:
     /// Test hook: called after another node's snapshot has replaced the committed tree.
     std::function<void(log_position, const folder::tree&)> on_installed;
     const auto& gate() const noexcept { return tree_.gate(); }
+    const auto& exchange() const noexcept { return tree_.exchange(); }
     const content_cache& contents() const noexcept { return tree_.cache(); }
     const typename P::transport& transport() const noexcept { return member_.links().transport(); }
     /// Call only while no background job runs.
     void check_invariants() const {
         if (!core()) return;
+        core()->check_invariants();
         member_.members().known().check_invariants();
         tree_.check_invariants();
     }
@@ -471,9 +473,7 @@ private:
                 mirror_->linked(as_text(command.content.view()));
         }
         switch (session_.applied(command, outcome.kind)) {
-            case command_standing::superseded:
-                return member_.life().fail("another process has started with this node's id: this node stops",
-                                           errc::wrong_node);
+            case command_standing::superseded: return member_.life().fail_as_superseded();
             case command_standing::opened: return session_opened();
             case command_standing::decided:
                 locks_.decided(command, outcome.kind);
@@ -494,9 +494,7 @@ private:
         observe(report::level::info, "installed snapshot at index " + std::to_string(at.index.value));
         const auto newest = committed().session(options_.id).value_or(folder::session_state{});
         const command_standing standing = session_.installed(newest);
-        if (standing == command_standing::superseded)
-            return member_.life().fail("another process has started with this node's id: this node stops",
-                                       errc::wrong_node);
+        if (standing == command_standing::superseded) return member_.life().fail_as_superseded();
         const bool is_ours = standing == command_standing::decided;
         if (is_ours && !has_mirror()) session_opened();
         else if (replicates()) {

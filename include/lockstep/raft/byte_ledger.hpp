@@ -47,6 +47,12 @@ public:
         }
     }
 
+    void check_invariants() const {
+        std::size_t bytes = 0;
+        for (const item& i : items_) bytes += i.bytes;
+        LOCKSTEP_ASSERT(bytes == bytes_);
+    }
+
 private:
     struct item {
         log_index last;

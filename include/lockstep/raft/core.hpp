@@ -99,6 +99,12 @@ public:
     /// durable entries in memory.
     std::size_t window_bytes() const noexcept { return log_.window_bytes(); }
     std::size_t durable_window_bytes() const noexcept { return log_.window_bytes_to(writes_.durable()); }
+    /// Asserts that the counts of bytes are right. Linear in the entries in memory.
+    void check_invariants() const {
+        uncommitted_.check_invariants();
+        applying_.check_invariants();
+        LOCKSTEP_ASSERT(log_.window_bytes() == log_.window_bytes_to(log_.last_index()));
+    }
     /// Hashes all state that influences the core's decisions, except the random generator and absolute times. For
     /// timers, only their present effect counts, for example whether the leader counts as alive.
     template <fingerprint_sink Sink>

@@ -99,7 +99,7 @@ public:
         if (!job_ || job_->storing || job_->keeping) return;
         if (state_.applied().index >= job_->wanted.at.index) return drop();
         if (job_->ask_again_at <= rt_.now()) ask();
-        if (!job_->large.empty() && exchange_.is_full() && exchange_.why_full() == errc::no_space) leave_out_large();
+        if (!job_->large.empty() && exchange_.is_disk_full()) leave_out_large();
     }
     bool under_way() const noexcept { return job_ != nullptr; }
 

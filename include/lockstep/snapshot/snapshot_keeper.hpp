@@ -177,7 +177,11 @@ public:
     exchange_type& exchange() noexcept { return exchange_; }
     const exchange_type& exchange() const noexcept { return exchange_; }
     const store_type& chunks() const noexcept { return store_; }
-    void check_invariants() const { compaction_.check_invariants(); }
+    void check_invariants() const {
+        compaction_.check_invariants();
+        exchange_.check_invariants();
+        store_.check_invariants();
+    }
 
 private:
     exchange_callbacks callbacks_for_exchange() {

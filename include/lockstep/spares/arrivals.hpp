@@ -1,6 +1,7 @@
 // Chooses whether an arriving content goes into packs or into a draft, and hands drafts to the writer.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/spares/drafts.hpp>
 #include <lockstep/spares/room_watch.hpp>
@@ -82,6 +83,12 @@ public:
         std::erase_if(expected_, [this](const auto& e) { return e.second.until <= context_.now(); });
         for (auto at = promised_.begin(); at != promised_.end();)
             if (const auto& [path, promise] = *at++; promise.until <= context_.now()) end_promise(path);
+    }
+
+    void check_invariants() const {
+        std::uint64_t bytes = 0;
+        for (const auto& [path, promise] : promised_) bytes += promise.file.size;
+        LOCKSTEP_ASSERT(bytes == promised_bytes_);
     }
 
 private:

@@ -204,7 +204,9 @@ private:
             case detail::file_step::pack: return pack(j, std::move(verdict.sole));
             case detail::file_step::confirm: return confirm(j, others);
             case detail::file_step::remove:
-                LOCKSTEP_ASSERT(verdict.sole.empty() && others.empty());
+                for (const detail::chunk_facts& each : chunks)
+                    LOCKSTEP_ASSERT(each.is_elsewhere || !detail::is_needed(facts, each));
+                LOCKSTEP_ASSERT(others.empty());
                 return remove(j, c, all);
         }
     }

@@ -2,6 +2,7 @@
 // the majority, and the writer later moves it into the directory.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/spares/context.hpp>
 #include <lockstep/spares/file_rules.hpp>
@@ -111,6 +112,12 @@ public:
             if (!d.resumes) gather(d);
             if (!d.is_writing) write(d);
         }
+    }
+
+    void check_invariants() const {
+        std::size_t requests = 0;
+        for (const auto& [number, d] : drafts_) requests += d.requests.size();
+        LOCKSTEP_ASSERT(requests == requests_);
     }
 
 private:

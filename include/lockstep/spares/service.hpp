@@ -56,6 +56,7 @@ public:
     virtual std::uint64_t damage_found() const = 0;
 
     virtual spares::status status() const = 0;
+    virtual void check_invariants() const = 0;
     /// How much the check after a boot has still to read.
     virtual std::uint64_t unverified_bytes() const = 0;
     /// Whether this content of the tree is in the directory, and has no spare.

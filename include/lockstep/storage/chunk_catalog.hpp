@@ -2,6 +2,7 @@
 // garbage collection must keep. Pure: no files and no background jobs.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/storage/chunk_reader.hpp>
 #include <lockstep/storage/chunk_table.hpp>
 
@@ -155,6 +156,15 @@ public:
         if (!gone) return;
         bytes_ -= at->second.bytes;
         marked_.erase(at);
+    }
+
+    /// Visits all chunks.
+    void check_invariants() const {
+        std::uint64_t of_chunks = 0, of_packs = 0;
+        table_.for_each([&](const content_hash&, const chunk_place& place) { of_chunks += place.length; });
+        for (const auto* packs : {&packs_, &marked_})
+            for (const auto& [number, pack] : *packs) of_packs += pack.bytes;
+        LOCKSTEP_ASSERT(of_chunks == chunk_bytes_ && of_packs == bytes_);
     }
 
 private:

@@ -3,6 +3,7 @@
 // chunk_collector); chunk_reader reads on any lane. Format and recovery: docs/formats/packs.md.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/concepts/runtime.hpp>
@@ -209,6 +210,16 @@ public:
         collection_.reset();
         sealed_ = {};
         writer_.reset();
+    }
+
+    /// Visits all chunks.
+    void check_invariants() const {
+        if (!works()) return;
+        catalog_.check_invariants();
+        std::size_t queued = 0;
+        for (const put_call& call : waiting_) queued += call.bytes;
+        for (const put_call& call : writing_) queued += call.bytes;
+        LOCKSTEP_ASSERT(queued == queued_bytes_);
     }
 
 private:

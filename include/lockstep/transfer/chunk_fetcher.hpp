@@ -1,6 +1,7 @@
 // Fetches chunks from other members. content/pull_plan decides which member to ask for each chunk.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/unique_function.hpp>
@@ -193,6 +194,9 @@ public:
         }
         return all;
     }
+
+    bool awaits_store() const noexcept { return unstored_bytes_ != 0; }
+    void check_invariants() const { plan_.check_invariants(); }
 
 private:
     static constexpr std::size_t unstored_bytes_max = 16 << 20;  ///< limit for received bytes that are not durable yet

@@ -1,12 +1,14 @@
 // Sends chunks to other members that request them.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/member_concepts.hpp>
 #include <lockstep/transfer/fresh_chunks.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <map>
@@ -63,6 +65,10 @@ public:
     void unreachable(node_id peer) {
         serving_[peer] -= answers_[peer].size();
         answers_[peer].clear();
+    }
+
+    bool is_idle() const {
+        return std::ranges::all_of(serving_, [](const auto& peer) { return peer.second == 0; });
     }
 
 private:

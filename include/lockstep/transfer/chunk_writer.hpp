@@ -52,6 +52,7 @@ public:
         if (lacks_room && !full_) wait_for_room(errc::no_space);
     }
 
+    bool is_idle() const noexcept { return being_stored_ == 0 && without_room_.empty(); }
     /// Whether chunks wait for room on the disk.
     bool is_full() const noexcept { return full_; }
     /// The error that last made a write wait: no_space or too_many_open_files.

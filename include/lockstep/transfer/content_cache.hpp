@@ -2,6 +2,7 @@
 // next file to be written to disk. Older contents are read back from the log.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/bytes.hpp>
 #include <lockstep/base/ids.hpp>
 
@@ -32,6 +33,12 @@ public:
     }
 
     std::size_t bytes() const noexcept { return bytes_; }
+
+    void check_invariants() const {
+        std::size_t bytes = 0;
+        for (const auto& [index, content] : contents_) bytes += content.size();
+        LOCKSTEP_ASSERT(bytes == bytes_);
+    }
 
 private:
     void drop_oldest() {

@@ -2,6 +2,7 @@
 // members and served to them. Before a content is proposed, a majority fetches it.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
@@ -216,6 +217,10 @@ public:
     time_point deadline() const {
         return std::min({fetcher_.deadline(), gatherer_.deadline(), preparer_.deadline(), writer_.deadline()});
     }
+
+    /// Whether no chunk waits for this disk, and no peer for an answer.
+    bool is_idle() const { return writer_.is_idle() && !fetcher_.awaits_store() && server_.is_idle(); }
+    void check_invariants() const { fetcher_.check_invariants(); }
 
 private:
     /// Earlier releases read no labels. So labels are sent only once the log format is raised.

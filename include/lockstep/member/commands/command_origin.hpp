@@ -2,6 +2,7 @@
 // applied. The class reads no clock: its owner passes the time in.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/result.hpp>
 #include <lockstep/base/unique_function.hpp>
@@ -128,6 +129,12 @@ public:
         if (!outbox_.resend_due(now, are_settled)) return pieces;
         sometimes(probe::commands_said_again);
         return outbox_.take_all(now);
+    }
+
+    void check_invariants() const {
+        std::size_t bytes = 0;
+        for (const proposal& one : undecided_) bytes += one.command.size();
+        LOCKSTEP_ASSERT(bytes == bytes_);
     }
 
 private:

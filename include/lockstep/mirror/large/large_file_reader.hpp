@@ -2,6 +2,7 @@
 // fetch them meanwhile. The edit is reported and proposed only once they have all chunks.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/concepts/file_system.hpp>
@@ -149,6 +150,17 @@ public:
             if (r.transfer_id != 0) status.transfers.back().content = transfer_status::content_of(r.lists.back());
             if (!r.known || !sync::same_state(r.known->disk, r.disk)) ++status.large_edits;
         }
+    }
+
+    void check_invariants() const {
+        std::size_t sending = 0;
+        std::uint64_t sending_bytes = 0;
+        for (const auto& [k, r] : readings_) {
+            sending += r.sending;
+            sending_bytes += r.sending ? weight_of(r) : 0;
+        }
+        LOCKSTEP_ASSERT(sending == sending_ && sending_bytes == sending_bytes_);
+        LOCKSTEP_ASSERT(!idle() || (uncut_bytes_ == 0 && read_entries_.empty()));
     }
 
 private:

@@ -460,7 +460,7 @@ private:
     /// and the kernel then stops at a page.
     bool is_damaged_end(std::uint64_t torn_bytes) const {
         const bool is_same_boot = !note_.running_in.empty() && note_.running_in == fs_.boot_id();
-        return is_same_boot && torn_bytes != 0 && (journal_->bytes() + torn_bytes) % sync::page_bytes != 0;
+        return is_same_boot && torn_bytes != 0 && (journal_->bytes() + torn_bytes) % sync::detail::page_bytes != 0;
     }
 
     /// Call before the journal is opened, which makes a missing one anew.

@@ -81,6 +81,10 @@ public:
     }
     std::uint64_t failed_reads() const override { return context_.failed_reads; }
     spares::status status() const override { return keeper_.status(); }
+    void check_invariants() const override {
+        drafts_.check_invariants();
+        arrivals_.check_invariants();
+    }
     std::uint64_t unverified_bytes() const override { return boot_check_.bytes_left(); }
     bool is_thin(const content_hash& manifest) const override {
         const known_content* const c = known_.find(manifest);
