@@ -42,7 +42,8 @@ target_link_libraries(lockstep_sim_turns
 set_target_properties(lockstep_sim_turns PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 
 # The three kinds of simulated node. They share their member, log and transport. Hosts of groups share little with them.
-set(node_sources simulation.cpp replicated/consensus.cpp user_machine/word_lists.cpp user_machine/order_book.cpp
+set(node_sources folder_cluster.cpp simulation.cpp
+    replicated/consensus.cpp user_machine/word_lists.cpp user_machine/order_book.cpp
     groups/group_run.cpp checkers/granted_rights.cpp checkers/provenance.cpp workload/inspector.cpp
     checkers/committed_past.cpp checkers/owed_history.cpp checkers/past_states.cpp checkers/purged_files.cpp)
 set_source_files_properties(groups/group_run.cpp workload/inspector.cpp

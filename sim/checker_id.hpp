@@ -35,6 +35,7 @@ namespace lockstep::sim {
     X(content_checker)                                                                                                 \
     X(counted_commands)                                                                                                \
     X(counted_peers)                                                                                                   \
+    X(durable_arrivals)                                                                                                \
     X(durable_proposals)                                                                                               \
     X(election_safety)                                                                                                 \
     X(election_timer)                                                                                                  \
@@ -106,7 +107,8 @@ namespace lockstep::sim {
     X(verify_answers)                                                                                                  \
     X(visible_files)                                                                                                   \
     X(vote_durability)                                                                                                 \
-    X(watched_machine)
+    X(watched_machine)                                                                                                 \
+    X(write_order)
 
 enum class checker_id : std::uint8_t {
 #define LOCKSTEP_CHECKER_ENUM(name) name,

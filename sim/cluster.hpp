@@ -1,8 +1,9 @@
 // The base class of simulated clusters: world, network, machines, faults, consensus checkers and the phases of a run.
 // Each machine runs a Program on its node_system. This class needs only the program's raft::core. Derived classes
-// simulate folders (simulation.cpp) and state machines (replicated/replicated_cluster.hpp).
+// simulate folders (folder_cluster.cpp) and state machines (replicated/replicated_cluster.hpp).
 #pragma once
 
+#include <sim/at_rest.hpp>
 #include <sim/checkers/admitted_keys.hpp>
 #include <sim/checkers/configuration_in_force.hpp>
 #include <sim/checkers/consensus_checkers.hpp>
@@ -260,7 +261,7 @@ protected:
         quiet_since_ = w_.now();
         if (w_.run_until([this] { return is_settled(); }, end)) return;
         if (are_some_left_out() && needs_left_out()) return;
-        const std::string why = stuck();
+        const std::string why = why_unsettled();
         const std::string kind = std::string("not settled") + (left_out_.empty() ? "" : " without some") + ": " + why;
         std::string all = standings();
         if (all.ends_with("; ")) all.resize(all.size() - 2);
@@ -451,10 +452,18 @@ private:
         if (!first) first = failure{exit_class::liveness, says(e) + instead, {}, says(anywhere)};
     }
 
+    std::string why_unsettled() {
+        std::string why = stuck();
+        for (const auto& m : machines_)
+            if (const raft::core* const core = core_of(m->id()); why.empty() && core && takes_part(m->id()))
+                why = may_idle() ? why_core_works(*core) : "";
+        return why;
+    }
+
     bool is_settled() {
         if (w_.now() < next_look_) return false;
         next_look_ = w_.now() + look_every;
-        if (!stuck().empty()) quiet_since_ = w_.now();
+        if (!why_unsettled().empty()) quiet_since_ = w_.now();
         return w_.now() - quiet_since_ > quiet_for;
     }
 

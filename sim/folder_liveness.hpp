@@ -96,6 +96,8 @@ public:
         if (std::string why = why_users_wait(); !why.empty()) return why;
         if (some([](const node_status& s) { return !s.locks.empty(); })) return "a lock is held";
         if (some([&](const node_status& s) { return looks_on(s); })) return "a node is still scanning";
+        for (const node_status& s : all)
+            if (std::string why = why_not_at_rest(s); !why.empty()) return why;
         return why_disks_differ();
     }
 
@@ -161,6 +163,14 @@ private:
     bool has_files(node_id id) const { return members().kind_of(id) != member_kind::witness; }
     node_type* running(node_id id) const { return run_.program_of(id) ? &run_.program_of(id)->node : nullptr; }
     node_type* node_of(const machine& m) const { return running(m.id()); }
+
+    std::string why_not_at_rest(const node_status& s) const {
+        if (run_.are_some_left_out()) return {};
+        const node_type& node = *running(s.id);
+        if (node.gate().waiting() != 0) return "entries wait for their chunks";
+        if (!node.exchange().is_idle()) return "chunks wait for a disk or a peer";
+        return why_members_unknown(s.id, s.members, members(), run_.leader());
+    }
 
     std::string why_users_wait() {
         for (std::size_t i = 0; i < run_.machines().size(); ++i) {

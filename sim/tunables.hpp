@@ -95,8 +95,9 @@ struct tunables {
     std::uint64_t upgraded_from = first_log_format;  ///< the log format of an open cluster before its upgrade
     host_tunables hosts;
     server_tunables servers;
-    duration close_time_max{};  ///< see disk_options::close_ns_max
-    duration arrive_within{};   ///< the limit of checkers/prompt_arrival.hpp; 0: none
+    duration close_time_max{};     ///< see disk_options::close_ns_max
+    duration arrive_within{};      ///< the limit of checkers/prompt_arrival.hpp; 0: none
+    bool arrive_in_order = false;  ///< enables checkers/write_order.hpp
     /// For a service: the odds that an answer becomes outcome_unknown while the faults last; 0: never.
     std::uint64_t lost_answers_one_in = 0;
 };
@@ -349,6 +350,8 @@ void for_each_tunable(T& t, F f) {
 
     time("close-time", t.close_time_max, duration::zero(), milliseconds(500));
     time("call-time", t.runtime.call_time, duration::zero(), milliseconds(10));
+    number("slow-lane", t.runtime.slow_lane, 0, lane_count + side_lane_count);
+    flag("arrive-in-order", t.arrive_in_order);
     time("arrive-within", t.arrive_within, duration::zero(), seconds(60));
     number("lost-answers", t.lost_answers_one_in, 0, 1000);
     flag("host-keys", t.hosts.has_keys);

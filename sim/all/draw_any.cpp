@@ -1,5 +1,6 @@
 #include <sim/all/draw_any.hpp>
 
+#include <sim/all/deployments.hpp>
 #include <sim/all/everyday_edits.hpp>
 #include <sim/all/fault_mix.hpp>
 #include <sim/all/history_work.hpp>
@@ -90,6 +91,11 @@ public:
     void server_story() { s_ = turns::on_servers(turns::draw_story(world_.seed())); }
     void edits_at_rest() { s_ = draw_edits_at_rest(world_.seed()); }
     void edits_beside_burst() { s_ = draw_edits_beside_burst(world_.seed()); }
+
+    void deployments() {
+        s_ = draw_deployments(world_.seed());
+        has_all_faults_ = true;
+    }
 
     void narrow_window() {
         s_ = draw_narrow_window(world_.seed());
@@ -530,6 +536,7 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 60 == 29) return &themed_run::mapped_files;
     if (seed % 60 == 17) return &themed_run::edits_at_rest;
     if (seed % 60 == 41) return &themed_run::edits_beside_burst;
+    if (seed % 60 == 53) return &themed_run::deployments;
     if (seed % 120 == 117) return &themed_run::flawed_machine;
     if (seed % 20 == 5) return &themed_run::offline_work;
     if (seed % 12 == 10) return &themed_run::history_work;

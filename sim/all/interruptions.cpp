@@ -23,12 +23,15 @@ public:
     }
 
     void add() {
+        add_lasting_troubles();
         if (from_ >= s_.faulty || random_.one_in(s_.workload == workload_kind::groups ? 8 : 4)) return;
         if (s_.workload == workload_kind::folder && !random_.one_in(3)) favour_rare_paths();
         if (random_.one_in(8)) add_lasting(fault_kind::crash_in_calls);
         else if (!random_.one_in(8)) fail_calls();
         if (random_.one_in(3)) break_links();
         if (s_.workload != workload_kind::consensus && random_.one_in(4)) add_stops();
+        if (s_.workload == workload_kind::folder && random_.one_in(has_budgets(s_.tuned) ? 2 : 6))
+            fill_at_rare_places();
     }
 
 private:
@@ -40,6 +43,20 @@ private:
         return f;
     }
 
+    /// Single failed calls and stalled jobs are over before most work has met them.
+    void add_lasting_troubles() {
+        random_generator random = world(s_.seed).fork("lasting troubles");
+        if (random.one_in(s_.workload == workload_kind::groups ? 2 : 5))
+            s_.tuned.runtime.slow_lane =
+                random.one_in(2) ? static_cast<std::uint64_t>(lane::log) + 1 : random.between(1, lane_count);
+        if (!random.one_in(4)) return;
+        for (duration at = from_; at < s_.faulty; at += draw(random, 500ms, 3s)) {
+            const node_id node(random.between(1, s_.nodes));
+            add_fault(s_, at, fault_kind::fail_calls, node, draw(random, 10ms, 1s)).by =
+                static_cast<std::int64_t>(failing_calls::all_opens);
+        }
+    }
+
     /// With the usual sizes, a run seldom begins a segment or compacts its journal. Few runs leave removed files to the
     /// sweeper, clone files, sync a volume, or replace a file in steps.
     void favour_rare_paths() {
@@ -48,7 +65,7 @@ private:
         t.node.journal_bytes_min = random_.between(1, 8) << 10;
         if (random_.one_in(5)) t.node.batch_actions_max = random_.between(1, 4);
         if (has_budgets(t) && t.links.bytes_per_second == 0 && random_.one_in(2)) t.disks_without_clones = 0;
-        if (random_.one_in(5)) t.many_files = 2;
+        if (random_.one_in(3)) t.many_files = 2;
         if (!t.servers.any() && t.unstamped_disks == 0 && random_.one_in(3)) t.disks_without_exchange = s_.nodes;
     }
 
@@ -80,6 +97,12 @@ private:
         };
         return s_.workload != workload_kind::groups && !s_.keys && s_.tuned.upgraded_max == 0s &&
                std::ranges::none_of(s_.faults, dials_in);
+    }
+
+    /// Rare work often ends in a write that is frequent, and so is seldom chosen to fail.
+    void fill_at_rare_places() {
+        for (auto left = random_.between(8, 24); left != 0; --left)
+            add_cued(draw(random_, from_, s_.faulty), cue_moment::rare_probe, fault_kind::full).by = 0;
     }
 
     /// A power failure at the next start shows what a clean stop has left unsynced.

@@ -86,7 +86,8 @@ private:
     static duration time_to_stop(const failed_sync& f) {
         const auto& o = f.box->options().runtime;
         const duration stalls = f.box->jobs().stalled == f.stalled_jobs ? duration::zero() : 2 * o.stall_max;
-        return std::chrono::milliseconds(20) + 10 * o.job_time_max + 1000 * o.call_time + stalls;
+        const duration job = o.job_time_max + (o.slow_lane == 0 ? duration::zero() : runtime_options::slow_lane_time);
+        return std::chrono::milliseconds(20) + 10 * job + 1000 * o.call_time + stalls;
     }
 
     world& world_;

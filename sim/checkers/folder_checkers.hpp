@@ -4,6 +4,7 @@
 
 #include <sim/checkers/bounds.hpp>
 #include <sim/checkers/confinement.hpp>
+#include <sim/checkers/durable_arrivals.hpp>
 #include <sim/checkers/exactly_once.hpp>
 #include <sim/checkers/local_versions.hpp>
 #include <sim/checkers/node_invariants.hpp>
@@ -81,6 +82,7 @@ public:
         const inode_ptr state = tuned_.state_apart ? m.disk().find(m.options().state) : nullptr;
         w.inside = std::make_unique<confinement>(world_, m.disk(), id, root_, state);
         w.visible = std::make_unique<visible_files>(world_, m.disk(), id, root_, history_, decisions_of(id));
+        w.durable = std::make_unique<durable_arrivals>(world_, m.disk(), id, root_);
         w.visible->on_change = std::move(changed);
         w.visible->sets_back = w.versions != nullptr;
     }
@@ -143,6 +145,7 @@ private:
         machine* box = nullptr;
         std::unique_ptr<confinement> inside;
         std::unique_ptr<visible_files> visible;
+        std::unique_ptr<durable_arrivals> durable;
         std::unique_ptr<local_versions> versions;
         std::uint64_t state = 0;  ///< digest of the tree after the last applied entry; 0 if unknown
     };
@@ -181,13 +184,14 @@ private:
         return identity ? std::optional(identity->session) : std::nullopt;
     }
 
-    /// Returns the number of local records checked.
+    /// Returns the number of local records and chunks checked.
     std::size_t check_nodes() const {
         std::size_t records = 0;
         for (const auto& [id, w] : machines_) {
             const Node* node = node_(id);
             if (!node) continue;
             node->check_invariants();
+            records += node->chunks().status().chunks;
             if (!node->sync()) continue;
             node->sync()->check_invariants();
             records += node->sync()->tracker().local().size();

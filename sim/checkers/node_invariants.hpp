@@ -1,5 +1,5 @@
-// Has the running nodes assert the invariants of their parts: roster, compaction, history archive, client table, edit
-// tracker, local tree and backlog. A broken invariant ends the run like any other assertion of the library.
+// Has the running nodes assert the invariants of their parts. Among other things, each count of queued or stored bytes
+// must equal what it counts. A broken invariant ends the run like any other assertion of the library.
 // Source: check_invariants() of these classes.
 #pragma once
 

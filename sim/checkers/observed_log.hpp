@@ -46,6 +46,9 @@ public:
     }
     /// Checks the log recovered after a restart. Some of the pending writes may have reached the disk.
     void found(const recovered_log& now) {
+        durable_log whole = log_;
+        for (const durable_write& w : pending_) (void)whole.apply(w);
+        has_found_all_ = agrees(whole, now);
         durable_log maybe = log_;
         std::size_t kept = 0;
         while (!agrees(maybe, now) && kept < pending_.size()) (void)maybe.apply(pending_[kept++]);
@@ -56,6 +59,8 @@ public:
         while (kept-- > 0) acknowledged();
         pending_.clear();
     }
+    /// Whether the last log that was found had the pending writes too.
+    bool has_found_all() const noexcept { return has_found_all_; }
     void wiped() {
         log_ = {};
         pending_.clear();
@@ -79,6 +84,7 @@ private:
     std::function<void(std::string)> broken_;
     durable_log log_;
     std::deque<durable_write> pending_;
+    bool has_found_all_ = true;
 };
 
 /// `Runtime` supplies the node's ledger through `log_ledger* ledger()`. If that returns null, nothing is recorded.

@@ -28,6 +28,7 @@ enum class failing_calls : std::uint8_t {
     history_lookups,  ///< like `lookups`, but only in the history
     users_syncs,      ///< syncs of users' files, with EIO
     log_reads,        ///< reads of a log, with ENOMEM
+    all_opens,        ///< each open fails with EMFILE, as in a process that has reached its limit
 };
 
 /// The path without its numbers and hashes. All files of users have the empty class. Without a `state`, there are none.

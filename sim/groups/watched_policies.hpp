@@ -132,6 +132,7 @@ public:
         observed_log::open(
             [this, tell = std::move(done)](const recovered_log& log, const storage_error& error) mutable {
                 if (error.code) return tell(log, error);
+                watch_.stored().bytes.reopened();
                 watch_.stored().bytes.recovered(log);
                 read_rest(log, std::move(tell));
             });

@@ -134,6 +134,8 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "many-files",
                                           "commit-within",
                                           "arrive-within",
+                                          "arrive-in-order",
+                                          "slow-lane",
                                           "close-time",
                                           "call-time",
                                           "unstamped-disks",

@@ -23,6 +23,9 @@ struct runtime_options {
     time_point disk_stalled_until{};  ///< no job completes before this time
     bool lends_loop = false;          ///< a brief job on an idle lane freezes the node, as with on_loop_policies
     duration call_time{};             ///< each file-system call lengthens its job by this time
+    std::uint64_t slow_lane = 0;      ///< each job of this lane, counted from 1, takes up to slow_lane_time longer
+
+    static constexpr duration slow_lane_time = std::chrono::milliseconds(30);
 };
 
 struct job_counts {
@@ -187,6 +190,8 @@ private:
         // The slowness factors scale the normal job time, but not a stall.
         duration time = slowed(draw(delays_, duration(1000), options_.job_time_max) + time_of_calls_) *
                         static_cast<duration::rep>(options_.disk_slowness);
+        if (options_.slow_lane == static_cast<std::uint64_t>(l) + 1)
+            time += draw(delays_, duration(1000), runtime_options::slow_lane_time);
         if (delays_.one_in(options_.stall_one_in)) {
             time = std::max(time, draw(delays_, options_.job_time_max, options_.stall_max));
             if (counts_) ++counts_->stalled;

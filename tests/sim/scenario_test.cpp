@@ -194,6 +194,8 @@ TEST_CASE("drawn runs vary every tunable, up to production sizes") {
         if (t.lock_ttl != first.lock_ttl) varied.emplace("lock-ttl");
         if (t.commit_within != first.commit_within) varied.emplace("commit-within");
         if (t.arrive_within != first.arrive_within) varied.emplace("arrive-within");
+        if (t.arrive_in_order) varied.emplace("arrive-in-order");
+        if (t.runtime.slow_lane != 0) varied.emplace("slow-lane");
         if (t.close_time_max != first.close_time_max) varied.emplace("close-time");
         if (t.runtime.call_time != first.runtime.call_time) varied.emplace("call-time");
         if (t.preferred_leader != 0) varied.emplace("preferred-leader");

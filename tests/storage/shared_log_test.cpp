@@ -32,6 +32,19 @@ TEST_CASE("the appends of one turn of the loop share one sync") {
     CHECK(f.disk.files().syncs() == syncs + 1);
 }
 
+TEST_CASE("a group that opens again waits for its write, also if that is in the running batch") {
+    const std::size_t tasks_before = GENERATE(range(std::size_t{0}, std::size_t{8}));
+    on_disk f;
+    f.append(1, "first");
+    f.group(1).append(one_record(2, "second"), [](const storage_error&) {});
+    std::size_t tasks = 0;
+    f.drive([&] { return tasks++ == tasks_before; });
+    std::optional<std::uint64_t> found;
+    f.host->shared.open_group(group_id(1), [&](const storage_error&) { found = f.last_of(1); });
+    REQUIRE(f.drive([&] { return found.has_value(); }));
+    CHECK(found == 2u);
+}
+
 TEST_CASE("records that die in time are dropped without a read") {
     in_memory f;
     f.keep_busy(1, 500, 1000);

@@ -37,6 +37,7 @@ inline std::uint64_t fails_one_in(failing_calls which, const pending_call& call,
 inline error_code error_of(failing_calls which, fs_call c) {
     if (which == failing_calls::lookups) return opens(c) ? make_error_code(errc::too_many_open_files) : no_memory();
     if (which == failing_calls::log_reads) return no_memory();
+    if (which == failing_calls::all_opens) return errc::too_many_open_files;
     return which == failing_calls::allocations ? errc::no_space : errc::io_error;
 }
 
@@ -138,6 +139,7 @@ LOCKSTEP_DECL std::optional<failing_calls> call_faults::fails_again(machine& m, 
     };
     const auto file = [&] { return class_of_file(detail::path_of(call, m.disk()), m.options().state); };
     const auto is_of_log = [&] { return file().ends_with("/wal-.log"); };
+    if (is_on(all_opens) && detail::opens(call.kind)) return all_opens;
     if (is_on(zeroings) && detail::writes_zeros(call) && is_of_log() && random_.one_in(2)) return changes;
     if (is_on(history_lookups) && detail::is_lookup(call) && file().ends_with("/history/") && random_.one_in(8))
         return lookups;
@@ -173,7 +175,8 @@ LOCKSTEP_DECL error_code call_faults::fail(machine& m, const pending_call& call,
         const auto acting = m.disk().act_as(m.starts());
         (void)m.disk().write_at(call.fd, call.offset, call.bytes.first(random_.below(call.bytes.size())));
     }
-    if (which != failing_calls::log_reads) plan_crash(m, call);  // a start would hide a read that is never repeated
+    // A start would hide a call that is never repeated.
+    if (which != failing_calls::log_reads && which != failing_calls::all_opens) plan_crash(m, call);
     return error;
 }
 

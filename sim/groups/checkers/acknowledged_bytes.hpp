@@ -1,5 +1,6 @@
 // Checks that the shared log returns each group's written bytes. A recovered log must result from a prefix of the
 // writes that includes every acknowledged one. It may lack only dropped entries, and each read returns the written bytes.
+// A group that starts again in the same process must find all its writes, since an unanswered one goes on.
 // Source: docs/concepts/log_storage.md; raft-engine #288.
 #pragma once
 
@@ -62,6 +63,11 @@ public:
         if (is_damaged()) dropped(found.base.index);  // the snapshot may stand in for damaged entries
         if (found.base.index > std::max(dropped_, log_.base().index))
             lacks("has lost the entries up to index " + std::to_string(found.base.index.value));
+    }
+
+    /// Call when a member has opened the log, before recovered().
+    void reopened() {
+        if (!ledger_.has_found_all() && !is_unknown_ && !is_damaged()) wrong("opens its log before its last write");
     }
 
     void was_read(log_index from, const std::vector<log_record>& records, const storage_error& error) {

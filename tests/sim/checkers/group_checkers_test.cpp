@@ -36,6 +36,11 @@ TEST_CASE_METHOD(checked_group, "a group must recover its acknowledged bytes") {
     log.was_read(first.index, {first}, {});
     REQUIRE(checker().empty());
     SECTION("a lost write") { log.recovered({}); }
+    SECTION("a start before the last write") {
+        log.ledger().asked({term(2), no_node, {}, {}, {}});
+        log.ledger().found({term(1), no_node, {}, {{first.index, first.term}}, first.index});
+        log.reopened();
+    }
     SECTION("an unasked drop") { log.recovered({term(1), no_node, {first.index, first.term}, {}, first.index}); }
     SECTION("other bytes") { log.was_read(first.index, {{first.index, first.term, 0, {}}}, {}); }
     SECTION("two losses for one damaged record") {

@@ -1,0 +1,102 @@
+// Tests the checkers of the order and the durability of the files that a node writes.
+#include <tests/catch.hpp>
+#include <tests/sim/checkers/disk_bench.hpp>
+
+#include <sim/checkers/durable_arrivals.hpp>
+#include <sim/checkers/write_order.hpp>
+
+#include <lockstep/folder/apply.hpp>
+
+using namespace lockstep;
+using namespace lockstep::sim;
+
+namespace {
+
+/// Node 1 has the directories `a` and `b`, in which node 2 works.
+struct lagging_node : disk_bench {
+    lagging_node() {
+        order.watch(node_id(1), disk);
+        commit({});
+        for (const char* name : {"a", "b"}) {
+            make("/data", name);
+            create(name, folder::entry_type::directory);
+        }
+    }
+
+    void commit(folder::command c) {
+        c.session = {node_id(2), 1};
+        c.sequence = index.value;
+        if (c.what == folder::operation::create) c.entry = {c.session, c.sequence};
+        REQUIRE(folder::apply(tree, ++index, c).kind != folder::outcome_kind::invalid);
+        order.applied(index, c, tree);
+    }
+    folder::command about(folder::operation what, const std::string& path, folder::entry_type type) const {
+        const auto [above, name] = folder::split_last(path);
+        folder::command c;
+        c.what = what;
+        c.path = path;
+        c.where = {tree.resolve(above).value(), std::string(name)};
+        c.type = type;
+        c.mode = type == folder::entry_type::file ? 0644 : 0755;
+        return c;
+    }
+    void create(const std::string& path, folder::entry_type type = folder::entry_type::file) {
+        folder::command c = about(folder::operation::create, path, type);
+        if (type == folder::entry_type::file) {
+            c.content = shared_bytes::copy_of("text");
+            c.hash = sha256(c.content.view());
+            c.size = c.content.size();
+        }
+        commit(c);
+    }
+    void rename_directory(const std::string& from, const std::string& to) {
+        folder::command c = about(folder::operation::move, to, folder::entry_type::directory);
+        c.entry = tree.resolve(from).value();
+        c.placement_base = tree.find(c.entry)->placement_version;
+        commit(c);
+    }
+
+    void arrives(const std::string& directory, const std::string& name) {
+        as_node([&] { write("/data/" + directory, name, "text"); });
+        order.after_event(w);
+    }
+
+    write_order order{"/data"};
+    folder::tree tree;
+    log_index index;
+};
+
+}  // namespace
+
+TEST_CASE("an edit may overtake only those in other top-level directories") {
+    lagging_node n;
+    for (const char* path : {"a/1", "a/2", "b/3"}) n.create(path);
+    n.arrives("b", "3");
+    CHECK(n.verdict().empty());
+    n.arrives("a", "2");
+    CHECK(n.verdict() == "node 1 writes a/2 of index 5 before a/1 of index 4");
+    CHECK(n.failed_checker() == "write_order");
+}
+
+TEST_CASE("a directory leaves its name only after its author's earlier edits") {
+    const bool is_in_order = GENERATE(true, false);
+    lagging_node n;
+    n.create("a/1");
+    n.rename_directory("b", "c");
+    if (is_in_order) n.arrives("a", "1");
+    n.as_node([&] { n.rename("/data", "b", "/data", "c"); });
+    n.order.after_event(n.w);
+    CHECK(n.failed_checker() == (is_in_order ? "" : "write_order"));
+}
+
+TEST_CASE("a node must sync a file before users see it, even if the power stays on") {
+    const bool is_synced = GENERATE(true, false);
+    disk_bench b;
+    const durable_arrivals checker(b.w, b.disk, node_id(1), "/data");
+    b.as_node([&] {
+        b.write("/data/.lockstep", "new", "text");
+        if (is_synced) b.disk.sync_volume_of(b.disk.open_directory(sim_disk::user, "/").value());
+        b.rename("/data/.lockstep", "new", "/data", "f");
+    });
+    CHECK(b.failed_checker() == (is_synced ? "" : "durable_arrivals"));
+}
