@@ -57,7 +57,7 @@ target_compile_features(lockstep INTERFACE cxx_std_20)
 target_sources(lockstep INTERFACE
     FILE_SET HEADERS BASE_DIRS include FILES ${lockstep_headers}
     FILE_SET bodies TYPE HEADERS BASE_DIRS include FILES ${lockstep_bodies} ${lockstep_source} ${lockstep_tls_source}
-    FILE_SET former TYPE HEADERS BASE_DIRS ${lockstep_former_dir} FILES ${lockstep_former_headers})
+    FILE_SET former TYPE HEADERS BASE_DIRS ${lockstep_former_dir} FILES ${lockstep_former_library_headers})
 target_link_libraries(lockstep INTERFACE Boost::headers OpenSSL::Crypto Threads::Threads)
 if(LOCKSTEP_PORTABLE)
     target_compile_definitions(lockstep INTERFACE LOCKSTEP_PORTABLE)
@@ -185,7 +185,8 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lockstep_source
 file(STRINGS ${lockstep_source} bodies REGEX "^#include <lockstep/")
 set(layers "")
 foreach(body IN LISTS bodies)
-    string(REGEX REPLACE "^#include <lockstep/([a-z_]+)/.*" "\\1" layer ${body})
+    string(REGEX REPLACE "^#include <lockstep/((cluster/|folder/)?[a-z_]+)/.*" "\\1" layer ${body})
+    string(REPLACE / _ layer ${layer})
     list(APPEND layers ${layer})
     string(APPEND bodies_of_${layer} "${body}\n")
 endforeach()
@@ -193,7 +194,7 @@ list(REMOVE_DUPLICATES layers)
 foreach(layer IN LISTS layers)
     set(source ${PROJECT_BINARY_DIR}/generated/${layer}.cpp)
     file(CONFIGURE OUTPUT ${source} @ONLY CONTENT "${bodies_of_${layer}}")
-    if(layer MATCHES "^(os|embed)$")
+    if(layer MATCHES "^(os|cluster_embed)$")
         target_sources(lockstep_compiled PRIVATE ${source})
     else()
         target_sources(lockstep_portable PRIVATE ${source})
@@ -206,13 +207,13 @@ target_link_libraries(lockstep_tls_compiled PUBLIC lockstep_compiled lockstep::t
 
 # What lockstep::compiled is for a user, for tests and examples. The benchmarks compile an optimised copy.
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp @ONLY
-    CONTENT "#include <lockstep/embed/impl/standard_cluster.ipp>\n")
+    CONTENT "#include <lockstep/cluster/embed/impl/standard_cluster.ipp>\n")
 add_library(lockstep_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp)
 target_compile_definitions(lockstep_standard_cluster INTERFACE LOCKSTEP_COMPILED)
 target_link_libraries(lockstep_standard_cluster PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
 
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_groups.cpp @ONLY
-    CONTENT "#include <lockstep/group_embed/impl/standard_groups.ipp>\n")
+    CONTENT "#include <lockstep/cluster/groups/embed/impl/standard_groups.ipp>\n")
 add_library(lockstep_standard_groups STATIC ${PROJECT_BINARY_DIR}/generated/standard_groups.cpp)
 target_compile_definitions(lockstep_standard_groups INTERFACE LOCKSTEP_COMPILED_GROUPS)
 target_link_libraries(lockstep_standard_groups PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)

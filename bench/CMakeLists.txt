@@ -12,7 +12,7 @@ foreach(source IN LISTS sources)
     add_dependencies(benchmarks bench_${name})
 endforeach()
 
-file(CONFIGURE OUTPUT tls_cluster.cpp CONTENT "#include <lockstep/embed/impl/standard_tls_cluster.ipp>\n" @ONLY)
+file(CONFIGURE OUTPUT tls_cluster.cpp CONTENT "#include <lockstep/cluster/embed/impl/standard_tls_cluster.ipp>\n" @ONLY)
 add_library(bench_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp tls_cluster.cpp)
 target_compile_definitions(bench_standard_cluster INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_TLS_CLUSTER)
 target_link_libraries(bench_standard_cluster PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings)
@@ -72,7 +72,7 @@ foreach(shape readers witness)
 endforeach()
 
 # Measures many groups on three hosts: python3 bench/groups.
-file(CONFIGURE OUTPUT standard_groups.cpp CONTENT "#include <lockstep/group_embed/impl/standard_groups.ipp>\n" @ONLY)
+file(CONFIGURE OUTPUT standard_groups.cpp CONTENT "#include <lockstep/cluster/groups/embed/impl/standard_groups.ipp>\n" @ONLY)
 add_library(bench_standard_groups STATIC standard_groups.cpp)
 target_compile_definitions(bench_standard_groups INTERFACE LOCKSTEP_COMPILED_GROUPS)
 target_link_libraries(bench_standard_groups PUBLIC lockstep_compiled PRIVATE lockstep_warnings)

@@ -2,9 +2,9 @@
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/random.hpp>
 #include <lockstep/base/sha256.hpp>
-#include <lockstep/codec/envelope.hpp>
+#include <lockstep/cluster/codec/envelope.hpp>
 #include <lockstep/content/chunker.hpp>
-#include <lockstep/folder_codec/command.hpp>
+#include <lockstep/folder/codec/command.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/raft/core.hpp>

@@ -6,14 +6,15 @@ file(GLOB_RECURSE lockstep_sim_bodies CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_D
 set(lockstep_sim_source ${CMAKE_CURRENT_SOURCE_DIR}/src.hpp)
 list(REMOVE_ITEM lockstep_sim_headers ${lockstep_sim_source})
 
-# Its headers are included as <sim/world.hpp>.
+# Its headers are included as <sim/core/world.hpp>.
 add_library(lockstep_sim INTERFACE)
 add_library(lockstep::sim ALIAS lockstep_sim)
 set_target_properties(lockstep_sim PROPERTIES EXPORT_NAME sim INTERFACE_HEADER_SETS_TO_VERIFY HEADERS)
 target_link_libraries(lockstep_sim INTERFACE lockstep)
 target_sources(lockstep_sim INTERFACE
     FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${lockstep_sim_headers}
-    FILE_SET bodies TYPE HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${lockstep_sim_bodies} ${lockstep_sim_source})
+    FILE_SET bodies TYPE HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${lockstep_sim_bodies} ${lockstep_sim_source}
+    FILE_SET former TYPE HEADERS BASE_DIRS ${lockstep_former_dir} FILES ${lockstep_former_sim_headers})
 
 if(NOT LOCKSTEP_DEVELOPER)
     return()
@@ -29,24 +30,24 @@ list(REMOVE_ITEM bodies "${machine_body}" "${tapped_body}" "${service_body}")
 list(JOIN bodies "\n" bodies)
 file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/sim.cpp @ONLY CONTENT "${bodies}\n")
 file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/machine_runs.cpp @ONLY CONTENT "${machine_body}\n${tapped_body}\n")
-set(jobs_source ${CMAKE_CURRENT_SOURCE_DIR}/disk_jobs.cpp)
+set(jobs_source ${CMAKE_CURRENT_SOURCE_DIR}/folder/disk_jobs.cpp)
 add_library(lockstep_sim_compiled STATIC ${CMAKE_CURRENT_BINARY_DIR}/sim.cpp ${jobs_source})
 target_link_libraries(lockstep_sim_compiled
     PUBLIC lockstep_portable lockstep_sim PRIVATE lockstep_warnings lockstep_quick_build)
 
 # The stories and their model, which do not depend on the node.
-file(GLOB turn_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/turns/*.cpp)
+file(GLOB turn_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/folder/turns/*.cpp)
 add_library(lockstep_sim_turns STATIC ${turn_sources})
 target_link_libraries(lockstep_sim_turns
     PUBLIC lockstep_sim_compiled PRIVATE range-v3::range-v3 lockstep_warnings lockstep_quick_build)
 set_target_properties(lockstep_sim_turns PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 
 # The three kinds of simulated node. They share their member, log and transport. Hosts of groups share little with them.
-set(node_sources folder_cluster.cpp simulation.cpp
-    replicated/consensus.cpp user_machine/word_lists.cpp user_machine/order_book.cpp
-    groups/group_run.cpp checkers/granted_rights.cpp checkers/provenance.cpp workload/inspector.cpp
-    checkers/committed_past.cpp checkers/owed_history.cpp checkers/past_states.cpp checkers/purged_files.cpp)
-set_source_files_properties(groups/group_run.cpp workload/inspector.cpp
+set(node_sources folder/folder_cluster.cpp core/simulation.cpp replicated/consensus.cpp user_machine/word_lists.cpp
+    user_machine/order_book.cpp groups/group_run.cpp folder/users/inspector.cpp folder/checkers/granted_rights.cpp
+    folder/checkers/provenance.cpp folder/checkers/committed_past.cpp folder/checkers/owed_history.cpp
+    folder/checkers/past_states.cpp folder/checkers/purged_files.cpp)
+set_source_files_properties(groups/group_run.cpp folder/users/inspector.cpp
     TARGET_DIRECTORY lockstep_sim_nodes PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 list(TRANSFORM node_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 target_sources(lockstep_sim_nodes PRIVATE ${node_sources} ${CMAKE_CURRENT_BINARY_DIR}/machine_runs.cpp)

@@ -8,7 +8,7 @@
 
 #include <sim/user_machine/machine_runs.hpp>
 
-#include <lockstep/machine/fitting_machine.hpp>
+#include <lockstep/cluster/machine/fitting_machine.hpp>
 
 #include <cstdint>
 #include <deque>

@@ -5,9 +5,13 @@
 #error "define LOCKSTEP_SEPARATE_COMPILATION in the whole program"
 #endif
 
-#include <sim/checkers/impl/feed_listing.ipp>
-#include <sim/checkers/impl/ignored_files.ipp>
 #include <sim/checkers/impl/wal_image.ipp>
+#include <sim/commands/history/impl/history_file.ipp>
+#include <sim/computer/impl/sim_transport.ipp>
+#include <sim/core/impl/determinism.ipp>
+#include <sim/core/impl/draw_scenario.ipp>
+#include <sim/core/impl/scenario.ipp>
+#include <sim/core/impl/scenario_parser.ipp>
 #include <sim/disk/impl/disk_inode.ipp>
 #include <sim/disk/impl/inode_rights.ipp>
 #include <sim/disk/impl/sim_disk.ipp>
@@ -17,21 +21,17 @@
 #include <sim/disk/impl/sim_disk_power.ipp>
 #include <sim/disk/impl/sim_file_system.ipp>
 #include <sim/faults/impl/call_faults.ipp>
-#include <sim/history/impl/history_file.ipp>
-#include <sim/impl/determinism.ipp>
-#include <sim/impl/draw_scenario.ipp>
-#include <sim/impl/scenario.ipp>
-#include <sim/impl/scenario_parser.ipp>
+#include <sim/folder/checkers/impl/feed_listing.ipp>
+#include <sim/folder/checkers/impl/ignored_files.ipp>
+#include <sim/folder/users/impl/choose_edit.ipp>
+#include <sim/folder/users/impl/feed_client.ipp>
+#include <sim/folder/users/impl/private_user.ipp>
+#include <sim/folder/users/impl/rights_edits.ipp>
+#include <sim/folder/users/impl/sim_user.ipp>
+#include <sim/folder/users/impl/user_edits.ipp>
 #include <sim/network/impl/sim_network.ipp>
-#include <sim/network/impl/sim_transport.ipp>
 #include <sim/service/impl/service_runs.ipp>
 #include <sim/service/impl/tapped_node.ipp>
 #include <sim/trace/impl/messages.ipp>
 #include <sim/trace/impl/trace_file.ipp>
 #include <sim/user_machine/impl/machine_runs.ipp>
-#include <sim/workload/impl/choose_edit.ipp>
-#include <sim/workload/impl/feed_client.ipp>
-#include <sim/workload/impl/private_user.ipp>
-#include <sim/workload/impl/rights_edits.ipp>
-#include <sim/workload/impl/sim_user.ipp>
-#include <sim/workload/impl/user_edits.ipp>

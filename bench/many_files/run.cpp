@@ -4,9 +4,9 @@
 #include "node_set.hpp"
 
 #include <bench/replication_latency/arrivals.hpp>
-#include <lockstep/mirror/scan/scan_queue.hpp>
-#include <lockstep/node/options.hpp>
-#include <lockstep/transfer/collection.hpp>
+#include <lockstep/cluster/transfer/collection.hpp>
+#include <lockstep/folder/mirror/scan/scan_queue.hpp>
+#include <lockstep/folder/node/options.hpp>
 
 #include <sys/inotify.h>
 #include <unistd.h>

@@ -2,8 +2,8 @@
 #include "commits.hpp"
 #include "node_loop.hpp"
 
-#include <lockstep/codec/envelope.hpp>
-#include <lockstep/member/replica.hpp>
+#include <lockstep/cluster/codec/envelope.hpp>
+#include <lockstep/cluster/member/replica.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/os/tls_streams.hpp>
 #include <lockstep/storage/wal.hpp>

@@ -4,8 +4,8 @@
 
 #include <examples/lockstep/run/process_limits.hpp>
 #include <examples/lockstep/run/spare_memory.hpp>
-#include <lockstep/http/status_json.hpp>
-#include <lockstep/node/any_folder_node.hpp>
+#include <lockstep/folder/http/status_json.hpp>
+#include <lockstep/folder/node/any_folder_node.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 
 #include <algorithm>

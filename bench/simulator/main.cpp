@@ -1,9 +1,9 @@
 // Measures the simulator's speed in CPU time: the event queue alone, whole runs with faults and checkers, and history
 // checking. Prints a Markdown table, or JSON.
 #include <sim/commands/allocations.hpp>
+#include <sim/commands/history/history_file.hpp>
 #include <sim/commands/isolated_run.hpp>
-#include <sim/history/history_file.hpp>
-#include <sim/world.hpp>
+#include <sim/core/world.hpp>
 
 #include <CLI/CLI.hpp>
 

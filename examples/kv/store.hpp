@@ -1,8 +1,8 @@
 // The replicated state of the key-value server: a plain struct that knows nothing of HTTP or of other nodes.
 #pragma once
 
+#include <lockstep/cluster/machine/cluster_time.hpp>
 #include <lockstep/feed.hpp>
-#include <lockstep/machine/cluster_time.hpp>
 
 #include <cereal/types/map.hpp>
 #include <cereal/types/optional.hpp>

@@ -1,8 +1,8 @@
 // The subcommands of the program. Each takes its parsed options and returns the exit status of the process.
 #pragma once
 
-#include <lockstep/node/options.hpp>
-#include <lockstep/node/status.hpp>
+#include <lockstep/folder/node/options.hpp>
+#include <lockstep/folder/node/status.hpp>
 
 #include <sys/types.h>
 

@@ -7,10 +7,10 @@
 #include "printable.hpp"
 #include "state_place.hpp"
 
-#include <lockstep/cluster/state/state_files.hpp>
-#include <lockstep/mirror/local/root.hpp>
-#include <lockstep/mirror/scan/stored_rules.hpp>
-#include <lockstep/node/state/private_files.hpp>
+#include <lockstep/cluster/node/state/state_files.hpp>
+#include <lockstep/folder/mirror/local/root.hpp>
+#include <lockstep/folder/mirror/scan/stored_rules.hpp>
+#include <lockstep/folder/node/state/private_files.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/storage/durable_file.hpp>

@@ -8,8 +8,8 @@
 #include "run/state_records.hpp"
 #include "state_place.hpp"
 
-#include <lockstep/cluster/state/copied_state.hpp>
-#include <lockstep/node/any_folder_node.hpp>
+#include <lockstep/cluster/node/state/copied_state.hpp>
+#include <lockstep/folder/node/any_folder_node.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 

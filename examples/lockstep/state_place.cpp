@@ -4,9 +4,9 @@
 #include "run/state_records.hpp"
 
 #include <lockstep/base/sha256.hpp>
-#include <lockstep/cluster/state/member_files.hpp>
-#include <lockstep/mirror/local/root.hpp>
-#include <lockstep/node/state/known_root.hpp>
+#include <lockstep/cluster/node/state/member_files.hpp>
+#include <lockstep/folder/mirror/local/root.hpp>
+#include <lockstep/folder/node/state/known_root.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/os/trusted_path.hpp>

@@ -9,7 +9,7 @@
 #pragma once
 
 #include <lockstep/base/result.hpp>
-#include <lockstep/node/options.hpp>
+#include <lockstep/folder/node/options.hpp>
 
 #include <sys/types.h>
 

@@ -13,7 +13,8 @@ install(TARGETS lockstep_tls EXPORT lockstep)
 set(sim_dir ${CMAKE_INSTALL_INCLUDEDIR}/lockstep-sim)
 install(TARGETS lockstep_sim EXPORT lockstep
     FILE_SET HEADERS DESTINATION ${sim_dir} COMPONENT development
-    FILE_SET bodies DESTINATION ${sim_dir} COMPONENT development)
+    FILE_SET bodies DESTINATION ${sim_dir} COMPONENT development
+    FILE_SET former DESTINATION ${sim_dir} COMPONENT development)
 install(EXPORT lockstep NAMESPACE lockstep:: DESTINATION ${package_dir} FILE lockstep-targets.cmake
     COMPONENT development)
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/lockstep-config-version.cmake

@@ -2,7 +2,7 @@
 // Needs Boost.JSON: link it, or include <boost/json/src.hpp> in one source.
 #pragma once
 
-#include <lockstep/http/admin_server.hpp>
+#include <lockstep/folder/http/admin_server.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/shared_folder.hpp>
 

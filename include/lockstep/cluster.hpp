@@ -2,16 +2,16 @@
 #pragma once
 
 #include <lockstep/base/byte_arena.hpp>
-#include <lockstep/embed/hosted_cluster.hpp>
-#include <lockstep/embed/in_term.hpp>
-#include <lockstep/embed/node_handle.hpp>
-#include <lockstep/embed/on_loop.hpp>
-#include <lockstep/machine/fitting_machine.hpp>
-#include <lockstep/machine/replicable.hpp>
+#include <lockstep/cluster/embed/hosted_cluster.hpp>
+#include <lockstep/cluster/embed/in_term.hpp>
+#include <lockstep/cluster/embed/node_handle.hpp>
+#include <lockstep/cluster/embed/on_loop.hpp>
+#include <lockstep/cluster/machine/fitting_machine.hpp>
+#include <lockstep/cluster/machine/replicable.hpp>
 
 #define LOCKSTEP_HAS_CLUSTER  // see standard_policies.hpp
 #if !defined(LOCKSTEP_COMPILED) || defined(LOCKSTEP_HAS_POLICIES)
-#include <lockstep/embed/make_cluster.hpp>
+#include <lockstep/cluster/embed/make_cluster.hpp>
 #include <lockstep/standard_policies.hpp>
 #endif
 

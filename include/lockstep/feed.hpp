@@ -2,9 +2,9 @@
 #pragma once
 
 #include <lockstep/base/errc.hpp>
-#include <lockstep/embed/within.hpp>
-#include <lockstep/machine/calls.hpp>
-#include <lockstep/machine/feed_events.hpp>
+#include <lockstep/cluster/embed/within.hpp>
+#include <lockstep/cluster/machine/calls.hpp>
+#include <lockstep/cluster/machine/feed_events.hpp>
 
 #include <cstdint>
 #include <functional>

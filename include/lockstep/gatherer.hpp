@@ -2,7 +2,7 @@
 #pragma once
 
 #include <lockstep/cluster.hpp>
-#include <lockstep/embed/gathered_calls.hpp>
+#include <lockstep/cluster/embed/gathered_calls.hpp>
 
 #include <boost/asio/async_result.hpp>
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <lockstep/cluster.hpp>
-#include <lockstep/group_embed/make_group.hpp>
-#include <lockstep/group_embed/make_host.hpp>
+#include <lockstep/cluster/groups/embed/make_group.hpp>
+#include <lockstep/cluster/groups/embed/make_host.hpp>
 #include <lockstep/standard_policies.hpp>
 
 #include <concepts>

@@ -1,8 +1,8 @@
 // A directory that is kept identical on every node of a cluster, as one object: docs/shared_folder.md.
 #pragma once
 
-#include <lockstep/embed/node_handle.hpp>
-#include <lockstep/folder_embed/hosted_folder.hpp>
+#include <lockstep/cluster/embed/node_handle.hpp>
+#include <lockstep/folder/embed/hosted_folder.hpp>
 #include <lockstep/os/platform.hpp>
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace lockstep {
 
-/// One node of the cluster, with threads of its own. embed/node_handle.hpp has the calls for start, stop, status and
+/// One node of the cluster, with threads of its own. cluster/embed/node_handle.hpp has the calls for start, stop, status and
 /// members, and the rules for threads and cancellation.
 ///
 /// async_start() creates missing directories, with their parents. It never creates the replicated directory for a state
@@ -149,7 +149,7 @@ private:
 #else
 #define LOCKSTEP_HAS_SHARED_FOLDER  // see standard_policies.hpp
 #if !defined(LOCKSTEP_COMPILED) || defined(LOCKSTEP_HAS_POLICIES)
-#include <lockstep/folder_embed/make_folder.hpp>
+#include <lockstep/folder/embed/make_folder.hpp>
 #include <lockstep/standard_policies.hpp>
 #endif
 #endif

@@ -3,9 +3,9 @@
 // Outside Linux they serve only `cluster`: see os/platform.hpp.
 #pragma once
 
+#include <lockstep/cluster/embed/fitting_policies.hpp>
+#include <lockstep/cluster/embed/hosting.hpp>
 #include <lockstep/default_policies.hpp>
-#include <lockstep/embed/fitting_policies.hpp>
-#include <lockstep/embed/hosting.hpp>
 #include <lockstep/storage/memory_log.hpp>
 
 namespace lockstep {
@@ -21,8 +21,8 @@ struct standard_policies : default_policies<handler_observer> {};
 // includes the definition, so a source with only a cluster never reads the node of a folder.
 #define LOCKSTEP_HAS_POLICIES
 #ifdef LOCKSTEP_HAS_CLUSTER
-#include <lockstep/embed/make_cluster.hpp>
+#include <lockstep/cluster/embed/make_cluster.hpp>
 #endif
 #ifdef LOCKSTEP_HAS_SHARED_FOLDER
-#include <lockstep/folder_embed/make_folder.hpp>
+#include <lockstep/folder/embed/make_folder.hpp>
 #endif

@@ -1,7 +1,7 @@
 // A timer for code that runs both on real nodes and in the simulator: docs/simulating_a_service.md.
 #pragma once
 
-#include <lockstep/embed/virtual_timer.hpp>
+#include <lockstep/cluster/embed/virtual_timer.hpp>
 
 #include <boost/asio/async_result.hpp>
 #include <boost/asio/steady_timer.hpp>

@@ -2,8 +2,8 @@
 // A program that uses them links lockstep::tls.
 #pragma once
 
+#include <lockstep/cluster/embed/hosting.hpp>
 #include <lockstep/default_tls_policies.hpp>
-#include <lockstep/embed/hosting.hpp>
 
 // It brings the definitions of the nodes, which policies that derive from these need.
 #ifndef LOCKSTEP_COMPILED_PARTS

@@ -1,6 +1,6 @@
 #include <sim/all/deployments.hpp>
 
-#include <sim/all/fault_mix.hpp>
+#include <sim/faults/fault_mix.hpp>
 
 #include <array>
 #include <chrono>

@@ -1,13 +1,13 @@
 // Draws runs in which each user maintains sites of their own, while the other nodes fall behind and catch up.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 #include <cstdint>
 
 namespace lockstep::sim {
 
-/// The run demands the order of checkers/write_order.hpp.
+/// The run demands the order of folder/checkers/write_order.hpp.
 scenario draw_deployments(std::uint64_t seed);
 
 }  // namespace lockstep::sim

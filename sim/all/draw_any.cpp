@@ -2,7 +2,6 @@
 
 #include <sim/all/deployments.hpp>
 #include <sim/all/everyday_edits.hpp>
-#include <sim/all/fault_mix.hpp>
 #include <sim/all/history_work.hpp>
 #include <sim/all/interruptions.hpp>
 #include <sim/all/narrow_windows.hpp>
@@ -10,12 +9,13 @@
 #include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/draw_changes.hpp>
+#include <sim/faults/fault_mix.hpp>
 #include <sim/faults/slow_links.hpp>
-#include <sim/turns/draw_story.hpp>
-#include <sim/turns/server_story.hpp>
+#include <sim/folder/turns/draw_story.hpp>
+#include <sim/folder/turns/server_story.hpp>
+#include <sim/folder/users/rotting_files.hpp>
+#include <sim/folder/users/unattended_node.hpp>
 #include <sim/user_machine/draw_machine_changes.hpp>
-#include <sim/workload/rotting_files.hpp>
-#include <sim/workload/unattended_node.hpp>
 
 #include <range/v3/action/push_back.hpp>
 #include <range/v3/numeric/accumulate.hpp>

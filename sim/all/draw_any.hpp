@@ -1,7 +1,7 @@
 // The runs of `lockstep-sim all`. A seed draws a theme, and the theme draws the workload, the features and the faults.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 #include <cstdint>
 

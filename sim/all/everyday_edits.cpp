@@ -1,7 +1,7 @@
 #include <sim/all/everyday_edits.hpp>
 
-#include <sim/all/fault_mix.hpp>
-#include <sim/checkers/prompt_arrival.hpp>
+#include <sim/faults/fault_mix.hpp>
+#include <sim/folder/checkers/prompt_arrival.hpp>
 
 #include <array>
 #include <chrono>

@@ -1,7 +1,7 @@
-// Draws runs without faults in which each everyday edit must arrive in time (checkers/prompt_arrival.hpp).
+// Draws runs without faults in which each everyday edit must arrive in time (folder/checkers/prompt_arrival.hpp).
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 namespace lockstep::sim {
 

@@ -1,9 +1,9 @@
 #include <sim/all/history_work.hpp>
 
-#include <sim/all/fault_mix.hpp>
 #include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_budgets.hpp>
-#include <sim/workload/mount_points.hpp>
+#include <sim/faults/fault_mix.hpp>
+#include <sim/folder/users/mount_points.hpp>
 
 #include <array>
 #include <chrono>

@@ -1,7 +1,7 @@
 // Draws runs in which a few files get many versions, while users read, trim and purge the history.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 namespace lockstep::sim {
 

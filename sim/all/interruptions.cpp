@@ -1,7 +1,7 @@
 #include <sim/all/interruptions.hpp>
 
-#include <sim/all/fault_mix.hpp>
 #include <sim/faults/call_faults.hpp>
+#include <sim/faults/fault_mix.hpp>
 
 #include <algorithm>
 #include <array>

@@ -1,7 +1,7 @@
 // Adds faults that hit work under way, in rare steps as often as in frequent ones (faults/rare_steps.hpp).
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 namespace lockstep::sim {
 

@@ -1,9 +1,9 @@
 #include <sim/all/narrow_windows.hpp>
 
-#include <sim/all/fault_mix.hpp>
 #include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_budgets.hpp>
-#include <sim/turns/draw_story.hpp>
+#include <sim/faults/fault_mix.hpp>
+#include <sim/folder/turns/draw_story.hpp>
 
 #include <array>
 #include <chrono>

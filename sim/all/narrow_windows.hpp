@@ -1,7 +1,7 @@
 // Draws the runs of `lockstep-sim all` that repeat one rare coincidence many times. Other runs meet it once in a thousand.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 #include <cstdint>
 

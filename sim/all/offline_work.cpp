@@ -1,6 +1,6 @@
 #include <sim/all/offline_work.hpp>
 
-#include <sim/all/fault_mix.hpp>
+#include <sim/faults/fault_mix.hpp>
 
 #include <array>
 #include <chrono>

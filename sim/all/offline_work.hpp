@@ -1,7 +1,7 @@
 // Draws runs in which a user works on a node that is down or cut off, while the cluster changes the same files.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 #include <cstdint>
 

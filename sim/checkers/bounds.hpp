@@ -7,7 +7,7 @@
 // Source: docs/architecture.md, "Everything is bounded"; docs/traps.md 41 (scylla #31402).
 #pragma once
 
-#include <sim/world.hpp>
+#include <sim/core/world.hpp>
 
 #include <cstdint>
 #include <functional>

@@ -4,7 +4,7 @@
 #pragma once
 
 #include <sim/checkers/raft_record.hpp>
-#include <sim/world.hpp>
+#include <sim/core/world.hpp>
 
 #include <lockstep/raft/core.hpp>
 

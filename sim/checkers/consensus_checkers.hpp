@@ -30,9 +30,9 @@
 #include <sim/checkers/term_order.hpp>
 #include <sim/checkers/vote_durability.hpp>
 #include <sim/checkers/wal_image.hpp>
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
-#include <lockstep/member/member_options.hpp>
+#include <lockstep/cluster/member/member_options.hpp>
 
 #include <functional>
 #include <map>

@@ -3,7 +3,7 @@
 // Source: check_invariants() of these classes.
 #pragma once
 
-#include <sim/world.hpp>
+#include <sim/core/world.hpp>
 
 #include <cstddef>
 #include <functional>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <sim/checkers/bounds.hpp>
-#include <sim/tunables.hpp>
+#include <sim/core/tunables.hpp>
 
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/raft/core.hpp>

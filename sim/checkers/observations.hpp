@@ -6,7 +6,7 @@
 #include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
 
-#include <lockstep/codec/envelope.hpp>
+#include <lockstep/cluster/codec/envelope.hpp>
 
 #include <cstdint>
 #include <functional>

@@ -3,9 +3,9 @@
 #pragma once
 
 #include <sim/checkers/durable_log.hpp>
-#include <sim/world.hpp>
+#include <sim/core/world.hpp>
 
-#include <lockstep/codec/envelope.hpp>
+#include <lockstep/cluster/codec/envelope.hpp>
 #include <lockstep/raft/message.hpp>
 
 #include <cstdint>

@@ -5,7 +5,7 @@
 #include <sim/disk/found_directory.hpp>
 #include <sim/disk/sim_disk.hpp>
 
-#include <lockstep/codec/state.hpp>
+#include <lockstep/cluster/codec/state.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 
 #include <sim/disk/sim_disk.hpp>
 
-#include <lockstep/codec/state.hpp>
+#include <lockstep/cluster/codec/state.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
 #include <optional>

@@ -1,7 +1,7 @@
 // The command `check-history`: checks history files for linearizability.
 #include <sim/commands/clean_text.hpp>
 #include <sim/commands/commands.hpp>
-#include <sim/history/history_file.hpp>
+#include <sim/commands/history/history_file.hpp>
 
 #include <CLI/CLI.hpp>
 

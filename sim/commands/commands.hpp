@@ -2,7 +2,7 @@
 // They may use files, processes and real clocks, which the simulation itself may not.
 #pragma once
 
-#include <sim/checker.hpp>
+#include <sim/core/checker.hpp>
 
 #include <cstdint>
 #include <functional>

@@ -1,7 +1,7 @@
 // Recognises a scenario that needs the user's own code. The built-in machine would pass it, and prove nothing.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 #include <string>
 #include <string_view>

@@ -2,7 +2,7 @@
 
 #include <sim/commands/allocations.hpp>
 #include <sim/commands/commands.hpp>
-#include <sim/determinism.hpp>
+#include <sim/core/determinism.hpp>
 
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/sha256.hpp>

@@ -1,7 +1,7 @@
 // Runs scenarios in child processes, so that a crash ends only one run and several runs can proceed in parallel.
 #pragma once
 
-#include <sim/simulation.hpp>
+#include <sim/core/simulation.hpp>
 
 #include <sys/types.h>
 

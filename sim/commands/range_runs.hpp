@@ -2,7 +2,7 @@
 #pragma once
 
 #include <sim/commands/isolated_run.hpp>
-#include <sim/seed_range.hpp>
+#include <sim/core/seed_range.hpp>
 
 #include <cstdint>
 #include <map>

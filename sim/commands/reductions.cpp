@@ -1,6 +1,6 @@
 #include <sim/commands/reductions.hpp>
 
-#include <sim/all/fault_mix.hpp>
+#include <sim/faults/fault_mix.hpp>
 
 #include <algorithm>
 #include <array>

@@ -2,7 +2,7 @@
 // the small steps of shrink.hpp. These steps are large, and many take another seed: a short run is cheap to try often.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 #include <cstddef>
 

@@ -3,7 +3,7 @@
 #include <sim/commands/commands.hpp>
 #include <sim/commands/probe_scenarios.hpp>
 #include <sim/commands/version.hpp>
-#include <sim/features.hpp>
+#include <sim/core/features.hpp>
 #include <sim/trace/trace_file.hpp>
 
 #include <range/v3/range/conversion.hpp>

@@ -1,7 +1,7 @@
 // The results of runs as text for people and as JSON for programs.
 #pragma once
 
-#include <sim/simulation.hpp>
+#include <sim/core/simulation.hpp>
 
 #include <cstdint>
 #include <map>

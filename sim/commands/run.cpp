@@ -9,7 +9,7 @@
 #include <sim/commands/shrink_search.hpp>
 #include <sim/commands/trace_run.hpp>
 #include <sim/commands/version.hpp>
-#include <sim/features.hpp>
+#include <sim/core/features.hpp>
 #include <sim/trace/trace_file.hpp>
 
 #include <CLI/CLI.hpp>

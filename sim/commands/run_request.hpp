@@ -4,7 +4,7 @@
 #include <sim/all/draw_any.hpp>
 #include <sim/commands/commands.hpp>
 #include <sim/commands/trace_run.hpp>
-#include <sim/seed_range.hpp>
+#include <sim/core/seed_range.hpp>
 
 #include <algorithm>
 #include <cstdint>

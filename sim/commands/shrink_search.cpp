@@ -2,7 +2,7 @@
 
 #include <sim/commands/isolated_run.hpp>
 #include <sim/commands/reductions.hpp>
-#include <sim/shrink.hpp>
+#include <sim/core/shrink.hpp>
 
 #include <unistd.h>
 

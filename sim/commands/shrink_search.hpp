@@ -1,7 +1,7 @@
 // Searches for a small scenario that fails like a given one: first by reductions.hpp, and then by shrink.hpp.
 #pragma once
 
-#include <sim/run_result.hpp>
+#include <sim/core/run_result.hpp>
 
 #include <cstddef>
 #include <cstdint>

@@ -3,9 +3,9 @@
 #include <sim/commands/isolated_run.hpp>
 #include <sim/commands/progress.hpp>
 #include <sim/commands/report.hpp>
-#include <sim/turns/draw_story.hpp>
-#include <sim/turns/server_story.hpp>
-#include <sim/turns/short_stories.hpp>
+#include <sim/folder/turns/draw_story.hpp>
+#include <sim/folder/turns/server_story.hpp>
+#include <sim/folder/turns/short_stories.hpp>
 
 #include <CLI/CLI.hpp>
 

@@ -1,7 +1,7 @@
 // Writes the trace of a run. The run has its own process, so that a crashing run leaves a trace too.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 #include <sim/trace/trace_event.hpp>
 
 #include <cstddef>

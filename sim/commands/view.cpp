@@ -5,7 +5,7 @@
 #include <sim/commands/commands.hpp>
 #include <sim/commands/exports.hpp>
 #include <sim/commands/view_page.hpp>
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 #include <CLI/CLI.hpp>
 

@@ -8,9 +8,9 @@
 // Other file systems can be mounted on directories. The mounted root replaces the covered directory in the tree.
 #pragma once
 
+#include <sim/core/node_clock.hpp>
 #include <sim/disk/accounts.hpp>
 #include <sim/disk/disk_inode.hpp>
-#include <sim/node_clock.hpp>
 
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/kernel_events.hpp>

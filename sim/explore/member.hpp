@@ -1,5 +1,5 @@
 // One node of an explored cluster: the production core, its disk and its pending write. It handles the core's output as
-// member/replica.hpp does. It is a value type: an exploration copies it and steps the copy.
+// cluster/member/replica.hpp does. It is a value type: an exploration copies it and steps the copy.
 #pragma once
 
 #include <sim/explore/bounds.hpp>

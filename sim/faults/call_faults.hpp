@@ -2,9 +2,9 @@
 // class of file, after a certain change in the same job. A crash follows most failures, since only that shows their harm.
 #pragma once
 
+#include <sim/computer/machine.hpp>
 #include <sim/faults/fault_log.hpp>
 #include <sim/faults/rare_steps.hpp>
-#include <sim/machine/machine.hpp>
 
 #include <cstdint>
 #include <functional>

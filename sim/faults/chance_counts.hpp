@@ -2,12 +2,12 @@
 // with odds set by tunables. Also counts details of planned faults: partition shapes and outcomes of unsynced writes.
 #pragma once
 
+#include <sim/computer/sim_runtime.hpp>
+#include <sim/computer/sim_transport.hpp>
 #include <sim/disk/disk_inode.hpp>
 #include <sim/disk/sim_kernel_events.hpp>
-#include <sim/machine/sim_runtime.hpp>
 #include <sim/network/partition.hpp>
 #include <sim/network/sim_network.hpp>
-#include <sim/network/sim_transport.hpp>
 
 #include <cstddef>
 #include <cstdint>

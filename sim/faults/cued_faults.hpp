@@ -2,8 +2,8 @@
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>
+#include <sim/core/run_result.hpp>
 #include <sim/faults/fault_plan.hpp>
-#include <sim/run_result.hpp>
 
 #include <algorithm>
 #include <iterator>

@@ -2,8 +2,8 @@
 // is moved away or unmounted. Users cannot edit while the directory is missing. They may also remove `.lockstep`.
 #pragma once
 
+#include <sim/computer/machine.hpp>
 #include <sim/disk/empty_directory.hpp>
-#include <sim/machine/machine.hpp>
 
 #include <algorithm>
 #include <chrono>

@@ -1,10 +1,10 @@
 // Injects disk faults within the limits of the fault_atlas, and records which nodes they affected.
 #pragma once
 
+#include <sim/computer/machine.hpp>
+#include <sim/computer/older_log.hpp>
 #include <sim/faults/fault.hpp>
 #include <sim/faults/fault_atlas.hpp>
-#include <sim/machine/machine.hpp>
-#include <sim/machine/older_log.hpp>
 
 #include <algorithm>
 #include <functional>

@@ -1,8 +1,8 @@
 // Draws the budgets for spares of a run, and users' edits of files that can become thin.
 #pragma once
 
-#include <sim/tunables.hpp>
-#include <sim/world.hpp>
+#include <sim/core/tunables.hpp>
+#include <sim/core/world.hpp>
 
 #include <chrono>
 #include <string>

@@ -2,8 +2,8 @@
 // requests make sense when their time comes. The administrator skips the others.
 #pragma once
 
+#include <sim/core/world.hpp>
 #include <sim/faults/fault.hpp>
-#include <sim/world.hpp>
 
 #include <algorithm>
 #include <chrono>

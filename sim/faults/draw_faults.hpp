@@ -1,9 +1,9 @@
 // Generates a run's faults from its seed: their times, targets and durations.
 #pragma once
 
+#include <sim/core/world.hpp>
 #include <sim/faults/fault.hpp>
 #include <sim/network/partition.hpp>
-#include <sim/world.hpp>
 
 #include <algorithm>
 #include <iterator>

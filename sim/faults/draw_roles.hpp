@@ -1,9 +1,9 @@
 // Draws the roles with which the spare machines of a run are invited.
 #pragma once
 
+#include <sim/core/tunables.hpp>
+#include <sim/core/world.hpp>
 #include <sim/faults/fault.hpp>
-#include <sim/tunables.hpp>
-#include <sim/world.hpp>
 
 #include <vector>
 

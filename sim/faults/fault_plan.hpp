@@ -1,6 +1,8 @@
 // Injects a run's faults on schedule. All faults end at the same time; then nodes are restarted and partitions healed.
 #pragma once
 
+#include <sim/computer/machine.hpp>
+#include <sim/core/scenario.hpp>
 #include <sim/faults/call_faults.hpp>
 #include <sim/faults/change_faults.hpp>
 #include <sim/faults/directory_faults.hpp>
@@ -10,8 +12,6 @@
 #include <sim/faults/link_faults.hpp>
 #include <sim/faults/mount_faults.hpp>
 #include <sim/faults/restore_faults.hpp>
-#include <sim/machine/machine.hpp>
-#include <sim/scenario.hpp>
 #include <sim/trace/recorder.hpp>
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 // disk is mounted over a non-empty directory. Users avoid the affected directories, since their files are not visible.
 #pragma once
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <algorithm>
 #include <chrono>

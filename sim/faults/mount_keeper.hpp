@@ -4,7 +4,7 @@
 
 #include <sim/faults/mount_faults.hpp>
 
-#include <lockstep/mirror/folder_mirror.hpp>
+#include <lockstep/folder/mirror/folder_mirror.hpp>
 
 #include <chrono>
 #include <string>

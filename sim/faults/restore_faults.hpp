@@ -2,8 +2,8 @@
 #pragma once
 
 #include <sim/checkers/state_files.hpp>
+#include <sim/computer/machine.hpp>
 #include <sim/disk/directory_copy.hpp>
-#include <sim/machine/machine.hpp>
 
 #include <algorithm>
 #include <chrono>

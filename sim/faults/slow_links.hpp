@@ -1,7 +1,7 @@
 // Runs on slow links: drawing them from a seed, and recognising those in which nothing else goes wrong.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 #include <algorithm>
 #include <chrono>

@@ -2,8 +2,8 @@
 // which it cannot read stops, and that fails the run.
 #pragma once
 
-#include <sim/machine/machine.hpp>
-#include <sim/scenario.hpp>
+#include <sim/computer/machine.hpp>
+#include <sim/core/scenario.hpp>
 
 #include <algorithm>
 #include <map>

@@ -3,9 +3,9 @@
 #pragma once
 
 #include <sim/checkers/state_files.hpp>
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
-#include <lockstep/node/options.hpp>
+#include <lockstep/folder/node/options.hpp>
 
 #include <set>
 

@@ -5,7 +5,7 @@
 #include <sim/groups/member_watch.hpp>
 
 #include <lockstep/base/byte_reader.hpp>
-#include <lockstep/machine/any_machine.hpp>
+#include <lockstep/cluster/machine/any_machine.hpp>
 
 #include <array>
 #include <chrono>

@@ -1,8 +1,8 @@
 // The counting_machine as a machine on disk. Its group keeps each lasting commit, and stand_in_files name one of them.
 #pragma once
 
+#include <sim/core/tunables.hpp>
 #include <sim/groups/counting_machine.hpp>
-#include <sim/tunables.hpp>
 #include <sim/user_machine/store/stand_in_files.hpp>
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 // How a seed draws the limits of simulated hosts, and the faults of their groups.
 #pragma once
 
+#include <sim/core/tunables.hpp>
 #include <sim/faults/fault.hpp>
-#include <sim/tunables.hpp>
 
 #include <algorithm>
 #include <chrono>

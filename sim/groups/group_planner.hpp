@@ -2,10 +2,10 @@
 // It allows a loss only if each group keeps a sound majority, so any failure to recover is a bug.
 #pragma once
 
+#include <sim/core/scenario.hpp>
 #include <sim/groups/group_cues.hpp>
 #include <sim/groups/group_plan.hpp>
 #include <sim/groups/group_watch.hpp>
-#include <sim/scenario.hpp>
 
 #include <algorithm>
 #include <list>

@@ -1,7 +1,7 @@
 // The only translation unit that instantiates simulated hosts. To `cluster`, the first group is the whole cluster.
 #include <sim/groups/group_run.hpp>
 
-#include <sim/cluster.hpp>
+#include <sim/core/cluster.hpp>
 #include <sim/groups/group_clients.hpp>
 #include <sim/groups/group_operator.hpp>
 #include <sim/groups/host_faults.hpp>

@@ -1,8 +1,8 @@
 // The workload `groups` of lockstep-sim: each machine is a host of several Raft groups, which share its log and links.
 #pragma once
 
-#include <sim/run_result.hpp>
-#include <sim/scenario.hpp>
+#include <sim/core/run_result.hpp>
+#include <sim/core/scenario.hpp>
 
 namespace lockstep::sim {
 

@@ -8,7 +8,7 @@
 #include <sim/groups/checkers/kept_votes.hpp>
 #include <sim/groups/group_place.hpp>
 
-#include <lockstep/groups/host_directory.hpp>
+#include <lockstep/cluster/groups/host_directory.hpp>
 
 #include <functional>
 #include <map>

@@ -6,7 +6,7 @@
 #include <sim/members/census.hpp>
 #include <sim/user_machine/machine_program.hpp>
 
-#include <lockstep/groups/host_node.hpp>
+#include <lockstep/cluster/groups/host_node.hpp>
 
 #include <cstdint>
 #include <functional>

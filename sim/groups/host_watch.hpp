@@ -1,15 +1,15 @@
 // The checkers of one simulated host's disk. They outlive its processes.
 #pragma once
 
+#include <sim/core/tunables.hpp>
 #include <sim/groups/checkers/acknowledged_bytes.hpp>
 #include <sim/groups/checkers/bounded_log.hpp>
 #include <sim/groups/checkers/erased_groups.hpp>
 #include <sim/groups/checkers/full_hosts.hpp>
 #include <sim/groups/checkers/lone_failures.hpp>
-#include <sim/tunables.hpp>
 
-#include <lockstep/groups/host_directory.hpp>
-#include <lockstep/groups/shared_parts.hpp>
+#include <lockstep/cluster/groups/host_directory.hpp>
+#include <lockstep/cluster/groups/shared_parts.hpp>
 
 #include <algorithm>
 #include <cstdint>

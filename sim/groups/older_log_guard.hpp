@@ -6,7 +6,7 @@
 #include <sim/groups/member_watch.hpp>
 
 #include <lockstep/base/byte_reader.hpp>
-#include <lockstep/cluster/state/applied_notes.hpp>
+#include <lockstep/cluster/node/state/applied_notes.hpp>
 
 #include <algorithm>
 #include <cstdint>

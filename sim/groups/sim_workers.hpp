@@ -4,7 +4,7 @@
 
 #include <sim/groups/member_watch.hpp>
 
-#include <lockstep/groups/host_policies.hpp>
+#include <lockstep/cluster/groups/host_policies.hpp>
 
 #include <cstddef>
 #include <deque>

@@ -5,7 +5,7 @@
 #include <sim/disk/kept_files.hpp>
 #include <sim/groups/group_place.hpp>
 
-#include <lockstep/groups/host_directory.hpp>
+#include <lockstep/cluster/groups/host_directory.hpp>
 #include <lockstep/storage/shared_log_format.hpp>
 
 #include <algorithm>

@@ -1,12 +1,12 @@
 // The shipped runtime, transport and log of a group, in wrappers that report to the checkers.
 #pragma once
 
+#include <sim/computer/sim_policies.hpp>
 #include <sim/groups/checkers/announced_room.hpp>
 #include <sim/groups/checkers/frame_routes.hpp>
 #include <sim/groups/sim_workers.hpp>
-#include <sim/machine/sim_policies.hpp>
 
-#include <lockstep/groups/group_node.hpp>
+#include <lockstep/cluster/groups/group_node.hpp>
 
 #include <chrono>
 #include <set>

@@ -1,7 +1,7 @@
 // The machines as the administrator reaches them: to switch them on and off, and to give commands to their nodes.
 #pragma once
 
-#include <sim/folder_program.hpp>
+#include <sim/folder/folder_program.hpp>
 #include <sim/members/census.hpp>
 
 #include <algorithm>

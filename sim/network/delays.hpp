@@ -2,7 +2,7 @@
 // compiler and math library.
 #pragma once
 
-#include <sim/world.hpp>
+#include <sim/core/world.hpp>
 
 #include <algorithm>
 #include <bit>

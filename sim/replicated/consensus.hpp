@@ -1,8 +1,8 @@
 // Runs that test only consensus, on clusters of replicated registers (registers.hpp).
 #pragma once
 
-#include <sim/run_result.hpp>
-#include <sim/scenario.hpp>
+#include <sim/core/run_result.hpp>
+#include <sim/core/scenario.hpp>
 
 namespace lockstep::sim {
 

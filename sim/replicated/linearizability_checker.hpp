@@ -2,8 +2,8 @@
 // Source: Herlihy and Wing, Linearizability, 1990. The search is Wing and Gong's, with Lowe's cache of visited states.
 #pragma once
 
+#include <sim/core/world.hpp>
 #include <sim/replicated/service.hpp>
-#include <sim/world.hpp>
 
 #include <lockstep/testing/linearizability.hpp>
 

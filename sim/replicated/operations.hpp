@@ -1,7 +1,7 @@
 // The planned operations of a replicated state machine's clients, drawn from a seed or read from a scenario.
 #pragma once
 
-#include <sim/world.hpp>
+#include <sim/core/world.hpp>
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>

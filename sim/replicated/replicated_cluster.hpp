@@ -11,8 +11,8 @@
 #include <sim/checkers/bounds.hpp>
 #include <sim/checkers/node_sizes.hpp>
 #include <sim/checkers/observed_log.hpp>
-#include <sim/cluster.hpp>
-#include <sim/machine/sim_policies.hpp>
+#include <sim/computer/sim_policies.hpp>
+#include <sim/core/cluster.hpp>
 #include <sim/replicated/clients.hpp>
 #include <sim/replicated/linearizability_checker.hpp>
 #include <sim/replicated/taken.hpp>

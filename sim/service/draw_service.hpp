@@ -1,7 +1,7 @@
 // Draws the scenario of one seed of check_service().
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 #include <algorithm>
 #include <chrono>

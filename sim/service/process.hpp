@@ -1,7 +1,7 @@
 // What the user's code knows of the simulated process that runs it.
 #pragma once
 
-#include <sim/world.hpp>
+#include <sim/core/world.hpp>
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/random.hpp>

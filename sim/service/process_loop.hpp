@@ -2,9 +2,9 @@
 // world. It also notices when that code uses a real timer, a socket or a thread.
 #pragma once
 
-#include <sim/machine/sim_runtime.hpp>
+#include <sim/computer/sim_runtime.hpp>
 
-#include <lockstep/embed/virtual_timer.hpp>
+#include <lockstep/cluster/embed/virtual_timer.hpp>
 
 #include <boost/asio/detail/reactor.hpp>
 #include <boost/asio/io_context.hpp>

@@ -2,11 +2,11 @@
 // some answers.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 #include <sim/service/service_steps.hpp>
 #include <sim/service/service_subject.hpp>
 
-#include <lockstep/machine/calls.hpp>
+#include <lockstep/cluster/machine/calls.hpp>
 
 #include <boost/asio/error.hpp>
 

@@ -2,12 +2,12 @@
 // simulation. The user's checks see a reference machine, which takes each step when the first node takes it.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 #include <sim/service/process_loop.hpp>
 #include <sim/service/service_steps.hpp>
 #include <sim/service/service_subject.hpp>
 
-#include <lockstep/machine/machine_state.hpp>
+#include <lockstep/cluster/machine/machine_state.hpp>
 
 #include <boost/asio/multiple_exceptions.hpp>
 

@@ -1,7 +1,7 @@
 // Simulates the user's service: each machine runs the shipped node, and the user's coroutines that call it.
 #pragma once
 
-#include <sim/cluster.hpp>
+#include <sim/core/cluster.hpp>
 #include <sim/service/service_calls.hpp>
 #include <sim/service/service_checks.hpp>
 #include <sim/service/service_program.hpp>

@@ -1,7 +1,7 @@
 // Words the result of a simulated service. The report of a failure has fewer than 20 lines.
 #pragma once
 
-#include <sim/expectation.hpp>
+#include <sim/core/expectation.hpp>
 #include <sim/service/service_checks.hpp>
 #include <sim/user_machine/machine_report.hpp>
 

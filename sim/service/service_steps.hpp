@@ -1,7 +1,7 @@
 // The recent calls, commands, notes and crashes of a simulated service, and the choice of those that a report shows.
 #pragma once
 
-#include <sim/world.hpp>
+#include <sim/core/world.hpp>
 
 #include <algorithm>
 #include <chrono>

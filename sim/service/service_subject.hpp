@@ -4,8 +4,8 @@
 #include <sim/service/process.hpp>
 #include <sim/user_machine/judgement.hpp>
 
-#include <lockstep/embed/node_host.hpp>
-#include <lockstep/machine/any_machine.hpp>
+#include <lockstep/cluster/embed/node_host.hpp>
+#include <lockstep/cluster/machine/any_machine.hpp>
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>

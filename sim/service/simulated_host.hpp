@@ -4,7 +4,7 @@
 #include <sim/service/process_loop.hpp>
 #include <sim/service/tapped_node.hpp>
 
-#include <lockstep/embed/node_host.hpp>
+#include <lockstep/cluster/embed/node_host.hpp>
 
 #include <memory>
 #include <mutex>

@@ -2,12 +2,12 @@
 // Asio but the error codes, and shares the instantiation of the node with check_machine().
 #pragma once
 
-#include <sim/machine/machine.hpp>
-#include <sim/tunables.hpp>
+#include <sim/computer/machine.hpp>
+#include <sim/core/tunables.hpp>
 
-#include <lockstep/embed/hosted_cluster.hpp>
+#include <lockstep/cluster/embed/hosted_cluster.hpp>
+#include <lockstep/cluster/member/start_result.hpp>
 #include <lockstep/fwd.hpp>
-#include <lockstep/member/start_result.hpp>
 
 #include <functional>
 #include <memory>

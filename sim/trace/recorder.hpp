@@ -3,9 +3,9 @@
 // docs/decisions/0017-runs-are-scenarios.md.
 #pragma once
 
+#include <sim/core/world.hpp>
 #include <sim/trace/frame_matcher.hpp>
 #include <sim/trace/trace_event.hpp>
-#include <sim/world.hpp>
 
 #include <algorithm>
 #include <cstddef>

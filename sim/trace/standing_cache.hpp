@@ -4,7 +4,7 @@
 
 #include <sim/trace/state_trace.hpp>
 
-#include <lockstep/node/status.hpp>
+#include <lockstep/folder/node/status.hpp>
 
 #include <map>
 #include <optional>

@@ -2,8 +2,8 @@
 // counters. It polls a node after each event, and before any other event of that node is recorded.
 #pragma once
 
-#include <sim/checker.hpp>
-#include <sim/node_clock.hpp>
+#include <sim/core/checker.hpp>
+#include <sim/core/node_clock.hpp>
 #include <sim/trace/recorder.hpp>
 
 #include <lockstep/raft/core.hpp>

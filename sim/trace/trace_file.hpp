@@ -2,7 +2,7 @@
 // commands/trace_reader.hpp reads it back for the viewer and the exports.
 #pragma once
 
-#include <sim/checker.hpp>
+#include <sim/core/checker.hpp>
 #include <sim/trace/trace_event.hpp>
 
 #include <lockstep/base/config.hpp>

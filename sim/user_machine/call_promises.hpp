@@ -9,10 +9,10 @@
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 #include <sim/user_machine/machine_history.hpp>
 
-#include <lockstep/cluster/cluster_options.hpp>
+#include <lockstep/cluster/node/cluster_options.hpp>
 
 #include <algorithm>
 #include <cstdint>

@@ -2,8 +2,8 @@
 // some moment of the stop, or has waited for `stop_timeout`.
 #pragma once
 
-#include <sim/checker.hpp>
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
+#include <sim/core/checker.hpp>
 
 #include <cstdint>
 #include <functional>

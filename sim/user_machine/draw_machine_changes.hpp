@@ -2,8 +2,8 @@
 // make no sense by then.
 #pragma once
 
+#include <sim/core/world.hpp>
 #include <sim/faults/draw_changes.hpp>
-#include <sim/world.hpp>
 
 #include <algorithm>
 #include <chrono>

@@ -1,7 +1,7 @@
 // Runs the scenarios of one test of the user's machine. Turns a failure or a crash into a report with few commands.
 #pragma once
 
-#include <sim/shrink.hpp>
+#include <sim/core/shrink.hpp>
 #include <sim/user_machine/machine_findings.hpp>
 #include <sim/user_machine/run_trace.hpp>
 #include <sim/user_machine/script/script_scenario.hpp>

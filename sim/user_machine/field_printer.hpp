@@ -4,7 +4,7 @@
 #include <sim/user_machine/type_names.hpp>
 #include <sim/user_machine/value_comparison.hpp>
 
-#include <lockstep/machine/archives.hpp>
+#include <lockstep/cluster/machine/archives.hpp>
 
 #include <chrono>
 #include <cstddef>

@@ -7,7 +7,7 @@
 // Source: etcd #7320, #9395.
 #pragma once
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 #include <sim/user_machine/machine_history.hpp>
 
 #include <algorithm>

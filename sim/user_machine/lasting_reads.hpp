@@ -6,7 +6,7 @@
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <cstddef>
 #include <cstdint>

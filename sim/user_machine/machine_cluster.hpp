@@ -5,7 +5,7 @@
 #include <sim/checkers/bounds.hpp>
 #include <sim/checkers/node_invariants.hpp>
 #include <sim/checkers/node_sizes.hpp>
-#include <sim/cluster.hpp>
+#include <sim/core/cluster.hpp>
 #include <sim/user_machine/flaws_noticed.hpp>
 #include <sim/user_machine/lone_run.hpp>
 #include <sim/user_machine/machine_clients.hpp>

@@ -4,7 +4,7 @@
 #include <sim/user_machine/machine_report.hpp>
 #include <sim/user_machine/machine_subject.hpp>
 
-#include <lockstep/machine/class_version_warning.hpp>
+#include <lockstep/cluster/machine/class_version_warning.hpp>
 
 #include <string>
 #include <utility>

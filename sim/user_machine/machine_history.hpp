@@ -5,7 +5,7 @@
 #include <sim/user_machine/causes.hpp>
 #include <sim/user_machine/history_step.hpp>
 
-#include <lockstep/machine/machine_state.hpp>
+#include <lockstep/cluster/machine/machine_state.hpp>
 
 #include <algorithm>
 #include <cstdint>

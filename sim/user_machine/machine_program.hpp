@@ -1,10 +1,10 @@
 // The program that runs on each computer of a simulated cluster of the user's machine, and its options.
 #pragma once
 
-#include <sim/machine/sim_policies.hpp>
-#include <sim/scenario.hpp>
+#include <sim/computer/sim_policies.hpp>
+#include <sim/core/scenario.hpp>
 
-#include <lockstep/cluster/machine_node.hpp>
+#include <lockstep/cluster/node/machine_node.hpp>
 
 #include <functional>
 #include <utility>

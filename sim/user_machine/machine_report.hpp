@@ -1,7 +1,7 @@
 // The result of a test of the user's code.
 #pragma once
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 #include <sim/user_machine/test_counts.hpp>
 
 #include <algorithm>

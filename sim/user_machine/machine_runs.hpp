@@ -2,8 +2,8 @@
 // LOCKSTEP_SEPARATE_COMPILATION a user's file does not compile the simulated node.
 #pragma once
 
-#include <sim/run_result.hpp>
-#include <sim/scenario.hpp>
+#include <sim/core/run_result.hpp>
+#include <sim/core/scenario.hpp>
 #include <sim/user_machine/machine_report.hpp>
 #include <sim/user_machine/machine_subject.hpp>
 

@@ -7,8 +7,8 @@
 #include <sim/user_machine/value_kind.hpp>
 
 #include <lockstep/base/random.hpp>
-#include <lockstep/machine/calls.hpp>
-#include <lockstep/machine/replicable.hpp>
+#include <lockstep/cluster/machine/calls.hpp>
+#include <lockstep/cluster/machine/replicable.hpp>
 
 #include <concepts>
 #include <deque>

@@ -1,7 +1,7 @@
 // Records a run of the user's code as the text of a trace file.
 #pragma once
 
-#include <sim/run_result.hpp>
+#include <sim/core/run_result.hpp>
 #include <sim/trace/recorder.hpp>
 #include <sim/trace/trace_file.hpp>
 

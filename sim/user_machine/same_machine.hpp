@@ -2,12 +2,12 @@
 // A failure here is a fault of the user's code, so its text is for the user.
 #pragma once
 
+#include <sim/core/world.hpp>
 #include <sim/user_machine/history_text.hpp>
 #include <sim/user_machine/machine_copy.hpp>
 #include <sim/user_machine/machine_findings.hpp>
 #include <sim/user_machine/run_evidence.hpp>
 #include <sim/user_machine/store/real_directory.hpp>
-#include <sim/world.hpp>
 
 #include <bit>
 #include <cstdint>

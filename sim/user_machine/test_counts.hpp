@@ -1,7 +1,7 @@
 // What the runs of a test have put the user's machine through.
 #pragma once
 
-#include <sim/run_result.hpp>
+#include <sim/core/run_result.hpp>
 
 #include <cstdint>
 #include <map>

@@ -2,8 +2,8 @@
 // The scenario may give it timers, and put it on disk.
 #pragma once
 
-#include <sim/run_result.hpp>
-#include <sim/scenario.hpp>
+#include <sim/core/run_result.hpp>
+#include <sim/core/scenario.hpp>
 
 namespace lockstep::sim {
 

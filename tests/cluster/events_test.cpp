@@ -1,7 +1,7 @@
 // The events of a node lead from each status to the next, for any number of readers at any pace.
 #include <tests/cluster/leaders.hpp>
 
-#include <lockstep/cluster/report/cluster_event_feed.hpp>
+#include <lockstep/cluster/node/report/cluster_event_feed.hpp>
 #include <lockstep/testing/manual_runtime.hpp>
 
 #include <set>

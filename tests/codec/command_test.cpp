@@ -1,5 +1,5 @@
 #include <lockstep/base/endian.hpp>
-#include <lockstep/folder_codec/command.hpp>
+#include <lockstep/folder/codec/command.hpp>
 
 #include <tests/codec/hostile.hpp>
 #include <tests/codec/values.hpp>

@@ -1,4 +1,4 @@
-#include <lockstep/codec/envelope.hpp>
+#include <lockstep/cluster/codec/envelope.hpp>
 #include <lockstep/content/manifest.hpp>
 
 #include <tests/codec/hostile.hpp>

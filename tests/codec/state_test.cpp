@@ -1,4 +1,4 @@
-#include <lockstep/codec/state.hpp>
+#include <lockstep/cluster/codec/state.hpp>
 #include <lockstep/content/manifest.hpp>
 
 #include <tests/codec/hostile.hpp>

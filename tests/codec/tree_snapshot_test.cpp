@@ -1,5 +1,5 @@
 #include <lockstep/content/cutter.hpp>
-#include <lockstep/folder_codec/tree_snapshot.hpp>
+#include <lockstep/folder/codec/tree_snapshot.hpp>
 
 #include <tests/codec/hostile.hpp>
 #include <tests/folder/random_history.hpp>

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <lockstep/base/random.hpp>
-#include <lockstep/codec/envelope.hpp>
-#include <lockstep/codec/node_messages.hpp>
-#include <lockstep/folder/command.hpp>
+#include <lockstep/cluster/codec/envelope.hpp>
+#include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/folder/tree/command.hpp>
 
 #include <cstdint>
 #include <optional>

@@ -1,4 +1,4 @@
-#include <lockstep/folder/apply.hpp>
+#include <lockstep/folder/tree/apply.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/folder/origin.hpp>

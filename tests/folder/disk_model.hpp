@@ -1,7 +1,7 @@
 // A simulated disk for tests of the planner. Steps must follow the rules of POSIX.
 #pragma once
 
-#include <lockstep/folder/planner.hpp>
+#include <lockstep/folder/tree/planner.hpp>
 
 #include <map>
 #include <memory>

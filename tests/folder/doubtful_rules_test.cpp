@@ -1,4 +1,4 @@
-#include <lockstep/folder/doubtful_rules.hpp>
+#include <lockstep/folder/tree/doubtful_rules.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include <lockstep/folder/ignore_rules.hpp>
+#include <lockstep/folder/tree/ignore_rules.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/skip.hpp>

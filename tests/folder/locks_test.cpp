@@ -1,8 +1,8 @@
 // The rules for locks, their encodings, and the two sides of their time.
-#include <lockstep/folder_codec/command.hpp>
-#include <lockstep/folder_codec/tree_snapshot.hpp>
-#include <lockstep/node/locks/lock_expiry.hpp>
-#include <lockstep/node/locks/lock_lease.hpp>
+#include <lockstep/folder/codec/command.hpp>
+#include <lockstep/folder/codec/tree_snapshot.hpp>
+#include <lockstep/folder/node/locks/lock_expiry.hpp>
+#include <lockstep/folder/node/locks/lock_lease.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/folder/origin.hpp>

@@ -1,9 +1,9 @@
 // Tests how commands change owners, ACLs and attributes, which values are refused, and that all formats keep them.
-#include <lockstep/folder/metadata.hpp>
+#include <lockstep/folder/tree/metadata.hpp>
 
-#include <lockstep/folder/conflict_original.hpp>
-#include <lockstep/folder_codec/command.hpp>
-#include <lockstep/folder_codec/tree_snapshot.hpp>
+#include <lockstep/folder/codec/command.hpp>
+#include <lockstep/folder/codec/tree_snapshot.hpp>
+#include <lockstep/folder/tree/conflict_original.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/folder/origin.hpp>

@@ -1,8 +1,8 @@
 // Creates the commands of a node for tests, with their session and sequence numbers.
 #pragma once
 
-#include <lockstep/folder/apply.hpp>
-#include <lockstep/folder/path.hpp>
+#include <lockstep/folder/tree/apply.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <string>
 #include <string_view>

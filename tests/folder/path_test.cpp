@@ -1,4 +1,4 @@
-#include <lockstep/folder/path.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <tests/catch.hpp>
 

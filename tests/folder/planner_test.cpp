@@ -1,5 +1,5 @@
 #include <lockstep/base/random.hpp>
-#include <lockstep/folder/planner.hpp>
+#include <lockstep/folder/tree/planner.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/folder/disk_model.hpp>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <lockstep/base/random.hpp>
-#include <lockstep/folder/apply.hpp>
+#include <lockstep/folder/tree/apply.hpp>
 
 #include <tests/folder/origin.hpp>
 

@@ -1,5 +1,5 @@
-#include <lockstep/folder/path.hpp>
-#include <lockstep/folder/tree_builder.hpp>
+#include <lockstep/folder/tree/path.hpp>
+#include <lockstep/folder/tree/tree_builder.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/folder/random_history.hpp>

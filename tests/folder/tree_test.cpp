@@ -1,5 +1,5 @@
 #include <lockstep/base/random.hpp>
-#include <lockstep/folder/tree.hpp>
+#include <lockstep/folder/tree/tree.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,6 +1,6 @@
 #include <tests/catch.hpp>
 
-#include <lockstep/history/record_pages.hpp>
+#include <lockstep/folder/history/record_pages.hpp>
 
 #include <tests/history/recorded_log.hpp>
 

@@ -1,7 +1,7 @@
 // A random log with its records and its trees, and files in memory to store the records in.
 #pragma once
 
-#include <lockstep/history/archive.hpp>
+#include <lockstep/folder/history/archive.hpp>
 
 #include <tests/folder/random_history.hpp>
 

@@ -1,7 +1,7 @@
 // When the records of a history reach the disk.
 #include <tests/catch.hpp>
 
-#include <lockstep/history/recorder.hpp>
+#include <lockstep/folder/history/recorder.hpp>
 #include <lockstep/testing/manual_runtime.hpp>
 
 #include <tests/history/recorded_log.hpp>

@@ -1,6 +1,6 @@
 #include <tests/catch.hpp>
 
-#include <lockstep/history/survey.hpp>
+#include <lockstep/folder/history/survey.hpp>
 
 #include <map>
 

@@ -1,5 +1,5 @@
 // Tests the admin server over real sockets. The test takes the role of the node.
-#include <lockstep/http/admin_server.hpp>
+#include <lockstep/folder/http/admin_server.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/http/served.hpp>

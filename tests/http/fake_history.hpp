@@ -1,9 +1,9 @@
 // A history whose tree, contents and records the test writes.
 #pragma once
 
-#include <lockstep/folder/apply.hpp>
-#include <lockstep/folder/path.hpp>
-#include <lockstep/history/reader.hpp>
+#include <lockstep/folder/history/reader.hpp>
+#include <lockstep/folder/tree/apply.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>

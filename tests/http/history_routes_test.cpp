@@ -1,5 +1,5 @@
 // Tests the routes for history, contents and events over real sockets, with a history that the test writes.
-#include <lockstep/http/admin_server.hpp>
+#include <lockstep/folder/http/admin_server.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/http/fake_history.hpp>

@@ -1,4 +1,4 @@
-#include <lockstep/http/metrics_text.hpp>
+#include <lockstep/folder/http/metrics_text.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,5 +1,5 @@
 // Tests the tickets and sessions of the page.
-#include <lockstep/http/page_sessions.hpp>
+#include <lockstep/folder/http/page_sessions.hpp>
 
 #include <tests/catch.hpp>
 

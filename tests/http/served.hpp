@@ -1,7 +1,7 @@
 // An admin server whose node the test plays, and a client for it.
 #pragma once
 
-#include <lockstep/http/admin_server.hpp>
+#include <lockstep/folder/http/admin_server.hpp>
 
 #include <tests/catch.hpp>
 

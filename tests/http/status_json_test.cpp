@@ -1,4 +1,4 @@
-#include <lockstep/http/status_json.hpp>
+#include <lockstep/folder/http/status_json.hpp>
 
 #include <tests/catch.hpp>
 

@@ -7,10 +7,12 @@ file(GLOB_RECURSE all_files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.hp
 set(directories $<TARGET_PROPERTY:lockstep,INTERFACE_INCLUDE_DIRECTORIES>)
 separate_arguments(compiler_arguments UNIX_COMMAND "${CMAKE_CXX_COMPILER_ARG1}")   # as in CXX="ccache g++"
 set(rules "")
-foreach(area base concepts content storage transport watch raft codec member transfer snapshot machine cluster
-        folder folder_codec folder_transfer history spares folder_snapshot mirror node only_raft)
+foreach(path base concepts content storage transport watch raft cluster/codec cluster/member cluster/transfer
+        cluster/snapshot cluster/machine cluster/node folder/tree folder/codec folder/transfer folder/history
+        folder/spares folder/snapshot folder/mirror folder/node only_raft)
+    string(REPLACE / - area ${path})
     file(GLOB headers CONFIGURE_DEPENDS
-        RELATIVE ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/include/lockstep/${area}/*.hpp)
+        RELATIVE ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/include/lockstep/${path}/*.hpp)
     if(area STREQUAL "only_raft")
         set(headers lockstep/cluster.hpp lockstep/tls_policies.hpp lockstep/cluster/replicated.hpp)
     endif()
@@ -21,7 +23,7 @@ foreach(area base concepts content storage transport watch raft codec member tra
         COMMAND ${CMAKE_CXX_COMPILER} ${compiler_arguments} -std=c++20 "-I$<JOIN:${directories},;-I>"
                 -M -MF ${dependency_dir}/${area}.d ${dependency_dir}/${area}.cpp
         DEPENDS ${all_files} ${dependency_dir}/${area}.cpp
-        COMMENT "Listing what ${area}/ reads" VERBATIM COMMAND_EXPAND_LISTS)
+        COMMENT "Listing what ${path}/ reads" VERBATIM COMMAND_EXPAND_LISTS)
     list(APPEND rules ${dependency_dir}/${area}.d)
 endforeach()
 add_custom_target(layers_reached DEPENDS ${rules})

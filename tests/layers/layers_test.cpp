@@ -24,12 +24,16 @@ std::string read(const fs::path& path) {
     return text.str();
 }
 
-/// Relative paths of the sources under a folder of the repository, sorted.
+bool only_forwards(const std::string& text) {
+    return text.starts_with("#include ") && text.find('\n') == text.size() - 1;
+}
+
+/// Relative paths of the sources under a folder of the repository, sorted. Leaves out the former paths of headers.
 std::vector<std::string> sources_under(const char* folder) {
     std::vector<std::string> paths;
     for (const auto& item : fs::recursive_directory_iterator(source_dir / folder)) {
         const auto extension = item.path().extension();
-        if (extension == ".hpp" || extension == ".ipp" || extension == ".cpp")
+        if ((extension == ".hpp" || extension == ".ipp" || extension == ".cpp") && !only_forwards(read(item.path())))
             paths.push_back(fs::relative(item.path(), source_dir).generic_string());
     }
     std::sort(paths.begin(), paths.end());
@@ -58,8 +62,9 @@ TEST_CASE("every include points down", "[layers]") {
 TEST_CASE("the Raft library includes nothing of the directory, and the base nothing of either", "[layers]") {
     for (const auto& path : sources_under("include")) CHECK(joined(check_wing(path, read(source_dir / path))) == "");
 
-    CHECK(check_wing("include/lockstep/cluster.hpp", "#include <lockstep/folder/tree.hpp>").size() == 1);
-    CHECK(check_wing("include/lockstep/codec/a.hpp", "#include <lockstep/folder_codec/command.hpp>").size() == 1);
+    CHECK(check_wing("include/lockstep/cluster.hpp", "#include <lockstep/folder/tree/tree.hpp>").size() == 1);
+    CHECK(check_wing("include/lockstep/cluster/codec/a.hpp", "#include <lockstep/folder/codec/command.hpp>").size() ==
+          1);
     CHECK(check_wing("include/lockstep/storage/a.hpp", "#include <lockstep/raft/core.hpp>").size() == 1);
 }
 
@@ -86,7 +91,9 @@ TEST_CASE("transitive includes obey the layer table", "[layers]") {
         if (item.path().extension() != ".d" || item.path().stem() == "only_raft") continue;
         const auto files = parse_dependencies(read(item.path()));
         CHECK(files.size() > 10);
-        CHECK(joined(check_reached(item.path().stem().string(), files)) == "");
+        std::string area = item.path().stem().string();
+        std::ranges::replace(area, '-', '/');
+        CHECK(joined(check_reached(area, files)) == "");
         ++areas;
     }
     CHECK(areas >= 4);
@@ -117,8 +124,6 @@ TEST_CASE("every header starts with a comment and has #pragma once", "[layers]")
     for (const auto& path : all_sources()) {
         if (!path.ends_with(".hpp")) continue;
         const auto text = read(source_dir / path);
-        const bool only_forwards = text.starts_with("#include ") && text.find('\n') == text.size() - 1;
-        if (only_forwards) continue;
         INFO(path);
         CHECK(text.starts_with("// "));
         CHECK(text.find("\n#pragma once\n") != std::string::npos);
@@ -134,8 +139,8 @@ TEST_CASE("every test case is in a file *_test.cpp, for which ctest has an entry
 
 TEST_CASE("area_of() derives the area from a path", "[layers][rules]") {
     CHECK(area_of("include/lockstep/raft/impl/core.ipp") == "raft");
-    CHECK(area_of("include/lockstep/mirror/folder_mirror.hpp") == "mirror");
-    CHECK(area_of("include/lockstep/mirror/write/steps/move.hpp") == "mirror/write");
+    CHECK(area_of("include/lockstep/folder/mirror/folder_mirror.hpp") == "folder/mirror");
+    CHECK(area_of("include/lockstep/folder/mirror/write/steps/move.hpp") == "folder/mirror/write");
     CHECK(area_of("include/lockstep/fwd.hpp") == "");
     CHECK(area_of("sim/disk/impl/sim_disk.ipp") == "sim");
     CHECK(area_of("sim/commands/run.cpp") == "commands");
@@ -147,28 +152,28 @@ TEST_CASE("the rules refuse an include that points up or sideways", "[layers][ru
         return check_includes(path, std::string("#include <") + include + ">\n").size() == 1;
     };
     CHECK(bad("include/lockstep/base/a.hpp", "lockstep/raft/core.hpp"));
-    CHECK(bad("include/lockstep/raft/a.hpp", "lockstep/folder/tree.hpp"));
-    CHECK(bad("include/lockstep/folder/a.hpp", "lockstep/raft/core.hpp"));
-    CHECK(bad("include/lockstep/concepts/a.hpp", "lockstep/codec/codec.hpp"));
-    CHECK(bad("include/lockstep/mirror/a.hpp", "lockstep/node/node.hpp"));
-    CHECK(bad("include/lockstep/mirror/scan/a.hpp", "lockstep/mirror/write/backlog.hpp"));
-    CHECK(bad("include/lockstep/mirror/write/steps/a.hpp", "lockstep/mirror/scan/scanner.hpp"));
-    CHECK(bad("include/lockstep/mirror/local/a.hpp", "lockstep/mirror/folder_mirror.hpp"));
-    CHECK(bad("include/lockstep/member/start/a.hpp", "lockstep/member/changes/grant.hpp"));
-    CHECK(bad("include/lockstep/member/changes/impl/a.ipp", "lockstep/member/member.hpp"));
-    CHECK(bad("include/lockstep/node/state/a.hpp", "lockstep/node/report/status_board.hpp"));
-    CHECK(bad("include/lockstep/node/parts/a.hpp", "lockstep/node/folder_node.hpp"));
-    CHECK(bad("include/lockstep/snapshot/a.hpp", "lockstep/mirror/edits/edit_tracker.hpp"));
-    CHECK(bad("include/lockstep/node/a.hpp", "lockstep/sync/scanner.hpp"));
-    CHECK(bad("include/lockstep/node/a.hpp", "lockstep/os/asio_runtime.hpp"));
-    CHECK(bad("include/lockstep/os/a.hpp", "lockstep/node/node.hpp"));
-    CHECK(bad("include/lockstep/raft/a.hpp", "sim/world.hpp"));
+    CHECK(bad("include/lockstep/raft/a.hpp", "lockstep/folder/tree/tree.hpp"));
+    CHECK(bad("include/lockstep/folder/tree/a.hpp", "lockstep/raft/core.hpp"));
+    CHECK(bad("include/lockstep/concepts/a.hpp", "lockstep/cluster/codec/codec.hpp"));
+    CHECK(bad("include/lockstep/folder/mirror/a.hpp", "lockstep/folder/node/node.hpp"));
+    CHECK(bad("include/lockstep/folder/mirror/scan/a.hpp", "lockstep/folder/mirror/write/backlog.hpp"));
+    CHECK(bad("include/lockstep/folder/mirror/write/steps/a.hpp", "lockstep/folder/mirror/scan/scanner.hpp"));
+    CHECK(bad("include/lockstep/folder/mirror/local/a.hpp", "lockstep/folder/mirror/folder_mirror.hpp"));
+    CHECK(bad("include/lockstep/cluster/member/start/a.hpp", "lockstep/cluster/member/changes/grant.hpp"));
+    CHECK(bad("include/lockstep/cluster/member/changes/impl/a.ipp", "lockstep/cluster/member/member.hpp"));
+    CHECK(bad("include/lockstep/folder/node/state/a.hpp", "lockstep/folder/node/report/status_board.hpp"));
+    CHECK(bad("include/lockstep/folder/node/parts/a.hpp", "lockstep/folder/node/folder_node.hpp"));
+    CHECK(bad("include/lockstep/cluster/snapshot/a.hpp", "lockstep/folder/mirror/edits/edit_tracker.hpp"));
+    CHECK(bad("include/lockstep/folder/node/a.hpp", "lockstep/sync/scanner.hpp"));
+    CHECK(bad("include/lockstep/folder/node/a.hpp", "lockstep/os/asio_runtime.hpp"));
+    CHECK(bad("include/lockstep/os/a.hpp", "lockstep/folder/node/node.hpp"));
+    CHECK(bad("include/lockstep/raft/a.hpp", "sim/core/world.hpp"));
     CHECK(bad("sim/a.hpp", "lockstep/os/asio_runtime.hpp"));
-    CHECK(bad("sim/a.hpp", "lockstep/http/server.hpp"));
+    CHECK(bad("sim/a.hpp", "lockstep/folder/http/server.hpp"));
     CHECK(bad("sim/a.hpp", "sim/commands/commands.hpp"));
     CHECK(bad("sim/a.hpp", "sys/wait.h"));
     CHECK(bad("sim/a.hpp", "lockstep/base/thin_map.hpp"));
-    CHECK_FALSE(bad("sim/commands/a.cpp", "sim/simulation.hpp"));
+    CHECK_FALSE(bad("sim/commands/a.cpp", "sim/core/simulation.hpp"));
     CHECK_FALSE(bad("sim/commands/a.cpp", "sys/wait.h"));
     CHECK(bad("include/lockstep/new_area/a.hpp", "vector"));
 }
@@ -181,12 +186,12 @@ TEST_CASE("the rules restrict each external dependency to its permitted areas", 
     CHECK(bad("include/lockstep/os/a.hpp", "boost/beast/http.hpp"));
     CHECK(bad("include/lockstep/storage/a.hpp", "cereal/cereal.hpp"));
     CHECK(bad("include/lockstep/base/sha256.hpp", "openssl/evp.h"));
-    CHECK(bad("include/lockstep/codec/impl/a.ipp", "openssl/evp.h"));
-    CHECK(bad("include/lockstep/folder/a.hpp", "range/v3/view/filter.hpp"));
-    CHECK(bad("include/lockstep/folder/impl/a.ipp", "range/v3/view/filter.hpp"));
-    CHECK(bad("sim/impl/a.ipp", "range/v3/view/filter.hpp"));
-    CHECK(bad("include/lockstep/node/a.hpp", "spdlog/spdlog.h"));
-    CHECK(bad("include/lockstep/mirror/local/a.hpp", "sys/stat.h"));
+    CHECK(bad("include/lockstep/cluster/codec/impl/a.ipp", "openssl/evp.h"));
+    CHECK(bad("include/lockstep/folder/tree/a.hpp", "range/v3/view/filter.hpp"));
+    CHECK(bad("include/lockstep/folder/tree/impl/a.ipp", "range/v3/view/filter.hpp"));
+    CHECK(bad("sim/core/impl/a.ipp", "range/v3/view/filter.hpp"));
+    CHECK(bad("include/lockstep/folder/node/a.hpp", "spdlog/spdlog.h"));
+    CHECK(bad("include/lockstep/folder/mirror/local/a.hpp", "sys/stat.h"));
     CHECK(bad("include/lockstep/watch/a.hpp", "mutex"));
     CHECK(bad("include/lockstep/watch/a.hpp", "unordered_map"));
 
@@ -194,8 +199,8 @@ TEST_CASE("the rules restrict each external dependency to its permitted areas", 
     CHECK_FALSE(bad("include/lockstep/base/impl/sha256.ipp", "openssl/evp.h"));
     CHECK_FALSE(bad("include/lockstep/os/a.hpp", "sys/inotify.h"));
     CHECK_FALSE(bad("include/lockstep/os/a.hpp", "mutex"));
-    CHECK_FALSE(bad("include/lockstep/machine/a.hpp", "cereal/cereal.hpp"));
-    CHECK_FALSE(bad("include/lockstep/http/a.hpp", "boost/beast/http.hpp"));
+    CHECK_FALSE(bad("include/lockstep/cluster/machine/a.hpp", "cereal/cereal.hpp"));
+    CHECK_FALSE(bad("include/lockstep/folder/http/a.hpp", "boost/beast/http.hpp"));
 }
 
 TEST_CASE("the rules refuse banned names", "[layers][rules]") {
@@ -235,10 +240,10 @@ TEST_CASE("the rules refuse forbidden transitive includes", "[layers][rules]") {
     CHECK(check_reached("raft", {"/usr/include/boost/asio/post.hpp"}).size() == 1);
     CHECK(check_reached("raft", {"/usr/include/cereal/cereal.hpp"}).size() == 1);
     CHECK(check_reached("raft", {"/s/include/lockstep/concepts/file_system.hpp"}).size() == 1);
-    CHECK(check_reached("folder", {"/s/include/lockstep/raft/core.hpp"}).size() == 1);
-    CHECK(check_reached("folder", {"/usr/include/c++/12/bits/fs_path.h"}).size() == 1);
-    CHECK(check_reached("node", {"/usr/include/cereal/cereal.hpp"}).empty());
-    CHECK(check_reached("node", {"/usr/include/boost/asio/post.hpp"}).size() == 1);
+    CHECK(check_reached("folder/tree", {"/s/include/lockstep/raft/core.hpp"}).size() == 1);
+    CHECK(check_reached("folder/tree", {"/usr/include/c++/12/bits/fs_path.h"}).size() == 1);
+    CHECK(check_reached("folder/node", {"/usr/include/cereal/cereal.hpp"}).empty());
+    CHECK(check_reached("folder/node", {"/usr/include/boost/asio/post.hpp"}).size() == 1);
 }
 
 TEST_CASE("no file of the library has more than 700 lines", "[layers]") {

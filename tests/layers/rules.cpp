@@ -14,7 +14,7 @@ const std::vector<std::string> foreign_roots = {
     "boost/system", "boost/",      "cereal/",    "range/v3",     "openssl/",        "spdlog/",
     "fmt/",         "CLI/",        "catch2/",    "xxhash.h"};
 
-const names pure_areas = {"base", "concepts", "raft", "content", "folder"};
+const names pure_areas = {"base", "concepts", "raft", "content", "folder/tree"};
 
 /// Lets real time pass between two runs of a user's machine, outside any simulation.
 constexpr std::string_view real_time_user = "sim/user_machine/later_replay.hpp";
@@ -50,7 +50,7 @@ std::string foreign_root_of(std::string_view include) {
     return {};
 }
 
-/// The folders of member/, cluster/ and node/, and what each may include from the rest of its layer: values, and other
+/// The folders of the member and the nodes, and what each may include from the rest of its layer: values, and other
 /// folders.
 const std::map<std::string, names>& folder_table() {
     static const names member_values = {"member_options.", "member_change.", "start_result.",   "node_names.",
@@ -58,16 +58,16 @@ const std::map<std::string, names>& folder_table() {
     static const names cluster_values = {"cluster_options.", "cluster_status.", "cluster_events.", "cluster_metrics."};
     static const names node_values = {"options.", "status.", "folder_changes.", "path_explanation."};
     static const std::map<std::string, names> table = {
-        {"member/commands/", {"member_concepts."}},
-        {"member/start/", member_values},
-        {"member/changes/", with(member_values, {"start/"})},
-        {"cluster/state/", cluster_values},
-        {"cluster/report/", cluster_values},
-        {"cluster/parts/", cluster_values},
-        {"node/locks/", {}},
-        {"node/state/", node_values},
-        {"node/report/", node_values},
-        {"node/parts/", with(node_values, {"state/"})},
+        {"cluster/member/commands/", {"member_concepts."}},
+        {"cluster/member/start/", member_values},
+        {"cluster/member/changes/", with(member_values, {"start/"})},
+        {"cluster/node/state/", cluster_values},
+        {"cluster/node/report/", cluster_values},
+        {"cluster/node/parts/", cluster_values},
+        {"folder/node/locks/", {}},
+        {"folder/node/state/", node_values},
+        {"folder/node/report/", node_values},
+        {"folder/node/parts/", with(node_values, {"state/"})},
     };
     return table;
 }
@@ -77,7 +77,7 @@ bool folder_may_include(std::string_view path, std::string_view include) {
     for (const auto& [folder, allowed] : folder_table()) {
         if (!path.starts_with("include/lockstep/" + folder)) continue;
         include.remove_prefix(std::string_view("lockstep/").size());
-        return include.starts_with(folder) || starts_with_any(include.substr(include.find('/') + 1), allowed);
+        return include.starts_with(folder) || starts_with_any(include.substr(area_of(path).size() + 1), allowed);
     }
     return true;
 }
@@ -141,10 +141,12 @@ std::string area_of(std::string_view path) {
     if (path == "version.hpp") return "base";  // it includes nothing
     // These assemble the nodes of the top-level policies.
     if (path.find("embed/impl/standard_") != path.npos) return {};
-    auto slash = path.find('/');
-    // Each directory of mirror/ is an area of its own.
-    if (path.starts_with("mirror/") && path.rfind('/') != slash) slash = path.find('/', slash + 1);
-    return slash == std::string_view::npos ? std::string() : std::string(path.substr(0, slash));
+    if (path.starts_with("cluster/replicated")) return "cluster/node";
+    // The innermost folder that the table has, or else the outermost one.
+    std::string area;
+    for (auto slash = path.find('/'); slash != path.npos; slash = path.find('/', slash + 1))
+        if (area.empty() || layer_table().contains(path.substr(0, slash))) area = path.substr(0, slash);
+    return area;
 }
 
 wing wing_of(std::string_view path) {
@@ -152,23 +154,9 @@ wing wing_of(std::string_view path) {
         "base/",      "concepts/", "content/",    "storage/", "transport/",           "watch/",
         "os/",        "testing/",  "version.hpp", "fwd.hpp",  "default_policies.hpp", "default_tls_policies.hpp",
         "tls_src.hpp"};
-    static const names library = {"raft/",
-                                  "codec/",
-                                  "member/",
-                                  "transfer/",
-                                  "snapshot/",
-                                  "machine/",
-                                  "cluster/",
-                                  "embed/",
-                                  "cluster.hpp",
-                                  "feed.hpp",
-                                  "gatherer.hpp",
-                                  "steady_timer.hpp",
-                                  "standard_policies.hpp",
-                                  "tls_policies.hpp",
-                                  "groups/",
-                                  "group_embed/",
-                                  "group_host.hpp"};
+    static const names library = {"raft/",           "cluster/",     "cluster.hpp",      "group_host.hpp",
+                                  "feed.hpp",        "gatherer.hpp", "steady_timer.hpp", "standard_policies.hpp",
+                                  "tls_policies.hpp"};
     constexpr std::string_view root = "include/lockstep/";
     if (!path.starts_with(root)) return wing::directory;
     path.remove_prefix(root.size());
@@ -188,18 +176,19 @@ std::vector<std::string> check_wing(std::string_view path, std::string_view text
 }
 
 const std::map<std::string, area_rule, std::less<>>& layer_table() {
-    static const names below_mirror = {"base", "concepts", "content", "folder", "codec"};
-    static const names local = with(below_mirror, {"mirror/local"});
-    static const names edits = with(local, {"mirror/edits"});
-    static const names barrier = with(edits, {"mirror/barrier"});
-    static const names mirror =
-        with(barrier, {"mirror/scan", "mirror/write", "mirror/displaced", "mirror/large", "mirror/recovery"});
-    static const names below_cluster = {"base",  "concepts", "content",  "storage",  "transport", "raft",
-                                        "codec", "member",   "transfer", "snapshot", "machine"};
+    static const names below_mirror = {"base", "concepts", "content", "folder/tree", "cluster/codec"};
+    static const names local = with(below_mirror, {"folder/mirror/local"});
+    static const names edits = with(local, {"folder/mirror/edits"});
+    static const names barrier = with(edits, {"folder/mirror/barrier"});
+    static const names mirror = with(barrier, {"folder/mirror/scan", "folder/mirror/write", "folder/mirror/displaced",
+                                               "folder/mirror/large", "folder/mirror/recovery"});
+    static const names below_cluster = {
+        "base",          "concepts",       "content",          "storage",          "transport",      "raft",
+        "cluster/codec", "cluster/member", "cluster/transfer", "cluster/snapshot", "cluster/machine"};
     static const names below_node =
-        with(with(mirror, below_cluster), {"watch", "cluster", "folder_codec", "folder_transfer", "history", "spares",
-                                           "folder_snapshot", "mirror", "rendezvous"});
-    static const names simulated = with(below_node, {"node", "groups", "testing", ""});
+        with(with(mirror, below_cluster), {"watch", "cluster/node", "folder/codec", "folder/transfer", "folder/history",
+                                           "folder/spares", "folder/snapshot", "folder/mirror", "folder/rendezvous"});
+    static const names simulated = with(below_node, {"folder/node", "cluster/groups", "testing", ""});
     static const std::map<std::string, area_rule, std::less<>> table = {
         // The base.
         {"base", {{}, {"boost/intrusive", "boost/smart_ptr", "boost/system", "xxhash.h"}}},
@@ -212,49 +201,59 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"testing", {{"base", "concepts"}, {}, false}},
         // The Raft library.
         {"raft", {{"base"}, {}}},
-        {"codec", {{"base", "raft", "content"}, {"cereal/"}}},
-        {"member", {{"base", "concepts", "raft", "codec"}, {}}},
-        {"transfer", {{"base", "concepts", "content", "storage", "raft", "codec", "member"}, {}}},
-        {"snapshot", {{"base", "concepts", "content", "storage", "raft", "codec", "member", "transfer"}, {}}},
-        {"machine",
-         {{"base", "concepts", "raft", "content", "codec", "storage", "member", "transfer", "snapshot"}, {"cereal/"}}},
-        {"cluster", {below_cluster, {}}},
-        {"embed", {with(below_cluster, {"cluster", "os"}), {"boost/asio"}, false}},
-        {"groups", {with(below_cluster, {"cluster"}), {}}},
-        {"group_embed", {with(below_cluster, {"cluster", "groups", "os", "embed"}), {}, false}},
-        // The directory.
-        {"folder", {{"base", "content"}, {}}},
-        {"folder_codec", {{"base", "codec", "folder"}, {}}},
-        {"rendezvous", {{"base", "concepts", "raft", "codec", "transport", "member"}, {}}},
-        {"folder_transfer", {with(below_mirror, {"raft", "member", "transfer", "folder_codec"}), {}}},
-        {"history", {with(below_mirror, {"raft", "storage", "member", "transfer", "folder_codec"}), {}}},
-        {"spares", {with(local, {"raft", "storage", "mirror/large"}), {}}},
-        {"folder_snapshot",
-         {with(local, {"raft", "storage", "member", "transfer", "snapshot", "folder_codec", "folder_transfer",
-                       "history", "spares"}),
+        {"cluster/codec", {{"base", "raft", "content"}, {"cereal/"}}},
+        {"cluster/member", {{"base", "concepts", "raft", "cluster/codec"}, {}}},
+        {"cluster/transfer",
+         {{"base", "concepts", "content", "storage", "raft", "cluster/codec", "cluster/member"}, {}}},
+        {"cluster/snapshot",
+         {{"base", "concepts", "content", "storage", "raft", "cluster/codec", "cluster/member", "cluster/transfer"},
           {}}},
-        {"mirror/local", {below_mirror, {}}},
-        {"mirror/recovery", {local, {}}},
-        {"mirror/large", {local, {}}},
-        {"mirror/edits", {local, {}}},
-        {"mirror/barrier", {edits, {}}},
-        {"mirror/displaced", {with(barrier, {"mirror/large"}), {}}},
-        {"mirror/scan", {with(barrier, {"mirror/large"}), {}}},
-        {"mirror/write", {with(barrier, {"mirror/displaced", "mirror/large"}), {}}},
-        {"mirror", {mirror, {}}},
-        {"node", {below_node, {}}},
-        {"folder_embed", {with(below_node, {"node", "os", "embed"}), {"boost/asio"}, false}},
-        {"http", {{"base", "concepts", "folder", "history", "member", "node", "os"}, {"boost/"}, false}},
+        {"cluster/machine",
+         {{"base", "concepts", "raft", "content", "cluster/codec", "storage", "cluster/member", "cluster/transfer",
+           "cluster/snapshot"},
+          {"cereal/"}}},
+        {"cluster/node", {below_cluster, {}}},
+        {"cluster/embed", {with(below_cluster, {"cluster/node", "os"}), {"boost/asio"}, false}},
+        {"cluster/groups", {with(below_cluster, {"cluster/node"}), {}}},
+        {"cluster/groups/embed",
+         {with(below_cluster, {"cluster/node", "cluster/groups", "os", "cluster/embed"}), {}, false}},
+        // The directory.
+        {"folder/tree", {{"base", "content"}, {}}},
+        {"folder/codec", {{"base", "cluster/codec", "folder/tree"}, {}}},
+        {"folder/rendezvous", {{"base", "concepts", "raft", "cluster/codec", "transport", "cluster/member"}, {}}},
+        {"folder/transfer", {with(below_mirror, {"raft", "cluster/member", "cluster/transfer", "folder/codec"}), {}}},
+        {"folder/history",
+         {with(below_mirror, {"raft", "storage", "cluster/member", "cluster/transfer", "folder/codec"}), {}}},
+        {"folder/spares", {with(local, {"raft", "storage", "folder/mirror/large"}), {}}},
+        {"folder/snapshot",
+         {with(local, {"raft", "storage", "cluster/member", "cluster/transfer", "cluster/snapshot", "folder/codec",
+                       "folder/transfer", "folder/history", "folder/spares"}),
+          {}}},
+        {"folder/mirror/local", {below_mirror, {}}},
+        {"folder/mirror/recovery", {local, {}}},
+        {"folder/mirror/large", {local, {}}},
+        {"folder/mirror/edits", {local, {}}},
+        {"folder/mirror/barrier", {edits, {}}},
+        {"folder/mirror/displaced", {with(barrier, {"folder/mirror/large"}), {}}},
+        {"folder/mirror/scan", {with(barrier, {"folder/mirror/large"}), {}}},
+        {"folder/mirror/write", {with(barrier, {"folder/mirror/displaced", "folder/mirror/large"}), {}}},
+        {"folder/mirror", {mirror, {}}},
+        {"folder/node", {below_node, {}}},
+        {"folder/embed", {with(below_node, {"folder/node", "os", "cluster/embed"}), {"boost/asio"}, false}},
+        {"folder/http",
+         {{"base", "concepts", "folder/tree", "folder/history", "cluster/member", "folder/node", "os"},
+          {"boost/"},
+          false}},
         // These use both wings.
         {"sim", {simulated, {"boost/preprocessor", "cereal/"}}},
         // It notices the threads of the user's code.
-        {"sim/service", {with(simulated, {"sim", "embed"}), {"boost/asio"}, false}},
+        {"sim/service", {with(simulated, {"sim", "cluster/embed"}), {"boost/asio"}, false}},
         {"commands",
-         {with(simulated, {"sim", "os", "http"}),
+         {with(simulated, {"sim", "os", "folder/http"}),
           {"CLI/", "boost/asio", "boost/beast", "boost/json", "boost/locale"},
           false}},
         {"",
-         {with(simulated, {"os", "embed", "group_embed", "folder_embed", "http"}),
+         {with(simulated, {"os", "cluster/embed", "cluster/groups/embed", "folder/embed", "folder/http"}),
           {"boost/system", "boost/asio"},
           false}},
     };

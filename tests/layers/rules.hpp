@@ -20,9 +20,9 @@ struct area_rule {
     bool deterministic = true;  ///< runs in the simulator, so may not use clocks, randomness, threads or getenv
 };
 
-/// The area of "include/lockstep/raft/core.hpp" is "raft", that of "sim/world.hpp" is "sim", that of the simulator's
+/// The area of "include/lockstep/raft/core.hpp" is "raft", that of "sim/core/world.hpp" is "sim", that of the simulator's
 /// program (sim/main.cpp, sim/commands/) is "commands", and that of a header directly in include/lockstep is "".
-/// Each directory of mirror/ is an area, such as "mirror/scan".
+/// Each folder of cluster/, folder/ and folder/mirror/ is an area, such as "folder/mirror/scan".
 std::string area_of(std::string_view path);
 
 /// Each is built on those before it.

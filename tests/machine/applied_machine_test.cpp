@@ -1,5 +1,5 @@
 // How long committed entries wait for more, while no caller waits for them.
-#include <lockstep/machine/applied_machine.hpp>
+#include <lockstep/cluster/machine/applied_machine.hpp>
 
 #include <lockstep/testing/manual_runtime.hpp>
 #include <tests/catch.hpp>

@@ -1,5 +1,5 @@
 // The archives for the user's types: what they can hold, and what damaged bytes can do.
-#include <lockstep/machine/replicable.hpp>
+#include <lockstep/cluster/machine/replicable.hpp>
 
 #include <tests/catch.hpp>
 

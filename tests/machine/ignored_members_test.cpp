@@ -1,5 +1,5 @@
 // Optional members of a machine with a wrong signature are named, and right or unrelated ones are not.
-#include <lockstep/machine/ignored_members.hpp>
+#include <lockstep/cluster/machine/ignored_members.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,7 +1,7 @@
 // What log entries do to the state of a cluster, and what its snapshots hold.
-#include <lockstep/machine/command_format.hpp>
-#include <lockstep/machine/machine_state.hpp>
-#include <lockstep/machine/replicable.hpp>
+#include <lockstep/cluster/machine/command_format.hpp>
+#include <lockstep/cluster/machine/machine_state.hpp>
+#include <lockstep/cluster/machine/replicable.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,6 +1,6 @@
 // Which changes of a command count, which commands a changed program may send, and in which version.
-#include <lockstep/machine/replicable.hpp>
-#include <lockstep/machine/shape_gate.hpp>
+#include <lockstep/cluster/machine/replicable.hpp>
+#include <lockstep/cluster/machine/shape_gate.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,6 +1,6 @@
 #include <tests/catch.hpp>
 
-#include <lockstep/machine/spool_file.hpp>
+#include <lockstep/cluster/machine/spool_file.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <tests/os/temporary_directory.hpp>
 

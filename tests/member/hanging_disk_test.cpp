@@ -1,4 +1,4 @@
-#include <lockstep/member/hanging_disk.hpp>
+#include <lockstep/cluster/member/hanging_disk.hpp>
 
 #include <tests/catch.hpp>
 

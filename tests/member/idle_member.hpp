@@ -1,7 +1,7 @@
 // The base of the test doubles of a member: node 1, without peers, leader or entries.
 #pragma once
 
-#include <lockstep/member/member_concepts.hpp>
+#include <lockstep/cluster/member/member_concepts.hpp>
 
 #include <cstddef>
 #include <set>

@@ -1,5 +1,5 @@
 // A member by itself: what it reports to the node that is built on it, and what makes it stop.
-#include <lockstep/member/member.hpp>
+#include <lockstep/cluster/member/member.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/storage/memory_log.hpp>
 #include <lockstep/testing/loopback_streams.hpp>

@@ -1,4 +1,4 @@
-#include <lockstep/member/members_report.hpp>
+#include <lockstep/cluster/member/members_report.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include <lockstep/member/notice_pause.hpp>
+#include <lockstep/cluster/member/notice_pause.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,5 +1,5 @@
 // The replica with an in-memory log and a state machine that adds numbers, including compaction and snapshots.
-#include <lockstep/member/replica.hpp>
+#include <lockstep/cluster/member/replica.hpp>
 
 #include <lockstep/storage/memory_log.hpp>
 #include <lockstep/testing/manual_runtime.hpp>

@@ -1,4 +1,4 @@
-#include <lockstep/member/rollback_watch.hpp>
+#include <lockstep/cluster/member/rollback_watch.hpp>
 
 #include <tests/catch.hpp>
 

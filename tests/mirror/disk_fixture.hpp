@@ -2,13 +2,13 @@
 // They can inject user edits, crashes and power failures between any two file system calls.
 #pragma once
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 #include <tests/mirror/record_lists.hpp>
 
-#include <lockstep/mirror/displaced/examine_displaced.hpp>
-#include <lockstep/mirror/recovery/recovery_job.hpp>
-#include <lockstep/mirror/scan/scan_job.hpp>
-#include <lockstep/mirror/write/write_job.hpp>
+#include <lockstep/folder/mirror/displaced/examine_displaced.hpp>
+#include <lockstep/folder/mirror/recovery/recovery_job.hpp>
+#include <lockstep/folder/mirror/scan/scan_job.hpp>
+#include <lockstep/folder/mirror/write/write_job.hpp>
 #include <lockstep/storage/journal.hpp>
 
 #include <tests/catch.hpp>

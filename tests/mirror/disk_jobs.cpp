@@ -1,7 +1,7 @@
 // Instantiates the scanner, the materialiser and recovery for the file system of mirror_world.hpp (base/config.hpp).
-#include <lockstep/mirror/recovery/recovery.hpp>
-#include <lockstep/mirror/scan/scanner.hpp>
-#include <lockstep/mirror/write/materialiser.hpp>
+#include <lockstep/folder/mirror/recovery/recovery.hpp>
+#include <lockstep/folder/mirror/scan/scanner.hpp>
+#include <lockstep/folder/mirror/write/materialiser.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/testing/faulty_file_system.hpp>
 

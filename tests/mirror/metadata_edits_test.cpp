@@ -1,5 +1,5 @@
 // Tests which metadata an edit sends.
-#include <lockstep/mirror/edits/metadata_edits.hpp>
+#include <lockstep/folder/mirror/edits/metadata_edits.hpp>
 
 #include <tests/catch.hpp>
 

@@ -2,14 +2,14 @@
 // sockets or kernel events. Time is virtual, and tests request scans with hints.
 #pragma once
 
+#include <lockstep/cluster/transfer/content_exchange.hpp>
 #include <lockstep/concepts/watcher.hpp>
-#include <lockstep/mirror/folder_mirror.hpp>
-#include <lockstep/mirror/recovery/unchanged_files.hpp>
-#include <lockstep/node/parts/folder_options.hpp>
+#include <lockstep/folder/mirror/folder_mirror.hpp>
+#include <lockstep/folder/mirror/recovery/unchanged_files.hpp>
+#include <lockstep/folder/node/parts/folder_options.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/testing/faulty_file_system.hpp>
 #include <lockstep/testing/manual_runtime.hpp>
-#include <lockstep/transfer/content_exchange.hpp>
 #include <tests/mirror/record_lists.hpp>
 
 #include <tests/member/idle_member.hpp>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <lockstep/base/record_list.hpp>
-#include <lockstep/mirror/local/journal_records.hpp>
+#include <lockstep/folder/mirror/local/journal_records.hpp>
 
 #include <vector>
 

@@ -1,7 +1,7 @@
 // An edit tracker without a disk. A single log of all commands stands in for the cluster.
 #pragma once
 
-#include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 
 #include <tests/folder/origin.hpp>
 

@@ -1,7 +1,7 @@
 // The names of a directory, as a reader knows them from its changes.
 #pragma once
 
-#include <lockstep/node/folder_changes.hpp>
+#include <lockstep/folder/node/folder_changes.hpp>
 
 #include <set>
 #include <string>

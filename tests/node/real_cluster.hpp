@@ -1,7 +1,7 @@
 // A cluster of real nodes in one process: real sockets, real disks, a thread for each node's loop.
 #pragma once
 
-#include <lockstep/node/any_folder_node.hpp>
+#include <lockstep/folder/node/any_folder_node.hpp>
 
 #include <tests/os/temporary_directory.hpp>
 

@@ -1,8 +1,8 @@
 // Tests holes in real files: writing them, and skipping them when reading.
 #include <tests/catch.hpp>
 
-#include <lockstep/mirror/large/large_file.hpp>
-#include <lockstep/mirror/local/local_source.hpp>
+#include <lockstep/folder/mirror/large/large_file.hpp>
+#include <lockstep/folder/mirror/local/local_source.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <tests/os/temporary_directory.hpp>
 

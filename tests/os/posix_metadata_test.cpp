@@ -1,9 +1,9 @@
 // Stops a change of owner, ACL and attributes after each of its calls, on a real disk. No state may grant more than the
 // two versions, and the next start must propose nothing.
-#include <lockstep/mirror/edits/edit_tracker.hpp>
-#include <lockstep/mirror/recovery/recovery.hpp>
-#include <lockstep/mirror/scan/scanner.hpp>
-#include <lockstep/mirror/write/materialiser.hpp>
+#include <lockstep/folder/mirror/edits/edit_tracker.hpp>
+#include <lockstep/folder/mirror/recovery/recovery.hpp>
+#include <lockstep/folder/mirror/scan/scanner.hpp>
+#include <lockstep/folder/mirror/write/materialiser.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
 #include <tests/catch.hpp>

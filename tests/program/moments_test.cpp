@@ -2,7 +2,7 @@
 #include <examples/lockstep/history/removal_run.hpp>
 #include <examples/lockstep/history/when.hpp>
 
-#include <lockstep/http/time_text.hpp>
+#include <lockstep/folder/http/time_text.hpp>
 #include <tests/catch.hpp>
 
 #include <cstdlib>

@@ -1,7 +1,7 @@
 // Tests `lockstep secure`, which gives an open cluster keys.
 #include <tests/program/open_machine.hpp>
 
-#include <lockstep/cluster/state/member_files.hpp>
+#include <lockstep/cluster/node/state/member_files.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
 using namespace program_test;

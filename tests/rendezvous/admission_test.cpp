@@ -1,5 +1,5 @@
 // Whose place the leader gives to a newcomer with a secret.
-#include <lockstep/rendezvous/admission.hpp>
+#include <lockstep/folder/rendezvous/admission.hpp>
 
 #include <tests/catch.hpp>
 

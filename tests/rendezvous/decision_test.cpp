@@ -1,5 +1,5 @@
 // What a node without a state concludes from one round of probes.
-#include <lockstep/rendezvous/decision.hpp>
+#include <lockstep/folder/rendezvous/decision.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,5 +1,5 @@
 // The bytes of probes, and whom a node believes.
-#include <lockstep/rendezvous/proofs.hpp>
+#include <lockstep/folder/rendezvous/proofs.hpp>
 
 #include <tests/catch.hpp>
 

@@ -2,7 +2,7 @@
 // correctly after a crash at any call, a power failure or a failed call.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <lockstep/storage/chunk_store.hpp>
 

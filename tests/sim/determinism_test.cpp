@@ -1,7 +1,7 @@
 // Tests that nondeterministic runs are detected, and that the first differing event is reported.
 #include <tests/catch.hpp>
 
-#include <sim/determinism.hpp>
+#include <sim/core/determinism.hpp>
 
 #include <lockstep/base/random.hpp>
 

@@ -1,8 +1,8 @@
 // Tests that each fault of a replicated directory takes effect, on a single machine and in whole runs.
 #include <tests/catch.hpp>
 
-#include <sim/features.hpp>
-#include <sim/simulation.hpp>
+#include <sim/core/features.hpp>
+#include <sim/core/simulation.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

@@ -1,11 +1,11 @@
 // Tests that each disk fault takes effect, how the log and chunk store react, and that the fault plan counts it.
 #include <tests/catch.hpp>
 
+#include <sim/core/scenario.hpp>
 #include <sim/faults/attendant.hpp>
 #include <sim/faults/fault_plan.hpp>
-#include <sim/scenario.hpp>
 
-#include <lockstep/member/replica.hpp>
+#include <lockstep/cluster/member/replica.hpp>
 #include <lockstep/storage/chunk_store.hpp>
 #include <lockstep/storage/wal.hpp>
 

@@ -3,7 +3,7 @@
 
 #include <sim/all/draw_any.hpp>
 #include <sim/commands/reductions.hpp>
-#include <sim/simulation.hpp>
+#include <sim/core/simulation.hpp>
 
 #include <set>
 #include <string>

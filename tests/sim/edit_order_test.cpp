@@ -1,9 +1,9 @@
 // Tests that the simulated user makes a scenario's explicit edits at the specified times.
 #include <tests/catch.hpp>
 
-#include <sim/scenario.hpp>
-#include <sim/simulation.hpp>
-#include <sim/workload/sim_user.hpp>
+#include <sim/core/scenario.hpp>
+#include <sim/core/simulation.hpp>
+#include <sim/folder/users/sim_user.hpp>
 
 #include <initializer_list>
 #include <memory>

@@ -1,14 +1,14 @@
 // A start must not take a call that has failed for an answer. Each call of a check fails in turn.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
-#include <sim/machine/sim_policies.hpp>
+#include <sim/computer/machine.hpp>
+#include <sim/computer/sim_policies.hpp>
 
-#include <lockstep/cluster/state/enrolment_files.hpp>
-#include <lockstep/cluster/state/founding_guard.hpp>
-#include <lockstep/cluster/state/machine_directory.hpp>
-#include <lockstep/groups/older_log.hpp>
-#include <lockstep/node/state/state_directory.hpp>
+#include <lockstep/cluster/groups/older_log.hpp>
+#include <lockstep/cluster/node/state/enrolment_files.hpp>
+#include <lockstep/cluster/node/state/founding_guard.hpp>
+#include <lockstep/cluster/node/state/machine_directory.hpp>
+#include <lockstep/folder/node/state/state_directory.hpp>
 
 #include <functional>
 

@@ -1,7 +1,7 @@
 // Tests that history files of other tools are parsed correctly and get the expected verdicts.
 #include <tests/catch.hpp>
 
-#include <sim/history/history_file.hpp>
+#include <sim/commands/history/history_file.hpp>
 
 #include <filesystem>
 #include <fstream>

@@ -4,7 +4,7 @@
 #include <tests/sim/checkers/disk_bench.hpp>
 #include <tests/skip.hpp>
 
-#include <sim/checkers/committed_rights.hpp>
+#include <sim/folder/checkers/committed_rights.hpp>
 
 #include <lockstep/os/posix_file_system.hpp>
 

@@ -3,9 +3,9 @@
 
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
-#include <lockstep/groups/log_keeper.hpp>
+#include <lockstep/cluster/groups/log_keeper.hpp>
 #include <lockstep/storage/wal.hpp>
 #include <tests/sim/group_log_model.hpp>
 

@@ -2,8 +2,8 @@
 // and refused watches and instances. Also tests the fallback to polling, and directories filled before their watch.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
-#include <sim/machine/sim_policies.hpp>
+#include <sim/computer/machine.hpp>
+#include <sim/computer/sim_policies.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

@@ -1,7 +1,7 @@
 // Tests that log_file_checker accepts only contents that the open file had at some time.
 #include <tests/catch.hpp>
 
-#include <sim/checkers/log_file_checker.hpp>
+#include <sim/folder/checkers/log_file_checker.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

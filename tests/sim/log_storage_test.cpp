@@ -1,7 +1,7 @@
 // Runs the log_storage conformance suite on the write-ahead log over the simulated disk.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <lockstep/storage/wal.hpp>
 #include <lockstep/testing/log_storage_conformance.hpp>

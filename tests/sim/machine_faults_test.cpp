@@ -1,8 +1,8 @@
 // Tests that each machine fault takes effect: pauses, slowness, stalled jobs, crash loops, wiped disks and bad clocks.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
-#include <sim/machine/older_log.hpp>
+#include <sim/computer/machine.hpp>
+#include <sim/computer/older_log.hpp>
 
 #include <lockstep/storage/wal.hpp>
 

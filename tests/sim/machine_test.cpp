@@ -3,7 +3,7 @@
 
 #include <sim/faults/draw_faults.hpp>
 #include <sim/faults/fault_plan.hpp>
-#include <sim/workload/sim_user.hpp>
+#include <sim/folder/users/sim_user.hpp>
 
 #include <lockstep/testing/runtime_conformance.hpp>
 

@@ -1,8 +1,8 @@
 // Tests the faults that unmount disks or cover directories below a root.
 #include <tests/catch.hpp>
 
+#include <sim/core/simulation.hpp>
 #include <sim/faults/mount_faults.hpp>
-#include <sim/simulation.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

@@ -2,7 +2,7 @@
 // The real mounts are in a private mount namespace, and disappear with it.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>

@@ -2,7 +2,7 @@
 // within a frame, stalls and corrupted bytes. Also tests which links each kind of partition cuts.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <lockstep/transport/stream_transport.hpp>
 

@@ -1,9 +1,9 @@
 // Tests the faults that choose their own moments.
 #include <tests/catch.hpp>
 
-#include <sim/checkers/final_syncs.hpp>
+#include <sim/core/simulation.hpp>
 #include <sim/faults/call_faults.hpp>
-#include <sim/simulation.hpp>
+#include <sim/folder/checkers/final_syncs.hpp>
 
 #include <chrono>
 #include <cstdint>

@@ -2,7 +2,7 @@
 // ctimes and inotify events must agree, or the simulator proves nothing.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>

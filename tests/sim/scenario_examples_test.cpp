@@ -1,6 +1,6 @@
 // The examples with which a malformed line of a scenario is refused.
-#include <sim/scenario.hpp>
-#include <sim/scenario_examples.hpp>
+#include <sim/core/scenario.hpp>
+#include <sim/core/scenario_examples.hpp>
 
 #include <tests/catch.hpp>
 

@@ -2,10 +2,10 @@
 #include <tests/catch.hpp>
 
 #include <sim/all/draw_any.hpp>
+#include <sim/core/shrink.hpp>
+#include <sim/core/simulation.hpp>
 #include <sim/faults/slow_links.hpp>
 #include <sim/service/draw_service.hpp>
-#include <sim/shrink.hpp>
-#include <sim/simulation.hpp>
 
 #include <algorithm>
 #include <map>

@@ -1,6 +1,6 @@
-#include <sim/seed_range.hpp>
+#include <sim/core/seed_range.hpp>
 
-#include <sim/simulation.hpp>
+#include <sim/core/simulation.hpp>
 #include <tests/catch.hpp>
 
 #include <string>

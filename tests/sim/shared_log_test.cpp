@@ -2,7 +2,7 @@
 // power failures and disk errors interrupt them. A model of each group judges every answer and every recovery.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <lockstep/storage/wal.hpp>
 #include <tests/sim/group_log_model.hpp>

@@ -1,7 +1,7 @@
 // Runs the file_system conformance suite on the simulated disk.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <lockstep/testing/file_system_conformance.hpp>
 

@@ -1,7 +1,7 @@
 // Tests the simulated network: conformance to byte_streams, and injected faults.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <lockstep/testing/secure_streams_conformance.hpp>
 #include <lockstep/transport/stream_transport.hpp>

@@ -1,7 +1,7 @@
 // A whole run is a pure function of its seed.
 #include <tests/catch.hpp>
 
-#include <sim/simulation.hpp>
+#include <sim/core/simulation.hpp>
 
 using namespace lockstep::sim;
 

@@ -3,8 +3,8 @@
 
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
-#include <sim/network/sim_transport.hpp>
+#include <sim/computer/machine.hpp>
+#include <sim/computer/sim_transport.hpp>
 
 #include <cstdint>
 #include <map>

@@ -2,7 +2,7 @@
 // result of a prefix of the appends, including every acknowledged entry that was not dropped.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <lockstep/storage/wal.hpp>
 

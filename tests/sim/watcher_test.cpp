@@ -1,7 +1,7 @@
 // Runs the watcher conformance suite on simulated kernel events, also with most events lost.
 #include <tests/catch.hpp>
 
-#include <sim/machine/machine.hpp>
+#include <sim/computer/machine.hpp>
 
 #include <lockstep/testing/watcher_conformance.hpp>
 #include <lockstep/watch/selected_watcher.hpp>

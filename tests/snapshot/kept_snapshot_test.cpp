@@ -1,5 +1,5 @@
-#include <lockstep/member/replica.hpp>
-#include <lockstep/snapshot/kept_snapshot.hpp>
+#include <lockstep/cluster/member/replica.hpp>
+#include <lockstep/cluster/snapshot/kept_snapshot.hpp>
 #include <lockstep/storage/memory_log.hpp>
 #include <lockstep/testing/manual_runtime.hpp>
 

@@ -1,5 +1,5 @@
 // The size of the log and the start of its tail. Both are rounded to marks, so that the tail is never too short.
-#include <lockstep/snapshot/log_extent.hpp>
+#include <lockstep/cluster/snapshot/log_extent.hpp>
 
 #include <tests/catch.hpp>
 

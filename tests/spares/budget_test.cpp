@@ -1,5 +1,5 @@
 // Which contents get a spare.
-#include <lockstep/spares/budget.hpp>
+#include <lockstep/folder/spares/budget.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,6 +1,6 @@
 // When a private file may go. Whole judgements run against a model in which disks fill and users change files.
 #include <lockstep/base/random.hpp>
-#include <lockstep/spares/file_rules.hpp>
+#include <lockstep/folder/spares/file_rules.hpp>
 
 #include <tests/catch.hpp>
 

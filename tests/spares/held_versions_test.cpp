@@ -1,5 +1,5 @@
 // What a node tells of the large contents that it has.
-#include <lockstep/spares/held_versions.hpp>
+#include <lockstep/folder/spares/held_versions.hpp>
 
 #include <tests/catch.hpp>
 

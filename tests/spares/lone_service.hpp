@@ -3,8 +3,8 @@
 
 #include <tests/mirror/disk_fixture.hpp>
 
-#include <lockstep/spares/files_on.hpp>
-#include <lockstep/spares/service.hpp>
+#include <lockstep/folder/spares/files_on.hpp>
+#include <lockstep/folder/spares/service.hpp>
 
 namespace sync_test {
 

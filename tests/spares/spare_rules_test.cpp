@@ -1,6 +1,6 @@
 // When a spare may go, in random clusters.
 #include <lockstep/base/random.hpp>
-#include <lockstep/spares/spare_rules.hpp>
+#include <lockstep/folder/spares/spare_rules.hpp>
 
 #include <tests/catch.hpp>
 

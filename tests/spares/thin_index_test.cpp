@@ -1,5 +1,5 @@
 // The index of chunks in plain files, against a plain list.
-#include <lockstep/spares/thin_index.hpp>
+#include <lockstep/folder/spares/thin_index.hpp>
 
 #include <lockstep/base/sha256.hpp>
 

@@ -1,5 +1,5 @@
 // When a leader that lost a content steps down. A fake host supplies the log and the stored contents.
-#include <lockstep/folder_transfer/blocked_leader.hpp>
+#include <lockstep/folder/transfer/blocked_leader.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/member/idle_member.hpp>

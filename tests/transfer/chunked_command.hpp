@@ -2,7 +2,7 @@
 #pragma once
 
 #include <lockstep/content/manifest.hpp>
-#include <lockstep/folder_codec/command.hpp>
+#include <lockstep/folder/codec/command.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <string>

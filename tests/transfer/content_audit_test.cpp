@@ -1,4 +1,4 @@
-#include <lockstep/folder_transfer/content_audit.hpp>
+#include <lockstep/folder/transfer/content_audit.hpp>
 
 #include <tests/transfer/keeper_fixture.hpp>
 

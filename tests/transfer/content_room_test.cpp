@@ -2,9 +2,9 @@
 #include <tests/member/idle_member.hpp>
 #include <tests/mirror/memory_store.hpp>
 
+#include <lockstep/cluster/transfer/content_exchange.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/testing/manual_runtime.hpp>
-#include <lockstep/transfer/content_exchange.hpp>
 
 using namespace lockstep;
 using namespace std::chrono_literals;

@@ -2,7 +2,7 @@
 // cut connections, forge answers and advance time.
 #pragma once
 
-#include <lockstep/transfer/content_exchange.hpp>
+#include <lockstep/cluster/transfer/content_exchange.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/member/idle_member.hpp>

@@ -1,11 +1,11 @@
 // Adds a log, trees and a directory to a content exchange. Stands in for a member and its applied state.
 #pragma once
 
-#include <lockstep/folder_snapshot/tree_snapshots.hpp>
-#include <lockstep/folder_transfer/tree_roots.hpp>
-#include <lockstep/snapshot/catch_up.hpp>
-#include <lockstep/snapshot/compaction.hpp>
-#include <lockstep/transfer/collection.hpp>
+#include <lockstep/cluster/snapshot/catch_up.hpp>
+#include <lockstep/cluster/snapshot/compaction.hpp>
+#include <lockstep/cluster/transfer/collection.hpp>
+#include <lockstep/folder/snapshot/tree_snapshots.hpp>
+#include <lockstep/folder/transfer/tree_roots.hpp>
 
 #include <tests/folder/origin.hpp>
 #include <tests/member/idle_member.hpp>

@@ -1,4 +1,4 @@
-#include <lockstep/folder_transfer/newer_entries.hpp>
+#include <lockstep/folder/transfer/newer_entries.hpp>
 
 #include <tests/catch.hpp>
 

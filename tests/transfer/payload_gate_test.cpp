@@ -1,5 +1,5 @@
 // Which messages pass the payload gate and in which order, and which fetches it starts and cancels.
-#include <lockstep/folder_transfer/payload_gate.hpp>
+#include <lockstep/folder/transfer/payload_gate.hpp>
 
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/content/manifest.hpp>

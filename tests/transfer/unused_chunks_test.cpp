@@ -1,5 +1,5 @@
 // When unused chunks are worth a collection.
-#include <lockstep/transfer/unused_chunks.hpp>
+#include <lockstep/cluster/transfer/unused_chunks.hpp>
 
 #include <tests/catch.hpp>
 

@@ -3,8 +3,8 @@
 #include "../printable.hpp"
 #include "node_user.hpp"
 
-#include <lockstep/http/history_json.hpp>
-#include <lockstep/http/wording/summary.hpp>
+#include <lockstep/folder/http/history_json.hpp>
+#include <lockstep/folder/http/wording/summary.hpp>
 #include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/connect_to_any.hpp>
 

@@ -4,7 +4,7 @@
 #include "admin_client.hpp"
 #include "status_text.hpp"
 
-#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/folder/http/wording/json_fields.hpp>
 
 #include <boost/json/serialize.hpp>
 

@@ -4,7 +4,7 @@
 #include "../state_place.hpp"
 #include "admin_client.hpp"
 
-#include <lockstep/folder/path.hpp>
+#include <lockstep/folder/tree/path.hpp>
 #include <lockstep/os/trusted_path.hpp>
 
 #include <cstdlib>

@@ -3,9 +3,9 @@
 #include "../printable.hpp"
 #include "node_connection.hpp"
 
-#include <lockstep/http/history_json.hpp>
-#include <lockstep/http/wording/cluster_view.hpp>
-#include <lockstep/http/wording/figures.hpp>
+#include <lockstep/folder/http/history_json.hpp>
+#include <lockstep/folder/http/wording/cluster_view.hpp>
+#include <lockstep/folder/http/wording/figures.hpp>
 
 #include <algorithm>
 #include <map>

@@ -5,8 +5,8 @@
 #include "lost_undo.hpp"
 #include "members_text.hpp"
 
-#include <lockstep/http/query.hpp>
-#include <lockstep/http/wording/cluster_view.hpp>
+#include <lockstep/folder/http/query.hpp>
+#include <lockstep/folder/http/wording/cluster_view.hpp>
 
 #include <algorithm>
 #include <cstdio>

@@ -3,8 +3,8 @@
 #include "../printable.hpp"
 #include "status_text.hpp"
 
-#include <lockstep/http/wording/summary.hpp>
-#include <lockstep/member/node_names.hpp>
+#include <lockstep/cluster/member/node_names.hpp>
+#include <lockstep/folder/http/wording/summary.hpp>
 
 #include <array>
 

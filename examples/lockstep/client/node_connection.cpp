@@ -3,8 +3,8 @@
 #include "../printable.hpp"
 #include "node_user.hpp"
 
-#include <lockstep/http/query.hpp>
-#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/folder/http/query.hpp>
+#include <lockstep/folder/http/wording/json_fields.hpp>
 
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http/basic_dynamic_body.hpp>

@@ -2,8 +2,8 @@
 
 #include "../printable.hpp"
 
-#include <lockstep/http/wording/summary.hpp>
-#include <lockstep/member/node_names.hpp>
+#include <lockstep/cluster/member/node_names.hpp>
+#include <lockstep/folder/http/wording/summary.hpp>
 
 #include <algorithm>
 #include <cstdint>

@@ -4,8 +4,8 @@
 #include "../printable.hpp"
 #include "node_connection.hpp"
 
-#include <lockstep/http/wording/cluster_view.hpp>
-#include <lockstep/http/wording/figures.hpp>
+#include <lockstep/folder/http/wording/cluster_view.hpp>
+#include <lockstep/folder/http/wording/figures.hpp>
 
 #include <unistd.h>
 

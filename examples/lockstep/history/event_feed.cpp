@@ -1,6 +1,6 @@
 #include "event_feed.hpp"
 
-#include <lockstep/http/query.hpp>
+#include <lockstep/folder/http/query.hpp>
 
 #include <boost/json/parse.hpp>
 

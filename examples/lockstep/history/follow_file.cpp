@@ -3,7 +3,7 @@
 #include "history_commands.hpp"
 
 #include <lockstep/base/sha256.hpp>
-#include <lockstep/http/query.hpp>
+#include <lockstep/folder/http/query.hpp>
 
 #include <algorithm>
 #include <cstdio>

@@ -1,8 +1,8 @@
 #include "guarded_directory.hpp"
 
-#include <lockstep/folder/path.hpp>
-#include <lockstep/mirror/local/root.hpp>
-#include <lockstep/mirror/local/set_metadata.hpp>
+#include <lockstep/folder/mirror/local/root.hpp>
+#include <lockstep/folder/mirror/local/set_metadata.hpp>
+#include <lockstep/folder/tree/path.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/impl/attribute_access.hpp>
 

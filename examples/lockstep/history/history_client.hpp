@@ -3,8 +3,8 @@
 
 #include "../client/node_connection.hpp"
 
-#include <lockstep/folder/entry.hpp>
-#include <lockstep/history/record.hpp>
+#include <lockstep/folder/history/record.hpp>
+#include <lockstep/folder/tree/entry.hpp>
 
 #include <cstdint>
 #include <functional>

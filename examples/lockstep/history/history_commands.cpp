@@ -5,8 +5,8 @@
 #include "../client/node_connection.hpp"
 #include "when.hpp"
 
-#include <lockstep/http/query.hpp>
-#include <lockstep/http/wording/cluster_view.hpp>
+#include <lockstep/folder/http/query.hpp>
+#include <lockstep/folder/http/wording/cluster_view.hpp>
 
 #include <algorithm>
 #include <cstdio>

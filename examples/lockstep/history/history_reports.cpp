@@ -4,9 +4,9 @@
 #include "history_commands.hpp"
 #include "when.hpp"
 
-#include <lockstep/history/path_names.hpp>
-#include <lockstep/http/history_json.hpp>
-#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/folder/history/path_names.hpp>
+#include <lockstep/folder/http/history_json.hpp>
+#include <lockstep/folder/http/wording/json_fields.hpp>
 
 #include <sys/stat.h>
 

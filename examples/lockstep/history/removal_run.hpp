@@ -1,7 +1,7 @@
 // Finds the latest run of removals in records: those of one node, with no long pause between them.
 #pragma once
 
-#include <lockstep/history/path_names.hpp>
+#include <lockstep/folder/history/path_names.hpp>
 
 #include <cstdint>
 #include <map>

@@ -4,13 +4,13 @@
 #include "history_commands.hpp"
 #include "restorer.hpp"
 
-#include <lockstep/folder/conflict_mark.hpp>
-#include <lockstep/folder/ignore_rules.hpp>
-#include <lockstep/folder/path.hpp>
-#include <lockstep/http/history_json.hpp>
-#include <lockstep/http/wording/figures.hpp>
-#include <lockstep/http/wording/json_fields.hpp>
-#include <lockstep/mirror/scan/lost_rules.hpp>
+#include <lockstep/folder/http/history_json.hpp>
+#include <lockstep/folder/http/wording/figures.hpp>
+#include <lockstep/folder/http/wording/json_fields.hpp>
+#include <lockstep/folder/mirror/scan/lost_rules.hpp>
+#include <lockstep/folder/tree/conflict_mark.hpp>
+#include <lockstep/folder/tree/ignore_rules.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <filesystem>
 

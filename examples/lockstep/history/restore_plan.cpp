@@ -2,7 +2,7 @@
 
 #include "removal_run.hpp"
 
-#include <lockstep/folder/path.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <algorithm>
 #include <set>

@@ -1,6 +1,6 @@
 #include "restored_metadata.hpp"
 
-#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/folder/http/wording/json_fields.hpp>
 
 namespace program {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "history_client.hpp"
 
-#include <lockstep/mirror/local/account_book.hpp>
+#include <lockstep/folder/mirror/local/account_book.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
 namespace program {

@@ -2,12 +2,12 @@
 
 #include "../printable.hpp"
 
-#include <lockstep/folder/path.hpp>
-#include <lockstep/http/history_json.hpp>
-#include <lockstep/http/wording/figures.hpp>
-#include <lockstep/http/wording/json_fields.hpp>
-#include <lockstep/member/node_names.hpp>
-#include <lockstep/spares/options.hpp>
+#include <lockstep/cluster/member/node_names.hpp>
+#include <lockstep/folder/http/history_json.hpp>
+#include <lockstep/folder/http/wording/figures.hpp>
+#include <lockstep/folder/http/wording/json_fields.hpp>
+#include <lockstep/folder/spares/options.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <algorithm>
 #include <csignal>

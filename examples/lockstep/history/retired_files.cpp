@@ -1,6 +1,6 @@
 #include "retired_files.hpp"
 
-#include <lockstep/mirror/local/thin_files.hpp>
+#include <lockstep/folder/mirror/local/thin_files.hpp>
 
 #include <unistd.h>
 

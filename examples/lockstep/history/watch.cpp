@@ -5,7 +5,7 @@
 #include "unwritten_changes.hpp"
 #include "watched_program.hpp"
 
-#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/folder/http/wording/json_fields.hpp>
 
 #include <algorithm>
 #include <cstdio>

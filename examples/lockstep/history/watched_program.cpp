@@ -1,7 +1,7 @@
 #include "watched_program.hpp"
 
-#include <lockstep/http/query.hpp>
-#include <lockstep/mirror/local/root.hpp>
+#include <lockstep/folder/http/query.hpp>
+#include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 

@@ -1,7 +1,7 @@
 #include "when.hpp"
 
-#include <lockstep/http/query.hpp>
-#include <lockstep/http/time_text.hpp>
+#include <lockstep/folder/http/query.hpp>
+#include <lockstep/folder/http/time_text.hpp>
 
 #include <algorithm>
 #include <ctime>

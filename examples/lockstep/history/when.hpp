@@ -3,7 +3,7 @@
 
 #include "../printable.hpp"
 
-#include <lockstep/http/wording/figures.hpp>
+#include <lockstep/folder/http/wording/figures.hpp>
 
 #include <cstdint>
 #include <string>

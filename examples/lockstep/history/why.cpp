@@ -3,7 +3,7 @@
 #include "history_client.hpp"
 #include "history_commands.hpp"
 
-#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/folder/http/wording/json_fields.hpp>
 
 #include <algorithm>
 #include <cstdio>

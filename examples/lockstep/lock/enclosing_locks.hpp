@@ -4,7 +4,7 @@
 #include "lock_keeper.hpp"
 #include "process_tree.hpp"
 
-#include <lockstep/http/query.hpp>
+#include <lockstep/folder/http/query.hpp>
 
 #include <algorithm>
 #include <cstdlib>

@@ -3,7 +3,7 @@
 #include "../client/admin_client.hpp"
 #include "../client/node_connection.hpp"
 
-#include <lockstep/http/query.hpp>
+#include <lockstep/folder/http/query.hpp>
 #include <lockstep/os/descriptor.hpp>
 
 #include <fcntl.h>

@@ -4,8 +4,8 @@
 #include "lock_keeper.hpp"
 #include "process_tree.hpp"
 
-#include <lockstep/folder/locks.hpp>
-#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/folder/http/wording/json_fields.hpp>
+#include <lockstep/folder/tree/locks.hpp>
 
 #include <poll.h>
 #include <sys/prctl.h>

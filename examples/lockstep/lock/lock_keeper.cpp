@@ -6,7 +6,7 @@
 #include "lock_link.hpp"
 #include "program_group.hpp"
 
-#include <lockstep/node/locks/lock_lease.hpp>
+#include <lockstep/folder/node/locks/lock_lease.hpp>
 #include <lockstep/os/boot_clock.hpp>
 
 #include <poll.h>

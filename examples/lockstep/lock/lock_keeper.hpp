@@ -9,7 +9,7 @@
 #include "job_terminal.hpp"
 #include "key_relay.hpp"
 
-#include <lockstep/node/locks/lock_service.hpp>
+#include <lockstep/folder/node/locks/lock_service.hpp>
 
 #include <sys/socket.h>
 

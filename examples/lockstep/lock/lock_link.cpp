@@ -3,8 +3,8 @@
 #include "../client/node_connection.hpp"
 #include "../client/node_user.hpp"
 
-#include <lockstep/http/lock_lines.hpp>
-#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/folder/http/lock_lines.hpp>
+#include <lockstep/folder/http/wording/json_fields.hpp>
 
 #include <boost/json/parse.hpp>
 

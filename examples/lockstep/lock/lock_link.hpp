@@ -3,7 +3,7 @@
 
 #include "../client/local_node.hpp"
 
-#include <lockstep/node/locks/lock_service.hpp>
+#include <lockstep/folder/node/locks/lock_service.hpp>
 #include <lockstep/os/descriptor.hpp>
 
 #include <string>

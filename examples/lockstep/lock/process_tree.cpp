@@ -1,6 +1,6 @@
 #include "process_tree.hpp"
 
-#include <lockstep/http/query.hpp>
+#include <lockstep/folder/http/query.hpp>
 
 #include <sys/wait.h>
 #include <unistd.h>

@@ -3,9 +3,9 @@
 #include "../client/node_connection.hpp"
 #include "lock.hpp"
 
-#include <lockstep/folder/locks.hpp>
-#include <lockstep/http/query.hpp>
-#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/folder/http/query.hpp>
+#include <lockstep/folder/http/wording/json_fields.hpp>
+#include <lockstep/folder/tree/locks.hpp>
 
 #include <cstdio>
 

@@ -1,9 +1,9 @@
 #include "cluster_arguments.hpp"
 
-#include <lockstep/member/start/start_checks.hpp>
+#include <lockstep/cluster/member/start/start_checks.hpp>
+#include <lockstep/folder/rendezvous/settings.hpp>
 #include <lockstep/os/asio_streams.hpp>
 #include <lockstep/os/file_error.hpp>
-#include <lockstep/rendezvous/settings.hpp>
 
 #include <algorithm>
 #include <cerrno>

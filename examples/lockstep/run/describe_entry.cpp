@@ -1,6 +1,6 @@
 #include "describe_entry.hpp"
 
-#include <lockstep/folder_codec/command.hpp>
+#include <lockstep/folder/codec/command.hpp>
 
 #include <string_view>
 

@@ -1,7 +1,7 @@
 // Describes log entries as text, for `--log-level debug`.
 #pragma once
 
-#include <lockstep/folder/tree.hpp>
+#include <lockstep/folder/tree/tree.hpp>
 #include <lockstep/raft/message.hpp>
 
 #include <string>

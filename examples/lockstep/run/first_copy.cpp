@@ -2,7 +2,7 @@
 
 #include "../printable.hpp"
 
-#include <lockstep/http/wording/figures.hpp>
+#include <lockstep/folder/http/wording/figures.hpp>
 
 #include <sys/stat.h>
 

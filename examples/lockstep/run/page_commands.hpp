@@ -2,7 +2,7 @@
 // guards of that command, and cannot block the node's event loop.
 #pragma once
 
-#include <lockstep/http/page_edits.hpp>
+#include <lockstep/folder/http/page_edits.hpp>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>

@@ -1,7 +1,7 @@
 // Adapts the process and its node to the limits that the system sets (ulimit).
 #pragma once
 
-#include <lockstep/node/options.hpp>
+#include <lockstep/folder/node/options.hpp>
 
 namespace program {
 

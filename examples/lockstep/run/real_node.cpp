@@ -1,5 +1,5 @@
 // The one instantiation of the real node, for the program, its tests and the benchmarks.
-#include <lockstep/folder_embed/real_folder.hpp>
+#include <lockstep/folder/embed/real_folder.hpp>
 #include <lockstep/tls_policies.hpp>
 
 namespace lockstep {

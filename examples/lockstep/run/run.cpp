@@ -15,8 +15,8 @@
 #include "start_notice.hpp"
 #include "state_records.hpp"
 
-#include <lockstep/http/admin_server.hpp>
-#include <lockstep/node/report/status_changes.hpp>
+#include <lockstep/folder/http/admin_server.hpp>
+#include <lockstep/folder/node/report/status_changes.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/os/asio_streams.hpp>
 

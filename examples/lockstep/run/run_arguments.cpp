@@ -2,8 +2,8 @@
 
 #include "cluster_arguments.hpp"
 
+#include <lockstep/folder/rendezvous/settings.hpp>
 #include <lockstep/os/file_error.hpp>
-#include <lockstep/rendezvous/settings.hpp>
 
 #include <grp.h>
 

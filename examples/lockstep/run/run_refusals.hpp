@@ -1,9 +1,9 @@
 // What `lockstep run` makes of the library's refusals and warnings, and the changes of members that it refuses itself.
 #pragma once
 
-#include <lockstep/member/member_change.hpp>
-#include <lockstep/member/start_result.hpp>
-#include <lockstep/node/options.hpp>
+#include <lockstep/cluster/member/member_change.hpp>
+#include <lockstep/cluster/member/start_result.hpp>
+#include <lockstep/folder/node/options.hpp>
 
 #include <string>
 

@@ -2,7 +2,7 @@
 
 #include "../client/node_user.hpp"
 
-#include <lockstep/node/state/control_files.hpp>
+#include <lockstep/folder/node/state/control_files.hpp>
 #include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 

@@ -4,7 +4,7 @@
 
 #include <lockstep/base/time.hpp>
 #include <lockstep/concepts/observer.hpp>
-#include <lockstep/node/status.hpp>
+#include <lockstep/folder/node/status.hpp>
 
 #include <optional>
 #include <string>

@@ -1,6 +1,6 @@
 #include "state_records.hpp"
 
-#include <lockstep/mirror/local/root.hpp>
+#include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/os/new_secret.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 

@@ -4,14 +4,14 @@
 //   propose() ──► command_origin ──► member (consensus, log) ──► session_table ──► Machine::apply() ──► `applied`
 #pragma once
 
+#include <lockstep/cluster/member/commands/command_origin.hpp>
+#include <lockstep/cluster/member/commands/session_table.hpp>
+#include <lockstep/cluster/member/member.hpp>
+#include <lockstep/cluster/node/state/member_state.hpp>
+#include <lockstep/cluster/node/state/node_start.hpp>
 #include <lockstep/cluster/replicated_options.hpp>
-#include <lockstep/cluster/state/member_state.hpp>
-#include <lockstep/cluster/state/node_start.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/state_machine.hpp>
-#include <lockstep/member/commands/command_origin.hpp>
-#include <lockstep/member/commands/session_table.hpp>
-#include <lockstep/member/member.hpp>
 
 #include <functional>
 #include <memory>

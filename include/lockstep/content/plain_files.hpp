@@ -1,5 +1,5 @@
 // Chunks that a node holds outside its packs: in thin files, drafts and content files. This is the view that transfers
-// and collections have of them. spares/service.hpp implements it; a node without a directory has no such files.
+// and collections have of them. folder/spares/service.hpp implements it; a node without a directory has no such files.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

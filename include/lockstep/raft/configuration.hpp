@@ -24,7 +24,7 @@ inline constexpr std::size_t address_bytes_max = 300;
 /// The log format of a cluster that has never raised it. Its configurations have version 1, and only data members.
 inline constexpr std::uint8_t unraised_log_format = 4;
 
-/// What is to become of a member. The core ignores goals: member/changes/next_move.hpp turns them into configurations.
+/// What is to become of a member. The core ignores goals: cluster/member/changes/next_move.hpp turns them into configurations.
 enum class member_goal : std::uint8_t {
     automatic = 0,  ///< a learner becomes a voter if that gives the cluster three or five
     voter = 1,

@@ -2,7 +2,7 @@
 
 #include <sim/commands/run_request.hpp>
 #include <sim/commands/view_page.hpp>
-#include <sim/scenario_examples.hpp>
+#include <sim/core/scenario_examples.hpp>
 #include <sim/trace/trace_file.hpp>
 
 #include <CLI/CLI.hpp>

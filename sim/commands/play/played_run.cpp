@@ -4,7 +4,7 @@
 #include <sim/commands/foreign_scenario.hpp>
 #include <sim/commands/isolated_run.hpp>
 #include <sim/commands/trace_run.hpp>
-#include <sim/seed_range.hpp>
+#include <sim/core/seed_range.hpp>
 
 #include <unistd.h>
 

@@ -5,8 +5,8 @@
 #pragma once
 
 #include <sim/checkers/observed_log.hpp>
+#include <sim/core/world.hpp>
 #include <sim/groups/group_place.hpp>
-#include <sim/world.hpp>
 
 #include <lockstep/concepts/file_system.hpp>
 

@@ -2,8 +2,8 @@
 // Source: docs/concepts/transport.md.
 #pragma once
 
+#include <sim/core/world.hpp>
 #include <sim/groups/group_place.hpp>
-#include <sim/world.hpp>
 
 #include <functional>
 #include <map>

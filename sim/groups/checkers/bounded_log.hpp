@@ -3,7 +3,7 @@
 // Source: docs/formats/shared_log.md; raft-engine #193.
 #pragma once
 
-#include <sim/world.hpp>
+#include <sim/core/world.hpp>
 
 #include <lockstep/storage/shared_log_format.hpp>
 #include <lockstep/storage/shared_log_options.hpp>

@@ -3,7 +3,7 @@
 // Source: docs/reference.md, "Errors".
 #pragma once
 
-#include <sim/world.hpp>
+#include <sim/core/world.hpp>
 
 #include <algorithm>
 #include <cstdint>

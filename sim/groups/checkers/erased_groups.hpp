@@ -3,8 +3,8 @@
 // Source: docs/formats/hosts.md.
 #pragma once
 
+#include <sim/core/world.hpp>
 #include <sim/groups/group_place.hpp>
-#include <sim/world.hpp>
 
 #include <cstdint>
 #include <optional>

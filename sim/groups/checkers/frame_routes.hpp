@@ -3,8 +3,8 @@
 // Source: docs/formats/group_links.md.
 #pragma once
 
+#include <sim/core/world.hpp>
 #include <sim/groups/group_place.hpp>
-#include <sim/world.hpp>
 
 #include <lockstep/base/byte_reader.hpp>
 #include <lockstep/concepts/transport.hpp>

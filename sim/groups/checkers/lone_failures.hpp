@@ -2,9 +2,9 @@
 // to its own records, or for a call that its disk has refused while it ran.
 #pragma once
 
+#include <sim/core/world.hpp>
 #include <sim/disk/fs_call.hpp>
 #include <sim/groups/group_place.hpp>
-#include <sim/world.hpp>
 
 #include <lockstep/base/errc.hpp>
 

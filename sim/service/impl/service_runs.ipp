@@ -2,10 +2,10 @@
 
 #include <sim/service/service_runs.hpp>
 
-#include <sim/seed_range.hpp>
+#include <sim/core/seed_range.hpp>
+#include <sim/core/shrink.hpp>
 #include <sim/service/service_cluster.hpp>
 #include <sim/service/service_report.hpp>
-#include <sim/shrink.hpp>
 #include <sim/user_machine/crash_report.hpp>
 #include <sim/user_machine/run_trace.hpp>
 

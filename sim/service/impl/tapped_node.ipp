@@ -4,7 +4,7 @@
 
 #include <sim/user_machine/machine_program.hpp>
 
-#include <lockstep/embed/real_cluster.hpp>
+#include <lockstep/cluster/embed/real_cluster.hpp>
 
 #include <utility>
 

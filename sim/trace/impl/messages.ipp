@@ -2,10 +2,10 @@
 
 #include <sim/trace/messages.hpp>
 
-#include <lockstep/codec/envelope.hpp>
-#include <lockstep/folder_codec/command.hpp>
-#include <lockstep/machine/command_format.hpp>
-#include <lockstep/member/commands/session_table.hpp>
+#include <lockstep/cluster/codec/envelope.hpp>
+#include <lockstep/cluster/machine/command_format.hpp>
+#include <lockstep/cluster/member/commands/session_table.hpp>
+#include <lockstep/folder/codec/command.hpp>
 
 #include <type_traits>
 #include <variant>

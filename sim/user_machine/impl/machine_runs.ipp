@@ -2,13 +2,13 @@
 
 #include <sim/user_machine/machine_runs.hpp>
 
-#include <sim/seed_range.hpp>
+#include <sim/core/seed_range.hpp>
 #include <sim/user_machine/explained_runs.hpp>
 #include <sim/user_machine/later_replay.hpp>
 #include <sim/user_machine/machine_cluster.hpp>
 #include <sim/user_machine/store/lone_store_run.hpp>
 
-#include <lockstep/machine/shape_gate.hpp>
+#include <lockstep/cluster/machine/shape_gate.hpp>
 
 #include <algorithm>
 #include <chrono>

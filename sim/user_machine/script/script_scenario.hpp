@@ -1,8 +1,8 @@
 // Shows a script to the user, as a list and as a scenario, and runs such a scenario.
 #pragma once
 
-#include <sim/run_result.hpp>
-#include <sim/scenario.hpp>
+#include <sim/core/run_result.hpp>
+#include <sim/core/scenario.hpp>
 #include <sim/trace/recorder.hpp>
 #include <sim/user_machine/script/script_run.hpp>
 

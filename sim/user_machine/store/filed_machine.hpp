@@ -3,7 +3,7 @@
 
 #include <sim/user_machine/store/real_directory.hpp>
 
-#include <lockstep/machine/any_machine.hpp>
+#include <lockstep/cluster/machine/any_machine.hpp>
 
 #include <algorithm>
 #include <cstdint>

@@ -13,7 +13,7 @@
 #include <sim/user_machine/store/stand_in_files.hpp>
 #include <sim/user_machine/watched_machine.hpp>
 
-#include <lockstep/machine/store_directory.hpp>
+#include <lockstep/cluster/machine/store_directory.hpp>
 
 #include <chrono>
 #include <cstdint>

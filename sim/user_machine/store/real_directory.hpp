@@ -2,7 +2,7 @@
 // path or its bytes. All functions throw std::exception if the real disk fails.
 #pragma once
 
-#include <lockstep/machine/archives.hpp>
+#include <lockstep/cluster/machine/archives.hpp>
 
 #include <cereal/types/string.hpp>
 

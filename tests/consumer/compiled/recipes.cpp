@@ -4,7 +4,7 @@
 #include <manual/counted.hpp>
 #include <manual/secure.hpp>
 
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 #include <tests/free_address.hpp>
 
 #include <iostream>

@@ -3,7 +3,7 @@
 
 #include <sim/user_machine/store/real_directory.hpp>
 
-#include <lockstep/machine/replicable.hpp>
+#include <lockstep/cluster/machine/replicable.hpp>
 
 #include <cereal/types/deque.hpp>
 #include <cereal/types/map.hpp>

@@ -4,7 +4,7 @@
 #elif defined(WITH_FOLDER)
 #include <lockstep/shared_folder.hpp>
 #else
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 #endif
 #ifdef WITH_TLS
 #include <lockstep/tls_policies.hpp>

@@ -1,8 +1,8 @@
 // Declarations shared by both translation units.
 #pragma once
 
-#include <lockstep/folder/apply.hpp>
-#include <lockstep/folder_codec/command.hpp>
+#include <lockstep/folder/codec/command.hpp>
+#include <lockstep/folder/tree/apply.hpp>
 #include <lockstep/raft/core.hpp>
 
 #ifdef LOCKSTEP_SEPARATE_COMPILATION

@@ -1,5 +1,5 @@
 // Tests the pauses before a hand-over to the preferred leader.
-#include <lockstep/member/changes/hand_over_timer.hpp>
+#include <lockstep/cluster/member/changes/hand_over_timer.hpp>
 
 #include <lockstep/base/random.hpp>
 

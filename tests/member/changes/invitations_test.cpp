@@ -1,4 +1,4 @@
-#include <lockstep/member/changes/invitations.hpp>
+#include <lockstep/cluster/member/changes/invitations.hpp>
 
 #include <tests/catch.hpp>
 

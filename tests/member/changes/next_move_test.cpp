@@ -1,5 +1,5 @@
-#include <lockstep/member/changes/grant.hpp>
-#include <lockstep/member/changes/next_move.hpp>
+#include <lockstep/cluster/member/changes/grant.hpp>
+#include <lockstep/cluster/member/changes/next_move.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,5 +1,5 @@
 // Tests the choice of the next leader.
-#include <lockstep/member/changes/successor_draw.hpp>
+#include <lockstep/cluster/member/changes/successor_draw.hpp>
 
 #include <tests/catch.hpp>
 

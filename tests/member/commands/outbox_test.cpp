@@ -1,6 +1,6 @@
 #include <tests/catch.hpp>
 
-#include <lockstep/member/commands/outbox.hpp>
+#include <lockstep/cluster/member/commands/outbox.hpp>
 
 using namespace lockstep;
 

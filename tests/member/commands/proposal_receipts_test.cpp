@@ -1,7 +1,7 @@
 // A command is sent again only once it is known to be lost.
-#include <lockstep/member/commands/outbox.hpp>
-#include <lockstep/member/commands/proposal_receipts.hpp>
-#include <lockstep/member/member_options.hpp>
+#include <lockstep/cluster/member/commands/outbox.hpp>
+#include <lockstep/cluster/member/commands/proposal_receipts.hpp>
+#include <lockstep/cluster/member/member_options.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/member/idle_member.hpp>

@@ -1,4 +1,4 @@
-#include <lockstep/member/commands/session_table.hpp>
+#include <lockstep/cluster/member/commands/session_table.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,7 +1,7 @@
 // Tracking of the commands that are in the log and not applied yet.
 #include <tests/catch.hpp>
 
-#include <lockstep/member/commands/undecided_commands.hpp>
+#include <lockstep/cluster/member/commands/undecided_commands.hpp>
 
 #include <string>
 #include <vector>

@@ -1,5 +1,5 @@
 // Writes of a node's identity on a disk that is full for a while.
-#include <lockstep/member/start/identity_writes.hpp>
+#include <lockstep/cluster/member/start/identity_writes.hpp>
 #include <lockstep/testing/manual_runtime.hpp>
 
 #include <tests/catch.hpp>

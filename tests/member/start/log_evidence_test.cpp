@@ -1,4 +1,4 @@
-#include <lockstep/member/start/log_evidence.hpp>
+#include <lockstep/cluster/member/start/log_evidence.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,5 +1,5 @@
 // Founding a cluster anew from a state with a snapshot. tests/node/members_test.cpp has the cases without one.
-#include <lockstep/member/start/member_recovery.hpp>
+#include <lockstep/cluster/member/start/member_recovery.hpp>
 #include <lockstep/storage/memory_log.hpp>
 #include <lockstep/testing/manual_runtime.hpp>
 

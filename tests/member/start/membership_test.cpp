@@ -1,4 +1,4 @@
-#include <lockstep/member/start/membership.hpp>
+#include <lockstep/cluster/member/start/membership.hpp>
 
 #include <tests/catch.hpp>
 

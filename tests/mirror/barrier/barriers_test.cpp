@@ -1,7 +1,7 @@
 // What a barrier waits for, which failures it reports, and how it works with nodes of an older release.
 #include <tests/catch.hpp>
 
-#include <lockstep/mirror/barrier/barriers.hpp>
+#include <lockstep/folder/mirror/barrier/barriers.hpp>
 
 #include <algorithm>
 #include <memory>

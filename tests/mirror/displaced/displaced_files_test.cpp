@@ -1,6 +1,6 @@
 #include <tests/catch.hpp>
 
-#include <lockstep/mirror/displaced/displaced_files.hpp>
+#include <lockstep/folder/mirror/displaced/displaced_files.hpp>
 
 using namespace lockstep;
 using sync::displaced_files;

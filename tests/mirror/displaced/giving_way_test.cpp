@@ -1,7 +1,7 @@
 // The order in which kept files give way at their limit.
 #include <tests/catch.hpp>
 
-#include <lockstep/mirror/displaced/giving_way.hpp>
+#include <lockstep/folder/mirror/displaced/giving_way.hpp>
 
 using lockstep::sync::giving_way;
 using lockstep::sync::old_version;

@@ -1,8 +1,8 @@
 // Old versions of files that programs may have open: when they are checked, and what a check does with them.
 #include <tests/mirror/disk_fixture.hpp>
 
-#include <lockstep/mirror/displaced/check_kept.hpp>
-#include <lockstep/mirror/displaced/kept_files.hpp>
+#include <lockstep/folder/mirror/displaced/check_kept.hpp>
+#include <lockstep/folder/mirror/displaced/kept_files.hpp>
 
 using namespace lockstep;
 using namespace sync_test;

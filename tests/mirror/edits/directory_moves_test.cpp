@@ -1,5 +1,5 @@
 // Moves of directories: when they are proposed, and in which order.
-#include <lockstep/mirror/scan/incomplete_moves.hpp>
+#include <lockstep/folder/mirror/scan/incomplete_moves.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/mirror/tracked.hpp>

@@ -1,5 +1,5 @@
 // An edit survives a power failure once sync_edits() has returned, even if users have gone on working since its scan.
-#include <lockstep/mirror/edits/edit_syncs.hpp>
+#include <lockstep/folder/mirror/edits/edit_syncs.hpp>
 
 #include <tests/mirror/disk_fixture.hpp>
 

@@ -1,6 +1,6 @@
 // How the edit tracker turns findings into commands, and decided commands into records. There is no disk, and a single
 // log stands in for the cluster.
-#include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/mirror/tracked.hpp>

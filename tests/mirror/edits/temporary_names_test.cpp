@@ -1,4 +1,4 @@
-#include <lockstep/mirror/edits/temporary_names.hpp>
+#include <lockstep/folder/mirror/edits/temporary_names.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,5 +1,5 @@
 // Which files that differ after a boot count as edits.
-#include <lockstep/mirror/edits/torn_files.hpp>
+#include <lockstep/folder/mirror/edits/torn_files.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include <lockstep/mirror/large/file_queue.hpp>
+#include <lockstep/folder/mirror/large/file_queue.hpp>
 
 #include <tests/catch.hpp>
 

@@ -2,11 +2,11 @@
 #include <tests/mirror/disk_fixture.hpp>
 #include <tests/mirror/memory_journal.hpp>
 
-#include <lockstep/mirror/context.hpp>
-#include <lockstep/mirror/large/file_builder.hpp>
-#include <lockstep/mirror/large/large_file.hpp>
-#include <lockstep/mirror/large/large_file_reader.hpp>
-#include <lockstep/transfer/fresh_chunks.hpp>
+#include <lockstep/cluster/transfer/fresh_chunks.hpp>
+#include <lockstep/folder/mirror/context.hpp>
+#include <lockstep/folder/mirror/large/file_builder.hpp>
+#include <lockstep/folder/mirror/large/large_file.hpp>
+#include <lockstep/folder/mirror/large/large_file_reader.hpp>
 
 using namespace lockstep;
 using namespace sync_test;

@@ -2,7 +2,7 @@
 #include <tests/mirror/disk_fixture.hpp>
 
 #include <lockstep/base/random.hpp>
-#include <lockstep/mirror/large/twin_file.hpp>
+#include <lockstep/folder/mirror/large/twin_file.hpp>
 
 using namespace lockstep;
 using namespace sync_test;

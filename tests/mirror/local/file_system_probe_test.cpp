@@ -1,7 +1,7 @@
 // What a node finds out about a file system before it uses it.
 #include <tests/mirror/disk_fixture.hpp>
 
-#include <lockstep/mirror/local/file_system_probe.hpp>
+#include <lockstep/folder/mirror/local/file_system_probe.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sync;

@@ -1,4 +1,4 @@
-#include <lockstep/mirror/local/local_tree.hpp>
+#include <lockstep/folder/mirror/local/local_tree.hpp>
 
 #include <lockstep/base/random.hpp>
 

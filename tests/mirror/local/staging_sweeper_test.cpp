@@ -1,7 +1,7 @@
 // The deletion of files in staging beside the batches.
 #include <tests/mirror/disk_fixture.hpp>
 
-#include <lockstep/mirror/local/staging_sweeper.hpp>
+#include <lockstep/folder/mirror/local/staging_sweeper.hpp>
 
 TEST_CASE("a failed deletion in staging is reported and repeated") {
     using namespace sync_test;

@@ -2,7 +2,7 @@
 #include <tests/catch.hpp>
 #include <tests/mirror/disk_fixture.hpp>
 
-#include <lockstep/mirror/local/time_grain.hpp>
+#include <lockstep/folder/mirror/local/time_grain.hpp>
 
 using namespace lockstep;
 using namespace sync_test;

@@ -1,5 +1,5 @@
 // The forms of a file whose bytes a power failure may have lost.
-#include <lockstep/mirror/local/torn_bytes.hpp>
+#include <lockstep/folder/mirror/local/torn_bytes.hpp>
 
 #include <tests/catch.hpp>
 

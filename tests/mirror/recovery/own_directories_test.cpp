@@ -1,8 +1,8 @@
 // A node was killed between making one of its directories and syncing the name. The next start must sync it.
 #include <tests/mirror/disk_fixture.hpp>
 
-#include <lockstep/cluster/state/enrolment_files.hpp>
-#include <lockstep/node/state/state_locks.hpp>
+#include <lockstep/cluster/node/state/enrolment_files.hpp>
+#include <lockstep/folder/node/state/state_locks.hpp>
 
 using namespace lockstep;
 using namespace sync_test;

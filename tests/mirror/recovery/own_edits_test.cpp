@@ -1,5 +1,5 @@
 // How the proposals of an earlier run update the local records, if the cluster accepted them.
-#include <lockstep/mirror/recovery/own_edits.hpp>
+#include <lockstep/folder/mirror/recovery/own_edits.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,5 +1,5 @@
 // Files without records are recognised by the versions in the log.
-#include <lockstep/mirror/recovery/past_versions.hpp>
+#include <lockstep/folder/mirror/recovery/past_versions.hpp>
 
 #include <tests/mirror/disk_fixture.hpp>
 

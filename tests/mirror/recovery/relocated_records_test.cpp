@@ -1,5 +1,5 @@
 // Synced records of a directory that was copied.
-#include <lockstep/mirror/recovery/relocated_records.hpp>
+#include <lockstep/folder/mirror/recovery/relocated_records.hpp>
 
 #include <tests/mirror/disk_fixture.hpp>
 

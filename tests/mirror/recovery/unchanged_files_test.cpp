@@ -1,5 +1,5 @@
 // Which files the first scan after a boot must read.
-#include <lockstep/mirror/recovery/unchanged_files.hpp>
+#include <lockstep/folder/mirror/recovery/unchanged_files.hpp>
 
 #include <tests/mirror/disk_fixture.hpp>
 

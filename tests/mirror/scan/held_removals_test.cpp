@@ -1,6 +1,6 @@
 // Entries that are missing without evidence of a removal. The node proposes and writes nothing at their paths until
 // they are found again, or an operator decides.
-#include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/folder/origin.hpp>

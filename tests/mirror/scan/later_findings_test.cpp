@@ -1,4 +1,4 @@
-#include <lockstep/mirror/scan/later_findings.hpp>
+#include <lockstep/folder/mirror/scan/later_findings.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,6 +1,6 @@
 #include <tests/catch.hpp>
 
-#include <lockstep/mirror/scan/open_file_pace.hpp>
+#include <lockstep/folder/mirror/scan/open_file_pace.hpp>
 
 using namespace lockstep;
 using namespace std::chrono_literals;

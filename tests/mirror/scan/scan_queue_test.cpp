@@ -1,5 +1,5 @@
 // How the scan queue merges, delays and orders requests.
-#include <lockstep/mirror/scan/scan_queue.hpp>
+#include <lockstep/folder/mirror/scan/scan_queue.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,7 +1,7 @@
 // Which scans get a turn while few more edits may be proposed.
-#include <lockstep/mirror/scan/scan_turns.hpp>
+#include <lockstep/folder/mirror/scan/scan_turns.hpp>
 
-#include <lockstep/mirror/local/local_tree.hpp>
+#include <lockstep/folder/mirror/local/local_tree.hpp>
 
 #include <tests/catch.hpp>
 

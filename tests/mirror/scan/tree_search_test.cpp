@@ -1,5 +1,5 @@
 // The search of the whole tree for entries that have left their paths.
-#include <lockstep/mirror/scan/tree_search.hpp>
+#include <lockstep/folder/mirror/scan/tree_search.hpp>
 
 #include <tests/mirror/disk_fixture.hpp>
 

@@ -1,5 +1,5 @@
 // The search of a barrier for changes that caused no event.
-#include <lockstep/mirror/scan/unseen_changes.hpp>
+#include <lockstep/folder/mirror/scan/unseen_changes.hpp>
 
 #include <tests/mirror/disk_fixture.hpp>
 

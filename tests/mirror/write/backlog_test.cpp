@@ -1,7 +1,7 @@
 #include <tests/catch.hpp>
 
 #include <lockstep/base/random.hpp>
-#include <lockstep/mirror/write/backlog.hpp>
+#include <lockstep/folder/mirror/write/backlog.hpp>
 
 using namespace lockstep;
 using sync::backlog;

@@ -1,7 +1,7 @@
 // Links and renamed directories: which tree the planner gets while files below their targets are still missing.
 #include <lockstep/base/random.hpp>
-#include <lockstep/mirror/local/link_goal.hpp>
-#include <lockstep/mirror/write/publications.hpp>
+#include <lockstep/folder/mirror/local/link_goal.hpp>
+#include <lockstep/folder/mirror/write/publications.hpp>
 
 #include <tests/catch.hpp>
 

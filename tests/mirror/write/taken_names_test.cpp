@@ -1,6 +1,6 @@
 #include <tests/catch.hpp>
 
-#include <lockstep/mirror/write/taken_names.hpp>
+#include <lockstep/folder/mirror/write/taken_names.hpp>
 
 #include <vector>
 

@@ -1,5 +1,5 @@
 // Directories that the cluster removed but that are still on this disk: which of them a barrier waits for.
-#include <lockstep/mirror/write/write_obstacles.hpp>
+#include <lockstep/folder/mirror/write/write_obstacles.hpp>
 
 #include <tests/catch.hpp>
 

@@ -2,7 +2,7 @@
 #include <tests/catch.hpp>
 #include <tests/mirror/mirror_world.hpp>
 
-#include <lockstep/mirror/write/recent_flows.hpp>
+#include <lockstep/folder/mirror/write/recent_flows.hpp>
 
 #include <chrono>
 #include <filesystem>

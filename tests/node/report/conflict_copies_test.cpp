@@ -1,8 +1,8 @@
 // Which conflict copies the status lists, and which are logged.
 #include <tests/catch.hpp>
 
-#include <lockstep/folder/apply.hpp>
-#include <lockstep/node/report/conflict_copies.hpp>
+#include <lockstep/folder/node/report/conflict_copies.hpp>
+#include <lockstep/folder/tree/apply.hpp>
 
 #include <string>
 

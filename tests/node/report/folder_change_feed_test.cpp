@@ -1,6 +1,6 @@
 // The changes that a node derives from its local tree: their order, their authors, and the readers' cursors.
 #include <lockstep/base/random.hpp>
-#include <lockstep/node/report/folder_change_feed.hpp>
+#include <lockstep/folder/node/report/folder_change_feed.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/node/followed_names.hpp>

@@ -1,7 +1,7 @@
 // How a node estimates for how long the disk of a peer has been behind.
 #include <tests/catch.hpp>
 
-#include <lockstep/node/report/peer_disks.hpp>
+#include <lockstep/folder/node/report/peer_disks.hpp>
 
 using namespace lockstep;
 using namespace std::chrono_literals;

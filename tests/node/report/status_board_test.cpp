@@ -1,7 +1,7 @@
 // How the notes of peers and the passing time complete the transfers in a status.
 #include <tests/catch.hpp>
 
-#include <lockstep/node/report/status_board.hpp>
+#include <lockstep/folder/node/report/status_board.hpp>
 
 using namespace lockstep;
 using namespace std::chrono_literals;

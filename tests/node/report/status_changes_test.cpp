@@ -1,7 +1,7 @@
 // Which lasting problems reach a node's log, and that each is logged once when it begins and once when it is over.
 #include <tests/catch.hpp>
 
-#include <lockstep/node/report/status_changes.hpp>
+#include <lockstep/folder/node/report/status_changes.hpp>
 
 #include <string>
 #include <vector>

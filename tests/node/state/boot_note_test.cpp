@@ -1,5 +1,5 @@
 // The text of the file `boot` in a state directory.
-#include <lockstep/node/state/boot_note.hpp>
+#include <lockstep/folder/node/state/boot_note.hpp>
 
 #include <tests/catch.hpp>
 

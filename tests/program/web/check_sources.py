@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks the format, the lints and the types of the pages' scripts and styles. `--fix` formats them first.
 
-The sources are string literals in include/lockstep/http/page/, and the files in sim/view/play. This script copies them
+The sources are string literals in include/lockstep/folder/http/page/, and the files in sim/view/play. This script copies them
 to build/page/sources, and installs its tools there with npm."""
 import re
 import shutil
@@ -36,7 +36,7 @@ def main(fixes: bool) -> bool:
     shutil.rmtree(sources, ignore_errors=True)
     sources.mkdir()
     shutil.copytree(PLAYGROUND, sources / "play", ignore=shutil.ignore_patterns("*.html"))
-    headers = (TOP / "include/lockstep/http/page").glob("*.hpp")
+    headers = (TOP / "include/lockstep/folder/http/page").glob("*.hpp")
     literals = {header: found for header in headers if (found := LITERAL.search(header.read_text()))}
     for found in literals.values():
         (sources / found["name"]).write_text(found["text"])

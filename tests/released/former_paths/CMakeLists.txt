@@ -5,11 +5,14 @@ find_package(lockstep 0.1 REQUIRED)
 
 # Only the table is used. The headers that it writes are not on the include path.
 include(../../../include/former_paths.cmake)
-list(TRANSFORM lockstep_former_headers REPLACE "^.*/former_paths/(lockstep/.*)$" "#include <\\1>")
-list(JOIN lockstep_former_headers "\n" includes)
+set(includes ${lockstep_former_library_headers} ${lockstep_former_sim_headers})
+list(FILTER includes INCLUDE REGEX "\\.hpp$")
+list(TRANSFORM includes REPLACE "^.*/former_paths/(.*)$" "#include <\\1>")
+list(JOIN includes "\n" includes)
 
 file(CONFIGURE OUTPUT main.cpp CONTENT [[
 #include <lockstep/mirror/status.hpp>
+#include <lockstep/node/options.hpp>
 #include <lockstep/sync/scanner.hpp>
 @includes@
 
@@ -19,4 +22,4 @@ lockstep::mirror_status status;
 int main() {}
 ]] @ONLY)
 add_executable(program ${PROJECT_BINARY_DIR}/main.cpp)
-target_link_libraries(program PRIVATE lockstep::lockstep)
+target_link_libraries(program PRIVATE lockstep::sim)

@@ -2,10 +2,10 @@
 #include <tests/catch.hpp>
 #include <tests/sim/checkers/disk_bench.hpp>
 
-#include <sim/checkers/durable_arrivals.hpp>
-#include <sim/checkers/write_order.hpp>
+#include <sim/folder/checkers/durable_arrivals.hpp>
+#include <sim/folder/checkers/write_order.hpp>
 
-#include <lockstep/folder/apply.hpp>
+#include <lockstep/folder/tree/apply.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

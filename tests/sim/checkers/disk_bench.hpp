@@ -4,7 +4,7 @@
 #include <tests/catch.hpp>
 
 #include <sim/disk/sim_disk.hpp>
-#include <sim/workload/rights_edits.hpp>
+#include <sim/folder/users/rights_edits.hpp>
 
 #include <cstdint>
 #include <string>

@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/../../.."
 
-checkers=$(grep -rlE '(\.|->)fail\(|(^|[^._[:alnum:]])wrong\(' --exclude=onlooker.hpp sim/checkers sim/user_machine sim/replicated sim/groups)
+checkers=$(grep -rlE '(\.|->)fail\(|(^|[^._[:alnum:]])wrong\(' --exclude=onlooker.hpp sim/checkers sim/folder/checkers sim/user_machine sim/replicated sim/groups)
 status=0
 for file in $checkers; do
     name=$(basename "${file%.*}")

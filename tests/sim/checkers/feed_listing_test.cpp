@@ -1,7 +1,7 @@
 // Tests the checker of the feed of changes with right and wrong events.
 #include <tests/sim/checkers/one_disk.hpp>
 
-#include <sim/checkers/feed_listing.hpp>
+#include <sim/folder/checkers/feed_listing.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

@@ -1,7 +1,7 @@
 // Tests the checker of logs that wait for the bytes of a committed file.
 #include <tests/catch.hpp>
 
-#include <sim/checkers/flowing_log.hpp>
+#include <sim/folder/checkers/flowing_log.hpp>
 
 #include <chrono>
 #include <vector>

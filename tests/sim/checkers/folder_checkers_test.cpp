@@ -2,20 +2,20 @@
 #include <tests/catch.hpp>
 #include <tests/sim/checkers/disk_bench.hpp>
 
-#include <sim/checkers/absent_files.hpp>
-#include <sim/checkers/barrier_promise.hpp>
-#include <sim/checkers/chunks_before_apply.hpp>
-#include <sim/checkers/confinement.hpp>
-#include <sim/checkers/contained_damage.hpp>
-#include <sim/checkers/content_checker.hpp>
-#include <sim/checkers/local_versions.hpp>
-#include <sim/checkers/lock_holds.hpp>
-#include <sim/checkers/nothing_lost.hpp>
-#include <sim/checkers/stands_since.hpp>
-#include <sim/checkers/successive_saves.hpp>
-#include <sim/checkers/trees_equal.hpp>
-#include <sim/checkers/users_modes.hpp>
-#include <sim/checkers/visible_files.hpp>
+#include <sim/folder/checkers/absent_files.hpp>
+#include <sim/folder/checkers/barrier_promise.hpp>
+#include <sim/folder/checkers/chunks_before_apply.hpp>
+#include <sim/folder/checkers/confinement.hpp>
+#include <sim/folder/checkers/contained_damage.hpp>
+#include <sim/folder/checkers/content_checker.hpp>
+#include <sim/folder/checkers/local_versions.hpp>
+#include <sim/folder/checkers/lock_holds.hpp>
+#include <sim/folder/checkers/nothing_lost.hpp>
+#include <sim/folder/checkers/stands_since.hpp>
+#include <sim/folder/checkers/successive_saves.hpp>
+#include <sim/folder/checkers/trees_equal.hpp>
+#include <sim/folder/checkers/users_modes.hpp>
+#include <sim/folder/checkers/visible_files.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

@@ -2,7 +2,7 @@
 #include <tests/catch.hpp>
 #include <tests/sim/checkers/disk_bench.hpp>
 
-#include <sim/checkers/granted_rights.hpp>
+#include <sim/folder/checkers/granted_rights.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

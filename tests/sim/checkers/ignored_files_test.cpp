@@ -1,11 +1,11 @@
 // Tests when the checker of ignored files holds a node to its rule.
 #include <tests/sim/checkers/one_disk.hpp>
 
-#include <sim/checkers/ignored_files.hpp>
-#include <sim/workload/private_names.hpp>
+#include <sim/folder/checkers/ignored_files.hpp>
+#include <sim/folder/users/private_names.hpp>
 
-#include <lockstep/cluster/state/state_files.hpp>
-#include <lockstep/folder_codec/command.hpp>
+#include <lockstep/cluster/node/state/state_files.hpp>
+#include <lockstep/folder/codec/command.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

@@ -2,8 +2,8 @@
 #include <tests/catch.hpp>
 #include <tests/sim/checkers/disk_bench.hpp>
 
-#include <sim/checkers/true_readiness.hpp>
-#include <sim/checkers/verify_answers.hpp>
+#include <sim/folder/checkers/true_readiness.hpp>
+#include <sim/folder/checkers/verify_answers.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

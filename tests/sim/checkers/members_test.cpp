@@ -4,11 +4,11 @@
 #include <sim/checkers/admitted_keys.hpp>
 #include <sim/checkers/configuration_in_force.hpp>
 #include <sim/checkers/counted_peers.hpp>
-#include <sim/checkers/member_roles.hpp>
 #include <sim/checkers/one_change.hpp>
-#include <sim/checkers/running_node_wins.hpp>
 #include <sim/checkers/snapshot_members.hpp>
 #include <sim/checkers/sound_majority.hpp>
+#include <sim/folder/checkers/member_roles.hpp>
+#include <sim/folder/checkers/running_node_wins.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

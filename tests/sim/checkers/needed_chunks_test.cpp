@@ -1,8 +1,8 @@
 // Tests that both checkers of chunks see the chunks behind a list in pieces.
 #include <tests/catch.hpp>
 
-#include <sim/checkers/chunks_before_apply.hpp>
-#include <sim/checkers/content_checker.hpp>
+#include <sim/folder/checkers/chunks_before_apply.hpp>
+#include <sim/folder/checkers/content_checker.hpp>
 
 #include <lockstep/content/cutter.hpp>
 

@@ -1,5 +1,5 @@
 // The checker of machines that share one list of names.
-#include <sim/checkers/one_cluster.hpp>
+#include <sim/folder/checkers/one_cluster.hpp>
 
 #include <tests/catch.hpp>
 

@@ -1,8 +1,8 @@
 // Tests the checkers of histories and purges, with a node whose answers and files the test chooses.
 #include <tests/catch.hpp>
 
-#include <sim/checkers/past_states.hpp>
-#include <sim/checkers/purged_files.hpp>
+#include <sim/folder/checkers/past_states.hpp>
+#include <sim/folder/checkers/purged_files.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

@@ -2,7 +2,7 @@
 #include <tests/catch.hpp>
 
 #include <sim/all/everyday_edits.hpp>
-#include <sim/simulation.hpp>
+#include <sim/core/simulation.hpp>
 
 #include <string>
 

@@ -2,10 +2,10 @@
 #include <tests/catch.hpp>
 #include <tests/sim/checkers/disk_bench.hpp>
 
-#include <sim/checkers/provenance.hpp>
+#include <sim/folder/checkers/provenance.hpp>
 
-#include <lockstep/folder/apply.hpp>
-#include <lockstep/folder/path.hpp>
+#include <lockstep/folder/tree/apply.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

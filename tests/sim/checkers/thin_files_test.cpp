@@ -1,12 +1,12 @@
 // Tests the checkers of thin files on disks that the test fills.
 #include <tests/catch.hpp>
 
-#include <sim/checkers/authors_copy.hpp>
-#include <sim/checkers/chunks_before_apply.hpp>
-#include <sim/checkers/honest_answers.hpp>
-#include <sim/checkers/never_destroys.hpp>
-#include <sim/checkers/spare_budget.hpp>
-#include <sim/checkers/visible_files.hpp>
+#include <sim/folder/checkers/authors_copy.hpp>
+#include <sim/folder/checkers/chunks_before_apply.hpp>
+#include <sim/folder/checkers/honest_answers.hpp>
+#include <sim/folder/checkers/never_destroys.hpp>
+#include <sim/folder/checkers/spare_budget.hpp>
+#include <sim/folder/checkers/visible_files.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

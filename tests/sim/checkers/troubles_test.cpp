@@ -1,8 +1,8 @@
 // Tests the checkers that take their excuses from the log of faults.
 #include <tests/sim/checkers/consensus_bench.hpp>
 
-#include <sim/checkers/needless_witness.hpp>
-#include <sim/checkers/timely_edits.hpp>
+#include <sim/folder/checkers/needless_witness.hpp>
+#include <sim/folder/checkers/timely_edits.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

@@ -3,9 +3,9 @@
 #include <tests/catch.hpp>
 
 #include <sim/checkers/wal_image.hpp>
+#include <sim/computer/older_log.hpp>
+#include <sim/computer/sim_policies.hpp>
 #include <sim/disk/sim_file_system.hpp>
-#include <sim/machine/older_log.hpp>
-#include <sim/machine/sim_policies.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

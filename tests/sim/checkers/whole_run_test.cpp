@@ -2,11 +2,11 @@
 #include <tests/sim/checkers/consensus_bench.hpp>
 
 #include <sim/checkers/bounds.hpp>
-#include <sim/checkers/exactly_once.hpp>
 #include <sim/checkers/idle_cluster.hpp>
 #include <sim/checkers/node_invariants.hpp>
 #include <sim/checkers/observed_log.hpp>
-#include <sim/checkers/pull_window.hpp>
+#include <sim/folder/checkers/exactly_once.hpp>
+#include <sim/folder/checkers/pull_window.hpp>
 
 #include <lockstep/storage/memory_log.hpp>
 #include <lockstep/testing/manual_runtime.hpp>

@@ -2,9 +2,9 @@
 #include <tests/catch.hpp>
 
 #include <sim/commands/clean_text.hpp>
+#include <sim/commands/history/history_file.hpp>
 #include <sim/commands/trace_reader.hpp>
-#include <sim/history/history_file.hpp>
-#include <sim/scenario.hpp>
+#include <sim/core/scenario.hpp>
 
 #include <string>
 #include <vector>

@@ -1,7 +1,7 @@
 // Tests that the trace of a whole run is complete and causal, and that recording does not affect the run.
 #include <tests/catch.hpp>
 
-#include <sim/simulation.hpp>
+#include <sim/core/simulation.hpp>
 #include <sim/trace/recorder.hpp>
 
 #include <map>

@@ -1,9 +1,9 @@
 // Tests the model of the workload `turns`, without any node: which trees it accepts, and which it refuses.
 #include <tests/catch.hpp>
 
-#include <sim/scenario.hpp>
-#include <sim/turns/conflict_table.hpp>
-#include <sim/turns/turn_model.hpp>
+#include <sim/core/scenario.hpp>
+#include <sim/folder/turns/conflict_table.hpp>
+#include <sim/folder/turns/turn_model.hpp>
 
 #include <string>
 

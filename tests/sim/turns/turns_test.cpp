@@ -1,9 +1,9 @@
 // Tests the text of stories, their disks, and their player.
 #include <tests/catch.hpp>
 
-#include <sim/simulation.hpp>
-#include <sim/turns/turns.hpp>
-#include <sim/turns/user_disk.hpp>
+#include <sim/core/simulation.hpp>
+#include <sim/folder/turns/turns.hpp>
+#include <sim/folder/turns/user_disk.hpp>
 
 #include <string>
 

@@ -1,0 +1,124 @@
+// The calls that `cluster` and `shared_folder` have in common, besides start and stop: status and members.
+#pragma once
+
+#include <lockstep/cluster/embed/service_handle.hpp>
+#include <lockstep/cluster/embed/within.hpp>
+#include <lockstep/concepts/transport.hpp>
+
+#include <boost/asio/error.hpp>
+
+#include <concepts>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace lockstep::embed {
+
+/// `Node` derives from hosted_node, and has `Status status()`. The base class has the rules for threads and handlers.
+template <class Node, class Status>
+class node_handle : public service_handle<Node> {
+public:
+    node_handle(const node_handle&) = delete;
+    node_handle& operator=(const node_handle&) = delete;
+
+    template <class Token>
+    auto async_status(Token&& token) {
+        return async_wait_status([](const Status&) { return true; }, std::forward<Token>(token));
+    }
+    /// Completes with the first status for which `holds` returns true. `holds` runs on the node's thread, every 20 ms.
+    /// In a `cluster`, it also runs at each event.
+    template <std::predicate<const Status&> Holds, class Token>
+    auto async_wait_status(Holds holds, Token&& token) {
+        auto begin = [test = std::move(holds)](node_host& host, Node& node, const call_ptr<Status>& c) mutable {
+            host.watch_status(c, [&node, c, is_it = std::move(test)]() mutable {
+                try {
+                    if (Status now = node.status(); std::invoke(is_it, std::as_const(now)))
+                        c->complete({}, std::move(now));
+                } catch (...) {
+                    c->fail(errc::machine_failed);
+                }
+            });
+        };
+        return this->template on_node<void(error_code, Status), Status>(std::move(begin), std::forward<Token>(token));
+    }
+
+    // A change of members can be asked of any node, and can be repeated. It has no time limit. After errc::refused, the
+    // report handler has received the reason. A change that has begun goes on after a cancellation.
+
+    /// Adds a node to a cluster without keys. Completes once it has caught up. It becomes a voter if that gives the
+    /// cluster three or five.
+    template <class Token>
+    auto async_add_member(peer_address newcomer, Token&& token) {
+        return change({.kind = member_change::what::add, .node = newcomer.node, .address = std::move(newcomer.address)},
+                      std::forward<Token>(token));
+    }
+    /// Adds a node to a cluster without keys, and removes the member `old` in the same change of the voters.
+    template <class Token>
+    auto async_replace_member(node_id old, peer_address newcomer, Token&& token) {
+        return change({.kind = member_change::what::replace,
+                       .node = newcomer.node,
+                       .address = std::move(newcomer.address),
+                       .replaces = old},
+                      std::forward<Token>(token));
+    }
+    template <class Token>
+    auto async_remove_member(node_id member, Token&& token) {
+        return change({.kind = member_change::what::remove, .node = member}, std::forward<Token>(token));
+    }
+    template <class Token>
+    auto async_promote(node_id member, Token&& token) {
+        return change({.kind = member_change::what::promote, .node = member}, std::forward<Token>(token));
+    }
+    template <class Token>
+    auto async_demote(node_id member, Token&& token) {
+        return change({.kind = member_change::what::demote, .node = member}, std::forward<Token>(token));
+    }
+    /// With `no_node`, a random one of the other voters that keep up takes over. If `preferred_leader` will undo the
+    /// transfer, the report handler gets a warning before the call completes.
+    template <class Token>
+    auto async_transfer_leadership(node_id to, Token&& token) {
+        return change({.kind = member_change::what::transfer, .node = to}, std::forward<Token>(token));
+    }
+
+    /// In a cluster with keys: completes with the value of the option `join` for one new node.
+    template <class Token>
+    auto async_invite(Token&& token) {
+        return async_invite(no_node, std::forward<Token>(token));
+    }
+    /// The invited node takes the place of the member `replaces`, once it has caught up.
+    template <class Token>
+    auto async_invite(node_id replaces, Token&& token) {
+        return this->template on_node<void(error_code, std::string), std::string>(
+            [replaces](node_host& host, Node& node, const call_ptr<std::string>& c) {
+                host.invite(node, replaces, newcomer_role::member, c);
+            },
+            std::forward<Token>(token));
+    }
+    /// The first invitation with a role needs all reachable members to be upgraded. Only a shared_folder invites readers
+    /// and witnesses.
+    template <std::same_as<newcomer_role> Role, class Token>
+    auto async_invite(Role role, Token&& token) {
+        return this->template on_node<void(error_code, std::string), std::string>(
+            [role](node_host& host, Node& node, const call_ptr<std::string>& c) {
+                host.invite(node, no_node, role, c);
+            },
+            std::forward<Token>(token));
+    }
+
+protected:
+    using service_handle<Node>::service_handle;
+    ~node_handle() = default;
+
+private:
+    template <class Token>
+    auto change(member_change wanted, Token&& token) {
+        return this->template on_node<void(error_code)>(
+            [what = std::move(wanted)](node_host& host, Node& node, call_ptr<> c) {
+                host.change_members(node, what, std::move(c));
+            },
+            std::forward<Token>(token));
+    }
+};
+
+}  // namespace lockstep::embed

@@ -1,0 +1,86 @@
+// The calls that start and stop a `cluster`, a `shared_folder` or a `group_host`.
+#pragma once
+
+#include <lockstep/cluster/embed/initiation.hpp>
+#include <lockstep/cluster/embed/threaded_host.hpp>
+
+#include <boost/asio/async_result.hpp>
+
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace lockstep::embed {
+
+/// `Node` derives from hosted_service.
+///
+/// Thread safety: any thread may call any function, also at the same time as others. Each call completes exactly once,
+/// on the executor of its handler, and never inside the call. Until then it keeps work on that executor. A call that is
+/// cancelled through its slot completes with operation_aborted. A call to a node that does not run completes with
+/// errc::halted. docs/reference.md lists all errors.
+template <class Node>
+class service_handle {
+public:
+    using executor_type = boost::asio::any_io_executor;
+
+    service_handle(const service_handle&) = delete;
+    service_handle& operator=(const service_handle&) = delete;
+
+    /// The executor of handlers that have none of their own.
+    executor_type get_executor() const noexcept { return executor_; }
+    /// Why the start failed or the node stopped by itself, in one line. Otherwise empty.
+    std::string failure() const { return host_->failure(); }
+
+    /// Opens the directory and listens. Does not wait for a leader. A node starts only once.
+    template <class Token>
+    auto async_start(Token&& token) {
+        return on_host<void(error_code)>([](node_host& host, call_ptr<> c) { host.start(std::move(c)); },
+                                         std::forward<Token>(token));
+    }
+    /// Hands leadership over, completes all pending calls, and frees the port and the directory.
+    template <class Token>
+    auto async_stop(Token&& token) {
+        return on_host<void(error_code)>([](node_host& host, call_ptr<> c) { host.stop(std::move(c)); },
+                                         std::forward<Token>(token));
+    }
+    /// Waits until the node has ended. The error is the cause, if it was not asked to stop.
+    template <class Token>
+    auto async_stopped(Token&& token) {
+        return on_host<void(error_code)>([](node_host& host, call_ptr<> c) { host.await_end(std::move(c)); },
+                                         std::forward<Token>(token));
+    }
+
+protected:
+    service_handle(executor_type executor, node_factory make, report_handler reports)
+        : executor_(std::move(executor)), host_(threaded_host::launch(executor_, std::move(make), std::move(reports))) {
+    }
+    service_handle(executor_type executor, std::shared_ptr<node_host> host)
+        : executor_(std::move(executor)), host_(std::move(host)) {}
+    /// Stops the node without handing leadership over, and completes all pending calls.
+    ~service_handle() { host_->close(); }
+
+    const std::shared_ptr<node_host>& runner() const noexcept { return host_; }
+
+    /// Starts a call. If the node runs, `begin(host, node, call_ptr<Values...>)` runs on its thread. `finish` turns
+    /// `Values` into the arguments of `Signature`: see handler_operation.
+    template <class Signature, class... Values, class Begin, class Token, class Finish = pass_on>
+    auto on_node(Begin begin, Token&& token, Finish finish = {}) {
+        auto if_running = [run = std::move(begin)](node_host& host, call_ptr<Values...> c) mutable {
+            if (hosted_service* node = host.node()) run(host, static_cast<Node&>(*node), std::move(c));
+            else c->fail(errc::halted);
+        };
+        return on_host<Signature, Values...>(std::move(if_running), std::forward<Token>(token), std::move(finish));
+    }
+
+private:
+    template <class Signature, class... Values, class Begin, class Token, class Finish = pass_on>
+    auto on_host(Begin begin, Token&& token, Finish finish = {}) {
+        return boost::asio::async_initiate<Token, Signature>(initiation<Values...>{executor_, host_}, token,
+                                                             std::move(begin), std::move(finish));
+    }
+
+    executor_type executor_;
+    std::shared_ptr<node_host> host_;
+};
+
+}  // namespace lockstep::embed

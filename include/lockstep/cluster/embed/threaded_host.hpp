@@ -1,0 +1,51 @@
+// A node_host with an event loop and threads of its own.
+#pragma once
+
+#include <lockstep/base/config.hpp>
+#include <lockstep/cluster/embed/node_host.hpp>
+
+#include <boost/asio/any_io_executor.hpp>
+
+#include <memory>
+#include <mutex>
+#include <thread>
+
+namespace lockstep::embed {
+
+class threaded_host final : public node_host {
+public:
+    /// Starts the threads. The node is made by start(). Throws std::system_error if the system cannot create a thread.
+    /// The host is closed at the latest when the context of `executor` is destroyed.
+    LOCKSTEP_DECL static std::shared_ptr<threaded_host> launch(const boost::asio::any_io_executor& executor,
+                                                               node_factory make, report_handler reports);
+    LOCKSTEP_DECL threaded_host(node_factory make, report_handler reports);
+    LOCKSTEP_DECL ~threaded_host() override;
+    threaded_host(const threaded_host&) = delete;
+    threaded_host& operator=(const threaded_host&) = delete;
+
+    /// Later calls do nothing.
+    LOCKSTEP_DECL void close() override;
+    LOCKSTEP_DECL void run_soon(task_type work) override;
+    LOCKSTEP_DECL void run_after(duration delay, task_type work) override;
+    bool runs_in_this_thread() const noexcept { return thread_id_ == std::this_thread::get_id(); }
+
+private:
+    LOCKSTEP_DECL void wake(std::unique_lock<std::mutex>& inbox) override;
+    LOCKSTEP_DECL made_node make_node(report_handler reports) override;
+    LOCKSTEP_DECL void wind_down() override;
+    LOCKSTEP_DECL void run();
+    LOCKSTEP_DECL void free_node();
+
+    node_factory make_;
+    std::thread::id thread_id_;
+    /// Separate from the mutex of the inbox, which the node's thread needs as soon as a caller has woken it.
+    std::mutex runtime_mutex_;
+    std::unique_ptr<asio_runtime> runtime_;  ///< other threads use it, and this one resets it, only under its mutex
+    std::thread thread_;                     ///< guarded by runtime_mutex_
+};
+
+}  // namespace lockstep::embed
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <lockstep/cluster/embed/impl/threaded_host.ipp>
+#endif

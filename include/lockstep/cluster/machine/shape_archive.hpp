@@ -1,0 +1,238 @@
+// The cereal archive that finds the shape of a command. It hashes only what decides the layout of the bytes. So names,
+// default values, the nesting of structs and the choice of a container do not count.
+#pragma once
+
+#include <lockstep/base/random.hpp>
+#include <lockstep/cluster/machine/archives.hpp>
+#include <lockstep/cluster/machine/command_shape.hpp>
+
+#include <algorithm>
+#include <concepts>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+namespace lockstep::archives {
+
+template <class T>
+concept container = std::ranges::range<const T> && requires {
+    typename T::allocator_type;
+    typename T::value_type;
+};
+
+template <class T>
+concept loads_apart = std::is_class_v<T> && std::default_initializable<T> &&
+    (cereal::traits::has_member_load<T, reader>::value || cereal::traits::has_non_member_load<T, reader>::value ||
+     cereal::traits::has_minimal_input_serialization<T, reader>::value);
+
+/// Walks types, with one default item in each container and with all alternatives of each variant. Or walks a value.
+class shape_archive : public cereal::OutputArchive<shape_archive, cereal::AllowEmptyClassElision> {
+public:
+    /// Both throw what serialize() throws.
+    template <class T>
+    static command_shape shape_of(std::uint32_t version) {
+        shape_archive ar(version, nullptr);
+        ar.add_part<T>(0);
+        return std::move(ar.parts_);
+    }
+    /// Whether the value in `bytes` uses only alternatives that `known` has.
+    template <class T>
+    static bool keeps_to(const command_shape& known, const shared_bytes& bytes, std::uint32_t version) {
+        shape_archive ar(version, &known);
+        ar.add_part<T>(0);
+        auto value = T();
+        read_value(bytes, value, version);
+        ar.walks_value_ = true;
+        ar(value);
+        return !ar.uses_unknown_;
+    }
+
+    std::uint32_t version() const noexcept { return version_; }
+
+    // These hide cereal's operators, so that visit() sees each field first.
+    template <class... Fields>
+    shape_archive& operator()(const Fields&... fields) {
+        (visit(fields), ...);
+        return *this;
+    }
+    shape_archive& operator&(const auto& field) { return (*this)(field); }
+    shape_archive& operator<<(const auto& field) { return (*this)(field); }
+
+    /// The sign does not count, since that of `char` depends on the processor.
+    template <class Number>
+    void add_number() {
+        add(sizeof(Number) + (std::is_floating_point_v<Number> ? floating : 0));
+    }
+    void add_length() { add(list); }
+    template <class Number>
+    void add_block(std::uint64_t count) {
+        const bool has_length = last_ == list;
+        for (std::uint64_t left = has_length ? 1 : count; left > 0; --left) add_number<Number>();
+        if (has_length) add(end);
+    }
+
+private:
+    using token = std::uint64_t;
+    static constexpr token floating = 32, list = 64, maybe = 65, shared = 66, choice = 67, recursion = 68, end = 69;
+    template <class T>
+    static inline char type_tag = 0;  ///< its address names `T`
+
+    shape_archive(std::uint32_t version, const command_shape* known)
+        : OutputArchive(this), version_(version), known_(known) {}
+
+    bool enter(const void* what) {
+        if (std::ranges::count(entered_, what) != 0) return false;
+        entered_.push_back(what);
+        return true;
+    }
+    void add(token next) {
+        hash_ = mix64(hash_ ^ next);
+        last_ = next;
+    }
+    template <class T>
+    void add_type() {
+        if constexpr (std::default_initializable<T> && !std::is_array_v<T>) {
+            if (!enter(&type_tag<T>)) return add(recursion);
+            auto value = T();
+            visit(value);
+            entered_.pop_back();
+        }
+    }
+    template <class... Items>
+    void add_group(token kind) {
+        add(kind);
+        last_ = 0;
+        (add_type<std::remove_const_t<Items>>(), ...);
+        add(end);
+    }
+    template <class T>
+    void add_part(std::uint64_t place) {
+        if (parts_.size() == shape_parts_max) return;
+        std::uint64_t& fields = parts_[place];
+        const std::uint64_t outer = std::exchange(hash_, place);
+        add_type<T>();
+        fields = std::exchange(hash_, outer);
+    }
+
+    /// Leaves out a type that only `writer` can write.
+    template <class T>
+    void visit(const T& value) {
+        if constexpr (number<T>) add_number<T>();
+        else if constexpr (container<T>) visit_items(value);
+        else if constexpr (std::is_base_of_v<cereal::traits::detail::BaseCastBase, T>) visit(*value.base_ptr);
+        else if constexpr (cereal::traits::is_output_serializable<T, shape_archive>::value) visit_fields(value);
+    }
+    /// A save() need not cope with a default value, which may hold a null pointer. It must cope with a loaded one.
+    template <class T>
+    void visit_fields(const T& value) {
+        if constexpr (loads_apart<T>) {
+            if (!walks_value_) {
+                if (auto loaded = T(); load_zeros(loaded)) OutputArchive::operator()(std::as_const(loaded));
+                return;
+            }
+        }
+        OutputArchive::operator()(value);
+    }
+    bool load_zeros(auto& value) const {
+        constexpr std::size_t piece_bytes = 4096, bytes_max = 32 << 20;
+        byte_source zeros(bytes_max, [] { return shared_bytes(byte_buffer(piece_bytes)); });
+        try {
+            reader(zeros, version_)(value);
+            return true;
+        } catch (...) {
+            return false;
+        }
+    }
+    void visit(const shared_bytes&) { add_group<std::uint8_t>(list); }
+    template <class T>
+    void visit(const std::optional<T>& held) {
+        visit_held(maybe, held ? std::addressof(*held) : nullptr);
+    }
+    template <class T, class Deleter>
+    void visit(const std::unique_ptr<T, Deleter>& held) {
+        if constexpr (!std::is_polymorphic_v<T>) visit_held(maybe, held.get());
+    }
+    template <class T>
+    void visit(const std::shared_ptr<T>& held) {
+        if (walks_value_ && !enter(held.get())) return;
+        if constexpr (!std::is_polymorphic_v<T>) visit_held(shared, held.get());
+    }
+    template <class... Alternatives>
+    void visit(const std::variant<Alternatives...>& chosen) {
+        add(choice);
+        visit_alternatives(chosen, std::index_sequence_for<Alternatives...>{});
+    }
+
+    template <class T>
+    void visit_items(const T& items) {
+        if constexpr (requires { typename T::mapped_type; }) {
+            if (!walks_value_) return add_group<typename T::key_type, typename T::mapped_type>(list);
+            for (const auto& [key, value] : items) (*this)(key, value);
+        } else {
+            if (!walks_value_) return add_group<typename T::value_type>(list);
+            if constexpr (!number<typename T::value_type>)
+                for (const auto& item : items) visit(item);
+        }
+    }
+    template <class T>
+    void visit_held(token kind, const T* held) {
+        if (!walks_value_) add_group<T>(kind);
+        else if (held) visit(*held);
+    }
+    template <class Variant, std::size_t... I>
+    void visit_alternatives(const Variant& chosen, std::index_sequence<I...>) {
+        (visit_alternative(&type_tag<Variant>, I, std::get_if<I>(&chosen)), ...);
+    }
+    template <class T>
+    void visit_alternative(const void* variant, std::size_t index, const T* held) {
+        if (!walks_value_) {
+            const std::uint64_t place = mix64(~hash_ + index);
+            // The variants inside an unknown alternative may be known from other places.
+            if (known_ && !known_->contains(place)) unknown_.push_back({variant, index});
+            else add_part<T>(place);
+        } else if (held) {
+            uses_unknown_ |= std::ranges::count(unknown_, std::pair(variant, index)) != 0;
+            visit(*held);
+        }
+    }
+
+    std::uint32_t version_;
+    const command_shape* known_;
+    command_shape parts_;
+    std::uint64_t hash_ = 0;
+    token last_ = 0;
+    std::deque<const void*> entered_;                          ///< the enclosing types, or the shared objects so far
+    std::deque<std::pair<const void*, std::size_t>> unknown_;  ///< variants and their alternatives that `known_` lacks
+    bool walks_value_ = false;
+    bool uses_unknown_ = false;
+};
+
+// --- what cereal asks of an archive ----------------------------------------------------------------------------------
+
+template <number T>
+void save(shape_archive& ar, const T&) {
+    ar.add_number<T>();
+}
+template <class T>
+void save(shape_archive& ar, const cereal::SizeTag<T>&) {
+    ar.add_length();
+}
+template <class T>
+void save(shape_archive& ar, const cereal::BinaryData<T>& block) {
+    ar.add_block<item_of<T>>(block.size / sizeof(item_of<T>));
+}
+template <class T>
+void serialize(shape_archive& ar, cereal::NameValuePair<T>& named) {
+    ar(named.value);
+}
+
+}  // namespace lockstep::archives
+
+template <>
+struct cereal::traits::detail::get_input_from_output<lockstep::archives::shape_archive> {
+    using type = lockstep::archives::reader;
+};

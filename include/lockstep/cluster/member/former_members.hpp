@@ -1,0 +1,129 @@
+// Asks the members of a cluster whether it is alive, before one of them founds a new cluster from its state.
+//
+// The question is a pre-vote. It changes nothing, and every release answers it. A member refuses it if it hears a
+// leader, or has a newer log.
+#pragma once
+
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/cluster/member/member_links.hpp>
+#include <lockstep/cluster/member/member_options.hpp>
+#include <lockstep/cluster/member/node_names.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace lockstep {
+
+/// Runs on the event loop. `rt` and `streams` must outlive it, and no other transport may use `streams` meanwhile.
+template <member_policies P>
+class former_members {
+public:
+    former_members(member_options options, former_cluster former, typename P::runtime& rt,
+                   typename P::byte_streams& streams)
+        : options_(std::move(options)), former_(std::move(former)), rt_(rt), links_(options_, rt, streams) {}
+
+    /// Calls `done` once, perhaps inside this call. The error is `refused` if the node should stay in its cluster.
+    void ask(unique_function<void(start_result)> done) {
+        done_ = std::move(done);
+        for (const auto& [node, disk] : former_.known.newest().voters)
+            if (node != options_.id && former_.known.address_of(node).empty())
+                return finish(node_text(node) + " cannot be asked, since its address is not stored");
+        if (former_.known.peers().empty()) return finish({});
+        // A member behind NAT must dial this node. On another machine, the stored address may be unavailable.
+        if (options_.listen.empty()) options_.listen = former_.known.address_of(options_.id);
+        if (links_.try_listen().code) options_.listen.clear();
+        links_.follow(former_.known);
+        if (auto why = links_.start(former_.self, former_.known, callbacks()); why.code) return finish(why.text);
+        ask_all(rounds);
+    }
+
+private:
+    /// Only the last answers count, since a member believes in a stopped leader for an election timeout.
+    static constexpr int rounds = 10;
+    static constexpr duration pause = std::chrono::milliseconds(500);
+    /// Above every real term, so that no member refuses because of its own term.
+    static constexpr term asked_term{std::uint64_t{1} << 61};
+
+    transport_callbacks callbacks() {
+        transport_callbacks c;
+        c.frame = [this](node_id from, channel, const shared_bytes& frame) { received(from, frame); };
+        c.connected = [this](const hello& peer) { disks_[peer.node] = peer.disk; };
+        c.removed = [this](node_id by) { objections_[by] = "says that the cluster has removed this node"; };
+        c.already_running = [this](node_id by) { objections_[by] = "is connected to another process of this node"; };
+        c.disconnected = [this](node_id peer) { answering_.erase(peer); };
+        c.drained = [](node_id) {};
+        c.interrupted = [](node_id) {};
+        c.another_cluster = [](node_id) {};
+        c.problem = [](const std::string&) {};
+        return c;
+    }
+
+    void ask_all(int rounds_left) {
+        if (rounds_left == 0) return finish(objection());
+        const raft::vote_request question{
+            .pre = true, .last_index = former_.log_end.index, .last_term = former_.log_end.term};
+        for (const auto& [peer, disk] : disks_)
+            links_.send(peer, raft::message{options_.id, peer, asked_term, question}, channel::urgent);
+        rt_.schedule(rt_.now() + pause, alive_.guard([this, rounds_left] { ask_all(rounds_left - 1); }));
+    }
+
+    void received(node_id from, const shared_bytes& frame) {
+        envelope decoded;
+        const envelope_body* const body = links_.decode(frame, decoded);
+        const auto* const m = body ? std::get_if<raft::message>(body) : nullptr;
+        const auto* const reply = m ? std::get_if<raft::vote_reply>(&m->body) : nullptr;
+        if (!reply || former_.known.kind_of(from) == member_kind::reader) return;
+        answering_.insert(from);
+        if (reply->granted) objections_.erase(from);
+        else if (former_.known.kind_of(from) == member_kind::witness)
+            objections_[from] = "is the witness, and knows a leader, or of edits that only another server has";
+        else objections_[from] = "has a newer log than this node, or knows a leader";
+    }
+
+    bool can_elect(const std::set<node_id>& nodes) const {
+        const auto votes = [&](const auto& voter) {
+            const auto& [node, disk] = voter;
+            return nodes.contains(node) && disk == (node == options_.id ? former_.self.disk : disks_.at(node));
+        };
+        const auto has_majority = [&](const raft::voter_set& voters) {
+            return voters.empty() || 2 * static_cast<std::size_t>(std::ranges::count_if(voters, votes)) > voters.size();
+        };
+        return has_majority(former_.known.newest().voters) && has_majority(former_.known.newest().outgoing);
+    }
+
+    std::string objection() const {
+        if (can_elect(answering_)) return "the cluster is alive: " + nodes_text(answering_) + " can elect a leader";
+        if (!objections_.empty()) return node_text(objections_.begin()->first) + " " + objections_.begin()->second;
+        // The stop of this node may have ended a working majority.
+        std::set<node_id> survivors = answering_;
+        survivors.insert(options_.id);
+        if (answering_.empty() || !can_elect(survivors)) return {};
+        return "the cluster lacks only this node: " + nodes_text(survivors) + " can elect a leader";
+    }
+
+    void finish(std::string refusal) {
+        links_.transport().stop();
+        const auto done = std::move(done_);  // which may destroy this object
+        if (refusal.empty()) done({});
+        else done({errc::refused, std::move(refusal), start_option::found_anew});
+    }
+
+    member_options options_;
+    former_cluster former_;
+    typename P::runtime& rt_;
+    member_links<P> links_;
+    unique_function<void(start_result)> done_;
+    std::map<node_id, disk_id> disks_;
+    std::set<node_id> answering_;
+    std::map<node_id, std::string> objections_;
+    lifetime alive_;
+};
+
+}  // namespace lockstep

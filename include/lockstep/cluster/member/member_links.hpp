@@ -1,0 +1,197 @@
+// A member's transport: where it listens, which peers it links, and when each of them was last heard.
+#pragma once
+
+#include <lockstep/cluster/codec/envelope.hpp>
+#include <lockstep/cluster/member/changes/invitations.hpp>
+#include <lockstep/cluster/member/changes/member_changes.hpp>
+#include <lockstep/cluster/member/member_options.hpp>
+#include <lockstep/cluster/member/members_report.hpp>
+#include <lockstep/cluster/member/roster.hpp>
+#include <lockstep/concepts/policies.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+/// Runs on the event loop. All objects passed by reference must outlive it.
+template <member_policies P>
+class member_links {
+    static constexpr bool is_measured = measures_links<typename P::transport>;
+
+public:
+    member_links(const member_options& options, typename P::runtime& rt, typename P::byte_streams& streams)
+        : options_(options), rt_(rt), transport_(rt, streams) {}
+
+    typename P::transport& transport() noexcept { return transport_; }
+    const typename P::transport& transport() const noexcept { return transport_; }
+
+    std::string own_address() const { return reachable_address(options_); }
+    /// Whether this node can send to `node`, which may be itself.
+    bool is_connected(node_id node) const {
+        return node == options_.id || transport_.is_connected(node, channel::control);
+    }
+
+    /// The error that listening would give now.
+    start_result try_listen() {
+        if constexpr (requires { transport_.try_listen(options_.listen); })
+            if (!options_.listen.empty())
+                if (auto up = transport_.try_listen(options_.listen); !up) return cannot_listen(up.error());
+        return {};
+    }
+
+    start_result start(const hello& self, const roster& known, transport_callbacks callbacks) {
+        std::vector<peer_address> peers = known.peers();
+        for (const peer_address& peer : peers) linked_.insert(peer.node);
+        const result<> up = transport_.start(self, options_.listen, std::move(peers), std::move(callbacks));
+        return up ? start_result{} : cannot_listen(up.error());
+    }
+
+    /// Links the members of the roster, and no others. Returns the peers that were linked and are no more.
+    std::set<node_id> follow(const roster& known) {
+        if constexpr (changes_peers<typename P::transport>) transport_.set_peers(known.links());
+        std::set<node_id> gone = std::exchange(linked_, {});
+        for (const peer_address& peer : known.peers()) {
+            linked_.insert(peer.node);
+            gone.erase(peer.node);
+        }
+        for (const node_id peer : gone) {
+            heard_.erase(peer);
+            unconnected_since_.erase(peer);
+        }
+        std::erase_if(guests_, [this](const auto& guest) { return !linked_.contains(guest.first); });
+        return gone;
+    }
+
+    /// A guest keeps its connection when it becomes a peer, so the transport does not report its hello again.
+    void keep_hello(const hello& guest) {
+        if (guests_.size() >= guests_max) guests_.erase(guests_.begin());
+        guests_[guest.node] = guest;
+    }
+    std::optional<hello> take_hello(node_id former_guest) {
+        const auto kept = guests_.extract(former_guest);
+        return kept ? std::optional(kept.mapped()) : std::nullopt;
+    }
+
+    bool send(node_id to, const envelope_body& message, channel on) {
+        if (!is_measured && on == channel::urgent) on = channel::control;
+        return transport_.send(to, on, encode_envelope(options_.group, message));
+    }
+
+    void ask_to_join(const invitation& to, const join_request& request,
+                     unique_function<void(result<join_answer>)> done) {
+        transport_.ask_to_join(to.address, to.inviter, encode_member_message(options_.group, request),
+                               [done = std::move(done)](result<shared_bytes> bytes) {
+                                   done(bytes ? decode_member_message<join_answer>(*bytes) : bytes.error());
+                               });
+    }
+
+    /// Returns the body within `into`, or null for a frame that is no message of this group.
+    envelope_body* decode(const shared_bytes& frame, envelope& into) {
+        const bool is_too_new = options_.log_format < shapes_log_format && !frame.empty() &&
+                                frame.view().front() >= std::byte{shapes_log_format};
+        if (!is_too_new && !decode_envelope_into(into, frame) && into.group == options_.group) return &into.body;
+        ++malformed_frames_;
+        return nullptr;
+    }
+    std::uint64_t malformed_frames() const noexcept { return malformed_frames_; }
+
+    /// Call when the member begins to start, and then for each message that a peer sends.
+    void begin_silence() { started_at_ = rt_.now(); }
+    void heard(node_id peer) { heard_[peer] = rt_.now(); }
+
+    /// As in `measures_links`. Other transports know neither.
+    duration round_trip(node_id peer) const {
+        if constexpr (is_measured) return std::min(transport_.round_trip(peer), raft::round_trip_max);
+        else return {};
+    }
+    time_point arriving_at(node_id peer, channel on) const {
+        if constexpr (is_measured) return transport_.arriving_at(peer, on);
+        else return {};
+    }
+
+    /// Replaces the listed address of each peer that has answered at another one.
+    members_status with_reached_addresses(members_status all) const {
+        if constexpr (requires { transport_.reached_at(no_node); })
+            for (member_status& m : all.list)
+                if (std::string reached = transport_.reached_at(m.id); !reached.empty()) m.address = std::move(reached);
+        return all;
+    }
+
+    /// This node, and the peers that it has heard, and could send to, within the last election time-out.
+    std::set<node_id> reachable() const {
+        std::set<node_id> nodes{options_.id};
+        for (const auto& [node, at] : heard_)
+            if (std::max(silence_of(node), unconnected_for(node)) <= timeout_for(node)) nodes.insert(node);
+        return nodes;
+    }
+    /// Empty if the peer is reachable and connected. `beats`: one of the two nodes leads. Without heartbeats, nodes
+    /// hear each other only when they ask for their progress.
+    std::string why_unreachable(node_id peer, bool beats) const {
+        if (!transport_.is_connected(peer, channel::control)) {
+            if constexpr (is_measured) return transport_.why_unconnected(peer);
+            else return "there is no connection";
+        }
+        const bool is_silent = silence_of(peer) > timeout_for(peer) + (beats ? duration{} : questions_apart_max);
+        return is_silent ? "it is connected, but does not answer" : "";
+    }
+    /// How long ago the peer last sent something. If it sent nothing yet: how long ago this node started.
+    duration silence_of(node_id peer) const {
+        const auto last = heard_.find(peer);
+        return rt_.now() - (last == heard_.end() ? started_at_ : std::max(last->second, arriving_at(peer)));
+    }
+
+    /// Tells the core, through `step`, what has changed on the links since the last call.
+    template <class Step>
+    void report(const raft::configuration& members, Step step) {
+        const time_point since = std::exchange(reported_at_, rt_.now());
+        duration longest{};
+        std::vector<node_id> sending;
+        for (const node_id peer : linked_) {
+            if (transport_.is_connected(peer, channel::control)) unconnected_since_.erase(peer);
+            else unconnected_since_.try_emplace(peer, reported_at_);
+            if (members.is_voter(peer)) longest = std::max(longest, round_trip(peer));
+            if (arriving_at(peer) > since) sending.push_back(peer);
+        }
+        if (std::exchange(reported_round_trip_, longest) != longest) step(raft::input::round_trip{longest});
+        for (const node_id peer : sending) step(raft::input::arriving{peer});
+    }
+
+private:
+    static constexpr duration questions_apart_max = std::chrono::seconds(2);
+    static constexpr std::size_t guests_max = 256;
+
+    duration timeout_for(node_id peer) const { return raft::timeout_max(options_.raft, round_trip(peer)); }
+    duration unconnected_for(node_id peer) const {
+        const auto since = unconnected_since_.find(peer);
+        if (since == unconnected_since_.end() || transport_.is_connected(peer, channel::control)) return {};
+        return rt_.now() - since->second;
+    }
+    time_point arriving_at(node_id peer) const {
+        return std::max(arriving_at(peer, channel::control), arriving_at(peer, channel::bulk));
+    }
+
+    start_result cannot_listen(const error_code& why) const {
+        return {why, "cannot listen on " + options_.listen + ": " + why.message(), start_option::listen};
+    }
+
+    const member_options& options_;
+    typename P::runtime& rt_;
+    typename P::transport transport_;
+    std::set<node_id> linked_;             ///< the peers, as the transport has them
+    std::map<node_id, time_point> heard_;  ///< time of the last valid message from each peer
+    std::map<node_id, time_point> unconnected_since_;
+    std::map<node_id, hello> guests_;
+    time_point started_at_{};
+    time_point reported_at_{};
+    duration reported_round_trip_{};
+    std::uint64_t malformed_frames_ = 0;
+};
+
+}  // namespace lockstep

@@ -1,0 +1,72 @@
+// Notices that a node has lost data that it had stored, for example because its virtual disk was rolled back.
+#pragma once
+
+#include <lockstep/base/ids.hpp>
+#include <lockstep/cluster/codec/member_messages.hpp>
+#include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/raft/core.hpp>
+#include <lockstep/raft/message.hpp>
+#include <lockstep/raft/progress.hpp>
+
+#include <algorithm>
+#include <map>
+#include <variant>
+
+namespace lockstep {
+
+/// Whether the only voter appends other entries than those that `core` knows to be committed. Its state was then
+/// restored from an older backup. With more voters, such an append may just come from a deposed leader.
+inline bool contradicts_committed(const raft::core& core, const raft::message& m) {
+    const auto* const append = std::get_if<raft::append_request>(&m.body);
+    const raft::configuration& members = core.configuration().value;
+    if (!append || m.term < core.current_term() || members.is_joint() || members.voters.size() != 1 ||
+        !members.is_voter(m.from))
+        return false;
+    const auto differs = [&](log_index index, term t) {
+        return index <= core.commit_index() && core.term_at(index).value_or(t) != t;
+    };
+    return differs(append->prev_index, append->prev_term) ||
+           std::ranges::any_of(append->entries, [&](const raft::entry& e) { return differs(e.index, e.term); });
+}
+
+/// Whether this disk has opened a session that its identity file does not know.
+inline bool lacks_session(const stored_promises& known, const node_identity& identity) {
+    return known.disk == identity.disk && known.session > identity.session;
+}
+
+/// Whether a peer's knowledge proves that this node's state is older than it once was. A late report proves nothing
+/// false: a node stores its session number before it uses it, and only a later leader removes acknowledged entries.
+inline bool proves_rollback(const stored_promises& known, const node_identity& identity, const raft::core& core) {
+    if (lacks_session(known, identity)) return true;
+    if (known.disk != identity.disk || core.current_term() > known.term) return false;
+    const log_position& at = known.acknowledged;  // its term is 0 if the leader has compacted that entry
+    return at.index > core.last_index() || (at.term != term{} && core.term_at(at.index).value_or(at.term) != at.term);
+}
+
+/// Tells a leader which follower has lost entries. One of an earlier release does not notice that itself.
+class rollback_watch {
+public:
+    /// Call with a follower's reply to an append, before the leader's core sees it. Returns true when the replies first
+    /// show that the follower has lost log entries.
+    bool lost_entries(node_id peer, const raft::append_reply& answer, const raft::progress& known) {
+        if (!known.counts || !answer.rejected) {
+            refusals_.erase(peer);
+            return false;
+        }
+        if (answer.rejected_prev != known.match || answer.index >= known.match) return false;
+        return ++refusals_[peer] == refusals_believed;
+    }
+    bool lost_entries(node_id peer) const {
+        const auto refusals = refusals_.find(peer);
+        return refusals != refusals_.end() && refusals->second >= refusals_believed;
+    }
+
+private:
+    /// The number of rejected appends that proves a loss. One is not enough: it may be a delayed reply from before the
+    /// follower acknowledged the entries.
+    static constexpr unsigned refusals_believed = 3;
+
+    std::map<node_id, unsigned> refusals_;  ///< consecutive rejections that contradict an earlier acknowledgement
+};
+
+}  // namespace lockstep

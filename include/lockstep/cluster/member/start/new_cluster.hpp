@@ -1,0 +1,59 @@
+// The values with which a node founds a new cluster from its stored state. No I/O. Format: docs/formats/members.md.
+#pragma once
+
+#include <lockstep/base/byte_reader.hpp>
+#include <lockstep/base/checksum.hpp>
+#include <lockstep/base/ids.hpp>
+#include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/concepts/log_storage.hpp>
+#include <lockstep/concepts/transport.hpp>
+#include <lockstep/raft/configuration.hpp>
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+
+namespace lockstep {
+
+/// Keeps the first half of a random id, and makes the second half a checksum of `name`. So every member, and every
+/// backup of one, can tell that its cluster was founded under this name.
+inline cluster_id named_cluster(cluster_id random, std::string_view name) {
+    const auto half = byte_reader(std::as_bytes(std::span(random.bytes))).number<std::uint64_t>();
+    return cluster_id::from(half, checksum(as_bytes(name), half));
+}
+
+/// Whether a start with this value of the option `found_anew` leaves the stored cluster.
+inline bool founds_anew(const node_identity& stored, std::string_view name) {
+    if (name.empty() || !stored.founding) return false;
+    return stored.founding->cluster != named_cluster(stored.founding->cluster, name);
+}
+
+/// The configuration in which `self` is the only member. `former` are the configurations that its state holds.
+/// Their ids stay used up, and they supply the address if `self` has none.
+inline raft::configuration sole_configuration(const peer_address& self, disk_id disk,
+                                              const std::map<log_index, raft::configuration>& former) {
+    raft::configuration c;
+    c.keyed = !self.key.empty();
+    c.voters.emplace(self.node, disk);
+    c.highest = self.node;
+    raft::member_record& own = c.members[self.node];
+    for (const auto& [index, earlier] : former) {
+        c.highest = std::max(c.highest, earlier.highest);
+        c.log_format = std::max(c.log_format, earlier.log_format);
+        const auto listed = earlier.members.find(self.node);
+        if (listed != earlier.members.end() && !listed->second.address.empty()) own.address = listed->second.address;
+    }
+    if (!self.address.empty()) own.address = self.address;
+    own.key = self.key;
+    return c;
+}
+
+/// False if a crash came between the installation of a snapshot and the reset of the log.
+inline bool continues_from(recovered_log log, log_position snapshot) {
+    forget_before(log, snapshot);
+    return log.base.index == snapshot.index && log.base.term == snapshot.term;
+}
+
+}  // namespace lockstep

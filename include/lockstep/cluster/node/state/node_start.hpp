@@ -1,0 +1,64 @@
+// The first steps of every kind of node: it enrols if it has no id, and then opens its state directory on a lane.
+#pragma once
+
+#include <lockstep/cluster/node/state/enrolment.hpp>
+#include <lockstep/cluster/node/state/identity_store.hpp>
+
+#include <functional>
+#include <string>
+#include <utility>
+
+namespace lockstep {
+
+/// Each step calls its handler or refuses the member's start. Runs on the event loop. All objects passed by reference
+/// must outlive it.
+template <member_policies P>
+class node_start {
+public:
+    node_start(member<P>& part, typename P::runtime& rt, typename P::file_system& fs, typename P::byte_streams& streams)
+        : member_(part), rt_(rt), fs_(fs), enrolment_(part, rt, fs, streams) {}
+    void stop() {
+        alive_.end();
+        enrolment_.stop();
+    }
+
+    /// Calls `done` with a state_request once the member has its id. enrolment::begin() describes the arguments.
+    template <class Done>
+    void identify(const std::string& join, std::function<start_result()> check, Done done) {
+        if (member_.id() != no_node && join.empty()) return done(request(/*enrolled=*/false));
+        enrolment_.begin(join, std::move(check), [this, done] { done(request(/*enrolled=*/true)); });
+    }
+
+    /// Runs `job` outside the event loop, and calls `done` with the opened_state that it returns.
+    template <class Job, class Done>
+    void open(Job job, Done done) {
+        offload(rt_, lane::files, std::move(job), alive_.guard([this, done](auto opened) {
+            if (opened.failure.code) return member_.life().refuse_start(std::move(opened.failure));
+            if (const report& r = opened.copied; !r.text.empty()) member_.observe(r.severity, r.text, r.kind);
+            done(std::move(opened));
+        }));
+    }
+
+private:
+    state_request request(bool enrolled) {
+        const std::uint64_t run = rt_.random();  // a separate statement fixes the order of the random() calls
+        const disk_id fresh = disk_id::from(run, rt_.random());
+        // A start with wrong members, without its log or without its port must change nothing.
+        auto check = [&fs = fs_, options = member_.options(), listed = member_.members().listed(),
+                      port = member_.try_listen()](const node_identity& stored) -> start_result {
+            if (auto why = check_identity<typename P::byte_streams>(options, listed, stored); why.code) return why;
+            if (founds_anew(stored, options.found_anew)) return port;  // a snapshot may be enough
+            if (auto why = check_log<typename P::log_storage>(fs, options.directory, stored); why.code) return why;
+            return port;
+        };
+        return {member_.id(), fresh, enrolled, std::move(check), run};
+    }
+
+    member<P>& member_;
+    typename P::runtime& rt_;
+    typename P::file_system& fs_;
+    enrolment<P> enrolment_;
+    lifetime alive_;
+};
+
+}  // namespace lockstep

@@ -1,0 +1,65 @@
+// The functions through which an admin server reaches its node.
+#pragma once
+
+#include <lockstep/base/time.hpp>
+#include <lockstep/base/unique_function.hpp>
+#include <lockstep/folder/node/any_folder_node.hpp>
+
+#include <cstddef>
+#include <string>
+
+namespace lockstep {
+
+struct admin_hooks {
+    unique_function<node_status()> status;
+    unique_function<void(duration, unique_function<void(barrier_result)>)> barrier;
+    unique_function<std::size_t(const std::string& path, removal_choice)> removals;  ///< may be empty
+    /// Used instead of `barrier` if set. Returns a function that ends the barrier; it is called when the
+    /// client disconnects.
+    unique_function<unique_function<void()>(duration, unique_function<void(barrier_result)>)> open_barrier;
+    /// Like `open_barrier`, and used instead of it if set. Without it, a barrier for all members is refused.
+    unique_function<unique_function<void()>(duration, barrier_scope, unique_function<void(barrier_result)>)>
+        open_scoped_barrier{};
+
+    // Called for requests on the Unix socket; `change_members` also for those on a loopback port of an open cluster. If
+    // one is empty, its requests are refused.
+    unique_function<invite_result(node_id replaces)> invite{};
+    unique_function<void(member_change, duration timeout, unique_function<void(change_result)>)> change_members{};
+
+    /// Without it, requests for history, contents and events are refused. It must outlive the server.
+    history::reader* history = nullptr;
+    std::string directory{};  ///< the absolute path of the replicated directory, for GET /history
+    /// Without it, GET /why is refused.
+    unique_function<void(std::string path, unique_function<void(path_explanation)>)> why{};
+    unique_function<invite_result(newcomer_role)> invite_as{};  ///< like `invite`
+    unique_function<member_kind()> kind{};                      ///< without it, the node counts as a data member
+    lock_service* locks = nullptr;  ///< without it, POST /lock is refused. It must outlive the server
+    /// Without it, POST /verify is refused.
+    unique_function<result<std::shared_ptr<verification>>(const std::string& path)> verify{};
+};
+
+/// All hooks but `invite`, `invite_as` and `change_members`. `directory` is absolute. Stop the server before the node.
+inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory) {
+    admin_hooks hooks;
+    hooks.directory = directory;
+    hooks.kind = [&node] { return node.kind(); };
+    hooks.history = &node.history();
+    hooks.locks = &node.locks();
+    hooks.verify = [&node](const std::string& path) { return node.verify(path); };
+    hooks.why = [&node](std::string path, auto done) { node.why(std::move(path), std::move(done)); };
+    hooks.status = [&node] {
+        node.ask_peers();  // the peers' answers appear in the next status
+        return node.status();
+    };
+    hooks.open_scoped_barrier = [&node](duration timeout, barrier_scope scope,
+                                        unique_function<void(barrier_result)> done) {
+        const std::uint64_t number = node.barrier(timeout, std::move(done), scope);
+        return [&node, number] { node.give_up_barrier(number); };
+    };
+    hooks.removals = [&node](const std::string& path, removal_choice choice) {
+        return node.decide_removals(path, choice);
+    };
+    return hooks;
+}
+
+}  // namespace lockstep

@@ -1,0 +1,312 @@
+// Decides what the admin server answers to each request. Does no I/O. API: docs/formats/admin.md.
+#pragma once
+
+#include <lockstep/folder/http/admin_answer.hpp>
+#include <lockstep/folder/http/admin_hooks.hpp>
+#include <lockstep/folder/http/bearer_token.hpp>
+#include <lockstep/folder/http/event_routes.hpp>
+#include <lockstep/folder/http/foreign_requests.hpp>
+#include <lockstep/folder/http/history_routes.hpp>
+#include <lockstep/folder/http/lock_route.hpp>
+#include <lockstep/folder/http/metrics_text.hpp>
+#include <lockstep/folder/http/page_sessions.hpp>
+#include <lockstep/folder/http/request_parameters.hpp>
+#include <lockstep/folder/http/status_json.hpp>
+#include <lockstep/folder/http/tree_routes.hpp>
+#include <lockstep/folder/http/verify_route.hpp>
+#include <lockstep/folder/http/why_route.hpp>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::detail {
+
+/// How a connection has reached the server.
+enum class admin_caller : std::uint8_t {
+    network,     ///< a port on an address other than loopback
+    loopback,    ///< a port on a loopback address
+    viewer,      ///< the loopback port that was opened for the page
+    monitor,     ///< a port that answers only metrics and health
+    owner,       ///< the Unix socket, as the node's user, as root, or as a user that the server allows
+    other_user,  ///< the Unix socket, as anybody else
+};
+
+class admin_routes {
+public:
+    using reaction = admin_reaction;
+    static constexpr std::uint64_t timeout_ms_max = 24 * 3600 * 1000ull;
+
+    explicit admin_routes(admin_hooks hooks) : hooks_(std::move(hooks)) {
+        *history_ = {hooks_.history, hooks_.directory};
+        add(history_routes(history_));
+        add(tree_routes(history_));
+        add(event_routes(history_));
+        routes_.push_back(why_route(hooks_));
+        routes_.push_back(verify_route(hooks_));
+        routes_.push_back(locks_.route(hooks_.locks));
+        add(holder_routes(hooks_.locks));
+    }
+
+    /// Answers that are under way no longer use the node.
+    void stop() {
+        history_->reader = nullptr;
+        locks_.stop();
+    }
+
+    void add(std::vector<admin_route> routes) {
+        for (admin_route& route : routes) routes_.push_back(std::move(route));
+    }
+
+    void allow_host(std::string name) { host_names_.push_back(std::move(name)); }
+    void set_token(std::string token) { token_ = std::move(token); }
+    node_status status() const { return hooks_.status(); }
+    page_sessions& sessions() noexcept { return sessions_; }
+
+    /// An `admin_wait` refers to this object.
+    reaction react(const http_request& asked, admin_caller caller) {
+        using verb = boost::beast::http::verb;
+        const std::string target(asked.target());
+        const std::string path = target.substr(0, target.find('?'));
+        const std::string parameters = target == path ? std::string() : target.substr(path.size() + 1);
+        if (caller == admin_caller::monitor && path != "/metrics" && !is_probe(path))
+            return admin_answer::failure(http_status::not_found, "no such page; use /metrics, /healthz or /readyz");
+        const auto route = std::ranges::find(routes_, path, &admin_route::path);
+        const access needs = route == routes_.end() ? access::anybody : route->needs;
+        if (const std::string why = refusal(asked, path, caller, needs); !why.empty())
+            return admin_answer::failure(http_status::forbidden, why);
+        if (needs == access::socket && caller != admin_caller::owner)
+            return admin_answer::failure(http_status::forbidden, path + " is answered only on the node's Unix socket");
+        if (needs == access::session && !sessions_.has_session(asked["Authorization"]))
+            return admin_answer::failure(http_status::forbidden, "to edit, open a new address from `lockstep page`");
+        if (needs == access::token && caller != admin_caller::owner && !is_authorised(asked))
+            return with_header(admin_answer::failure(http_status::unauthorized,
+                                                     "send the token of this node as Authorization: Bearer TOKEN"),
+                               "WWW-Authenticate", "Bearer");
+        if (!is_for_kind(path)) return admin_answer::failure(http_status::conflict, refusal_of(node_kind()));
+        if (route != routes_.end()) return follow(*route, asked, parameters);
+        if (path == "/status" || is_probe(path) || path == "/metrics") {
+            if (!is_method(asked, verb::get)) return wrong_method(verb::get);
+            if (path == "/metrics")
+                return admin_answer{http_status::ok, metrics_text(hooks_.status()), "text/plain; version=0.0.4"};
+            if (path == "/readyz") return readiness();
+            return path == "/status" ? admin_answer{http_status::ok, to_json(hooks_.status())} : health();
+        }
+        const bool accepts = path == "/accept-removals", restores = path == "/restore-removals";
+        if (path != "/barrier" && !accepts && !restores && path != "/invite" && !change_at(path))
+            return admin_answer::failure(
+                http_status::not_found,
+                "no such page; use /status, /healthz, /barrier, /accept-removals or /restore-removals");
+        if (!is_method(asked, verb::post)) return wrong_method(verb::post);
+        if (path == "/barrier") return barrier(parameters, asked.body());
+        if (path == "/invite") return invite(parameters, asked.body());
+        if (const auto kind = change_at(path)) return change(*kind, parameters, asked.body());
+        // Ignoring "?path=x" would decide all paths.
+        if (target != path) return bad_request(path + " takes no query: send the path as the body");
+        return decide_removals(asked.body(), accepts ? removal_choice::accept : removal_choice::restore);
+    }
+
+private:
+    using access = admin_route::access;
+
+    static bool is_probe(const std::string& path) { return path == "/healthz" || path == "/readyz"; }
+
+    static admin_answer bad_request(const std::string& why) {
+        return admin_answer::failure(http_status::bad_request, why);
+    }
+
+    static admin_answer with_header(admin_answer answer, const char* name, const char* value) {
+        answer.headers.emplace_back(name, value);
+        return answer;
+    }
+
+    static bool is_method(const http_request& asked, http_verb wanted) {
+        return asked.method() == wanted || (wanted == http_verb::get && asked.method() == http_verb::head);
+    }
+
+    static admin_answer wrong_method(http_verb wanted) {
+        const bool is_get = wanted == http_verb::get;
+        return with_header(admin_answer::failure(http_status::method_not_allowed, is_get ? "use GET" : "use POST"),
+                           "Allow", is_get ? "GET, HEAD" : "POST");
+    }
+
+    static reaction follow(const admin_route& route, const http_request& asked, const std::string& text) {
+        if (!is_method(asked, route.method)) return wrong_method(route.method);
+        query given;
+        if (const std::string wrong = given.read(text, route.parameters); !wrong.empty()) return bad_request(wrong);
+        return route.react(given, asked);
+    }
+
+    static std::optional<member_change::what> change_at(const std::string& path) {
+        if (path == "/add-member") return member_change::what::add;
+        if (path == "/remove-member") return member_change::what::remove;
+        if (path == "/promote-member") return member_change::what::promote;
+        if (path == "/demote-member") return member_change::what::demote;
+        if (path == "/secure") return member_change::what::secure;
+        if (path == "/transfer") return member_change::what::transfer;
+        return std::nullopt;
+    }
+
+    member_kind node_kind() const { return hooks_.kind ? hooks_.kind() : member_kind::data; }
+    /// Only a data member edits files, and a witness knows none.
+    bool is_for_kind(const std::string& path) const {
+        for (const char* edits : {"/accept-removals", "/history/purge", "/page-restore", "/page-resolve"})
+            if (path == edits) return node_kind() == member_kind::data;
+        for (const char* reads : {"/restore-removals", "/history", "/history/trim", "/log", "/tree", "/conflicts",
+                                  "/file", "/copy", "/events", "/why", "/verify"})
+            if (path == reads) return node_kind() != member_kind::witness;
+        return true;
+    }
+
+    /// In an open cluster, every local account can already act as a member. So a loopback port gives it no more rights.
+    bool is_open_cluster() {
+        const members_status members = hooks_.status().members;
+        return !members.list.empty() && !members.encrypted;
+    }
+
+    /// The session of a page stands for the token only in requests that read.
+    bool is_authorised(const http_request& asked) const {
+        const std::string_view shown = asked["Authorization"];
+        return has_token(shown, token_) || (is_method(asked, http_verb::get) && sessions_.has_session(shown));
+    }
+
+    /// Why this caller may not send this request. Empty if it may.
+    std::string refusal(const http_request& asked, const std::string& path, admin_caller caller, access needs) {
+        namespace http = boost::beast::http;
+        if (caller == admin_caller::owner) return {};
+        if (caller == admin_caller::other_user) return "only the node's user and root may use its socket";
+        const bool is_for_page =
+            is_method(asked, http_verb::get) || path == "/page-session" || needs == access::session;
+        if (caller == admin_caller::viewer && !is_for_page) return "this port serves the page, and takes no commands";
+        if (path == "/invite") return path + " is answered only on the node's Unix socket";
+        // /secure changes nothing in a cluster with keys. Its sender repeats it until every member has switched.
+        if (change_at(path) && (caller != admin_caller::loopback || (path != "/secure" && !is_open_cluster())))
+            return path + " is answered only on the node's Unix socket, and on a loopback port in an open cluster";
+        const std::string host(asked[http::field::host]), origin(asked[http::field::origin]);
+        const bool is_local = caller == admin_caller::loopback || caller == admin_caller::viewer;
+        const bool needs_secret = needs == access::token || needs == access::session;
+        const bool checks_host = needs_secret || (is_local && !is_probe(path));
+        if (checks_host && is_foreign_host(host, host_names_))
+            return "the Host " + host +
+                   " is not a name of this node: use its IP address, or allow the name (--admin-host)";
+        const bool has_origin = asked.count(http::field::origin) != 0;
+        if ((needs_secret || asked.method() == http::verb::post) && has_origin && is_foreign_origin(origin, host))
+            return "a page of another site may not send this request";
+        return {};
+    }
+
+    admin_answer health() {
+        const node_status s = hooks_.status();
+        if (s.leader != no_node && s.works()) return {http_status::ok, R"({"ok":true})"};
+        return admin_answer::failure(http_status::service_unavailable,
+                                     s.waiting_for.empty() ? "no leader" : "waiting for " + s.waiting_for);
+    }
+
+    admin_answer readiness() {
+        const node_status s = hooks_.status();
+        if (!s.works() || (s.leader == no_node && s.kind != member_kind::reader)) return health();
+        if (s.can_stand_in()) return {http_status::ok, R"({"ok":true})"};
+        return admin_answer::failure(http_status::service_unavailable, "waiting for " + s.stand_in_waits_for);
+    }
+
+    admin_answer decide_removals(const std::string& path, removal_choice choice) {
+        auto& decide = hooks_.removals;
+        std::size_t paths = decide ? decide(path, choice) : 0;
+        const std::string unescaped = path_shown_as(path);
+        if (decide && paths == 0 && unescaped != path) paths = decide(unescaped, choice);
+        return {http_status::ok, "{\"paths\":" + std::to_string(paths) + "}"};
+    }
+
+    reaction barrier(const std::string& parameters, const std::string& body) {
+        request_parameters given;
+        const auto read = [&](const std::string& text) { return given.read(text, {"timeout_ms", "all", "readers"}); };
+        // Beside a query the body is ignored, unless that would lose `all` or `readers`.
+        const bool reads_body =
+            parameters.empty() || body.find("all") != std::string::npos || body.find("readers") != std::string::npos;
+        if ((reads_body && !read(body)) || !read(parameters) || given.timeout_ms > timeout_ms_max)
+            return bad_request(
+                "timeout_ms must be a number of milliseconds, and all and readers must be true or false");
+        const barrier_scope scope = scope_with(given.all, given.readers);
+        if (scope != barrier_scope::reachable_nodes && !hooks_.open_scoped_barrier)
+            return bad_request("this node has no barrier for all members");
+        if (const std::string why = refusal_of(node_kind(), scope); !why.empty())
+            return admin_answer::failure(http_status::conflict, why);
+        return admin_wait([this, given, scope](unique_function<void(admin_answer)> answer) -> unique_function<void()> {
+            auto done = [past = history_, send = std::move(answer)](const barrier_result& ended) {
+                std::optional<log_index> index;
+                if (past->reader) index = past->reader->range().newest;
+                send(admin_answer{ended.ok ? http_status::ok : http_status::gateway_timeout, to_json(ended, index)});
+            };
+            const duration timeout = std::chrono::milliseconds(given.timeout_ms);
+            if (hooks_.open_scoped_barrier) return hooks_.open_scoped_barrier(timeout, scope, std::move(done));
+            if (hooks_.open_barrier) return hooks_.open_barrier(timeout, std::move(done));
+            hooks_.barrier(timeout, std::move(done));
+            return {};
+        });
+    }
+
+    admin_answer invite(const std::string& parameters, const std::string& body) {
+        request_parameters given;
+        if (!given.read(body, {"replace", "role"}) || !given.read(parameters, {"replace", "role"}))
+            return bad_request("replace must be the id of a member");
+        using enum newcomer_role;
+        constexpr newcomer_role roles[] = {member, learner, reader, witness};
+        const auto* const role =
+            std::ranges::find_if(roles, [&](newcomer_role one) { return given.role == to_string(one); });
+        if (role == std::end(roles) || (*role != member && given.replace != 0))
+            return bad_request("role must be learner, reader or witness, and excludes replace");
+        if (*role == member ? !hooks_.invite : !hooks_.invite_as) return bad_request("this node cannot invite");
+        const invite_result made = *role == member ? hooks_.invite(node_id(given.replace)) : hooks_.invite_as(*role);
+        if (made.is_early && *role != member)
+            return admin_answer::failure(http_status::service_unavailable, made.refusal);
+        if (made.invitation.empty()) return admin_answer::failure(http_status::conflict, made.refusal);
+        return {http_status::ok, to_json(made)};
+    }
+
+    reaction change(member_change::what kind, const std::string& parameters, const std::string& body) {
+        request_parameters given;
+        const bool adds = kind == member_change::what::add;
+        const bool secures = kind == member_change::what::secure;
+        const auto read = [&](const std::string& text) {
+            if (secures) return given.read(text, {"timeout_ms"});
+            return adds ? given.read(text, {"node", "address", "replace", "timeout_ms"})
+                        : given.read(text, {"node", "force", "timeout_ms"});
+        };
+        const bool is_read = read(body) && read(parameters) && given.timeout_ms <= timeout_ms_max;
+        if (secures && !is_read) return bad_request("timeout_ms must be a number of milliseconds");
+        const bool needs_node = !secures && kind != member_change::what::transfer;
+        if (!is_read || (needs_node && given.node == 0) || (adds && given.address.empty()))
+            return bad_request(std::string("node must be the id of a node, timeout_ms a number of milliseconds, ") +
+                               (adds ? "address a HOST:PORT, and replace an id" : "and force true or false"));
+        if (!hooks_.change_members) return bad_request("this node cannot change members");
+        const member_change wanted{given.replace == 0 ? kind : member_change::what::replace, node_id(given.node),
+                                   given.force, given.address, node_id(given.replace)};
+        const duration timeout = std::chrono::milliseconds(given.timeout_ms);
+        return admin_wait([this, wanted, timeout](unique_function<void(admin_answer)> answer) {
+            hooks_.change_members(wanted, timeout, [send = std::move(answer)](const change_result& ended) mutable {
+                send(answer_to(ended));
+            });
+            return unique_function<void()>();
+        });
+    }
+
+    static admin_answer answer_to(const change_result& ended) {
+        if (ended.outcome == change_result::what::refused)
+            return admin_answer::failure(http_status::conflict, ended.text);
+        const bool is_done = ended.outcome == change_result::what::done;
+        return {is_done ? http_status::ok : http_status::gateway_timeout, to_json(ended)};
+    }
+
+    admin_hooks hooks_;
+    std::vector<std::string> host_names_;
+    std::string token_;
+    page_sessions sessions_;
+    lock_route locks_;
+    shared_history history_ = std::make_shared<history_source>();
+    std::vector<admin_route> routes_;
+};
+
+}  // namespace lockstep::detail

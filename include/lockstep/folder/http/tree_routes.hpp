@@ -1,0 +1,174 @@
+// GET /tree, GET /conflicts, GET /file and GET /copy: the directory at one moment. API: docs/formats/admin.md.
+#pragma once
+
+#include <lockstep/folder/http/history_json.hpp>
+#include <lockstep/folder/http/history_source.hpp>
+#include <lockstep/folder/http/tree_walk.hpp>
+#include <lockstep/folder/tree/conflict_original.hpp>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::detail {
+
+/// The entry that a request has named.
+struct past_entry {
+    folder::tree tree;
+    entry_id id;
+    std::string path;
+    std::uint64_t depth = 0;  ///< how many levels below it a listing has
+};
+using entry_answerer = void (*)(const shared_history&, past_entry, answer_taker);
+
+/// Finds the entry for the parameters `path`, `at` and `depth`, or answers with an error.
+inline admin_reaction with_entry(const shared_history& source, const query& given, entry_answerer answer_with) {
+    history::moment at;
+    const std::string when = given.text("at");
+    if (const auto index = parse_number(when)) at.index = log_index(*index);
+    else at.time_ms = parse_rfc3339(when);
+    if (!when.empty() && !at.index && !at.time_ms)
+        return admin_answer::failure(http_status::bad_request,
+                                     "at must be an index, or a time such as 2030-01-02T15:04:05Z");
+    const auto levels = given.number("depth", UINT64_MAX);
+    if (!levels) return admin_answer::failure(http_status::bad_request, "depth must be a number");
+    return plain_wait([source, at, path = given.path(), depth = *levels, answer_with](answer_taker answer) {
+        auto found = [source, path, depth, answer_with, send = std::move(answer)](history::past_tree past) mutable {
+            if (past.refused != history::refusal::none || !source->reader) return send(source->refusal(past.refused));
+            const std::string index = std::to_string(past.index.value);
+            answer_taker send_with_index = [index, plain = std::move(send)](admin_answer made) {
+                made.headers.emplace_back(index_header, index);
+                plain(std::move(made));
+            };
+            const auto id = past.tree.resolve(path);
+            if (id) return answer_with(source, {std::move(past.tree), *id, path, depth}, std::move(send_with_index));
+            send_with_index(admin_answer::failure(http_status::not_found, path + " does not exist at index " + index));
+        };
+        source->reader->tree_at(at, std::move(found));
+    });
+}
+
+/// Returns the line for the walk's current entry, or nothing.
+using entry_describer = std::optional<boost::json::object> (*)(const tree_walk&, const folder::entry&);
+
+inline admin_answer listing(past_entry top, entry_describer describe) {
+    static constexpr int entries_a_piece = 256;
+    return lines_answer([walk = tree_walk(std::move(top.tree), top.id, std::move(top.path), top.depth),
+                         describe](const piece_taker& take) mutable {
+        body_piece piece;
+        for (int count = 0; count < entries_a_piece && piece.next == body_piece::then::more; ++count) {
+            const folder::entry* const entry = walk.next();
+            if (!entry) piece.next = body_piece::then::end;
+            else if (const auto line = describe(walk, *entry)) piece.bytes += boost::json::serialize(*line) + '\n';
+        }
+        take(std::move(piece));
+    });
+}
+
+inline std::optional<boost::json::object> describe_entry(const tree_walk& walk, const folder::entry& entry) {
+    return to_json_object(walk.path(), entry);
+}
+
+inline std::optional<boost::json::object> describe_conflict(const tree_walk& walk, const folder::entry& entry) {
+    const auto mark = folder::conflict_mark_of(entry.where.name);
+    const std::string original = mark ? folder::original_name(walk.tree(), entry, *mark) : "";
+    if (!mark || !folder::valid_name(original)) return std::nullopt;
+    boost::json::object out;
+    put_path(out, "path", walk.path());
+    put_path(out, "original", folder::join(folder::split_last(walk.path()).first, original));
+    out["node"] = mark->node.value;
+    out["index"] = mark->index.value;
+    return out;
+}
+
+/// Gives exactly `left` bytes, or breaks the stream.
+struct content_stream : std::enable_shared_from_this<content_stream> {
+    history::content_pieces next;
+    std::uint64_t left = 0;
+    std::optional<body_piece> first;  ///< read before the header, which must tell if it is missing
+
+    void read(piece_taker taker) {
+        if (first) return taker(*std::exchange(first, std::nullopt));
+        if (left == 0) return taker({{}, body_piece::then::end});
+        next([self = shared_from_this(), take = std::move(taker)](const std::optional<shared_bytes>& bytes) {
+            if (!bytes || bytes->empty() || bytes->size() > self->left) return take({{}, body_piece::then::broken});
+            self->left -= bytes->size();
+            take({std::string(as_text(bytes->view())),
+                  self->left == 0 ? body_piece::then::end : body_piece::then::more});
+        });
+    }
+};
+
+inline admin_answer content_answer(const std::shared_ptr<content_stream>& stream, body_piece first) {
+    admin_answer answer{.content_type = "application/octet-stream"};
+    answer.headers.emplace_back("Content-Disposition", "attachment");
+    if (first.next == body_piece::then::end) {
+        answer.body = std::move(first.bytes);
+        return answer;
+    }
+    answer.length = first.bytes.size() + stream->left;
+    stream->first = std::move(first);
+    answer.pieces = [stream](piece_taker take) { stream->read(std::move(take)); };
+    return answer;
+}
+
+inline void send_content(const shared_history& source, past_entry file, answer_taker answer) {
+    if (file.tree.is_directory(file.id))
+        return answer(
+            admin_answer::failure(http_status::bad_request, (file.path.empty() ? "." : file.path) + " is a directory"));
+    const folder::entry& entry = *file.tree.find(file.id);
+    auto opened = [source, size = entry.size, taker = std::move(answer)](history::past_content content) mutable {
+        if (content.refused != history::refusal::none) return taker(source->refusal(content.refused, content.silent));
+        const auto stream = std::make_shared<content_stream>();
+        stream->next = std::move(content.next);
+        stream->left = size;
+        stream->read([source, stream, send = std::move(taker)](body_piece first) {
+            if (first.next == body_piece::then::broken) send(source->refusal(history::refusal::not_kept));
+            else send(content_answer(stream, std::move(first)));
+        });
+    };
+    source->reader->open(entry, std::move(opened));
+}
+
+inline admin_reaction get_tree(const shared_history& source, const query& given, const http_request&) {
+    return with_entry(source, given, [](const shared_history&, past_entry top, answer_taker send) {
+        send(listing(std::move(top), describe_entry));
+    });
+}
+
+inline admin_reaction get_conflicts(const shared_history& source, const query& given, const http_request&) {
+    return with_entry(source, given, [](const shared_history&, past_entry top, answer_taker send) {
+        send(listing(std::move(top), describe_conflict));
+    });
+}
+
+inline admin_reaction get_file(const shared_history& source, const query& given, const http_request&) {
+    return with_entry(source, given, send_content);
+}
+
+inline void confirm_copy(const shared_history& source, past_entry file, answer_taker answer) {
+    if (file.tree.is_directory(file.id))
+        return answer(admin_answer::failure(http_status::bad_request, "path must name a file"));
+    auto opened = [source, send = std::move(answer)](const history::past_content& copy) {
+        if (copy.refused == history::refusal::none) send({http_status::ok, R"({"ok":true})"});
+        else send(source->refusal(copy.refused, copy.silent));
+    };
+    source->reader->open_copy(*file.tree.find(file.id), std::move(opened));
+}
+
+inline admin_reaction get_copy(const shared_history& source, const query& given, const http_request&) {
+    return with_entry(source, given, confirm_copy);
+}
+
+inline std::vector<admin_route> tree_routes(const shared_history& source) {
+    std::vector<admin_route> routes;
+    routes.push_back(history_route(source, "/tree", http_verb::get, {"path", "at", "depth"}, get_tree));
+    routes.push_back(history_route(source, "/conflicts", http_verb::get, {"path"}, get_conflicts));
+    routes.push_back(history_route(source, "/file", http_verb::get, {"path", "at"}, get_file));
+    routes.push_back(history_route(source, "/copy", http_verb::get, {"path"}, get_copy));
+    return routes;
+}
+
+}  // namespace lockstep::detail

@@ -1,0 +1,111 @@
+// Handles a file or directory that a scan has found at another path.
+#pragma once
+
+#include <lockstep/base/probe.hpp>
+#include <lockstep/folder/mirror/edits/edit_tracker.hpp>
+#include <lockstep/folder/mirror/edits/metadata_edits.hpp>
+#include <lockstep/folder/tree/move_order.hpp>
+
+namespace lockstep::sync {
+
+LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t generation) {
+    const local_record old = *local_.find(found.entry);
+    if (old.type != folder::entry_type::directory) {
+        absence& gone = missing_[old.id];
+        gone.elsewhere = true;
+        gone.seen_at = found.path;
+        ++gone.times;
+        if (!has_left_its_path(found, gone))
+            return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
+    }
+    const bool is_directory = old.type == folder::entry_type::directory;
+    const auto where = placement_of(found.path);
+    if (!where) return scan_when_parent_known(found.path, generation);
+    // A directory cannot move into itself. If it seems to, the local tree has missed another move: scan everything.
+    for (entry_id above = where->parent; above != root_entry; above = local_.find(above)->where.parent)
+        if (above == old.id) return scan_again(whole_directory(), options_.settle, generation);
+    const auto leaving = delayed_.leaving(*where);
+    if (leaving && !is_directory) return scan_when_decided(*leaving, found.path, generation);
+    if (!is_directory && changes_before_move(found, old, *where)) return propose_rights_first(found, old, generation);
+    if (!clear_the_place(found, *where, old.id, is_directory, generation)) return;
+    folder::command command = move_to(*where, old);
+    local_record record = old;
+    record.where = *where;
+    record.parked = false;
+    // After `mv a b; mkdir a`, a scan may have mistaken the new a for the moved directory. Scan the old path again.
+    if (const auto before = local_.path_of(old.id); before && is_directory)
+        scan_again({.path = *before, .deep = true}, {}, generation);
+    missing_.erase(old.id);
+    if (is_directory) {
+        record.disk = found.disk;
+    } else {
+        // rename() updates the ctime. If an earlier edit preserved size and mtime, only the hash can reveal that edit.
+        const bool same = same_state_but_ctime(old.disk, found.disk);
+        if (same) record.disk = found.disk;
+        else scan_again({.path = found.path}, {}, generation);  // for note_read(), since the move may wait for long
+        drifted_.insert(old.id);                                // the new ctime may also hide a chmod and its reversal
+        record.stamps_trusted = false;
+        scan_target there{.path = found.path, .grace_over = true};
+        // If the file was moved by link() and unlink(), a program may have it open under its old name.
+        there.by_other_name = true;
+        scan_when_decided(old.id, std::move(there), generation);
+    }
+    if (is_directory && found.metadata.needs_scan) scan_when_decided(old.id, found.path, generation);
+    if (is_directory && old.disk.mode != found.disk.mode) {
+        record.disk.mode = old.disk.mode;  // keep the old mode, so that the next scan reports the chmod
+        closed_modes_[old.id] = record_of(found, old.id, *where).mode;
+        scan_when_decided(old.id, found.path, generation);
+    }
+    put(record);
+    // If find_new() created the directory under a temporary name, the files in it are still to be scanned.
+    const bool incomplete = found.incomplete || is_name_of_command(old.where.name, old.id);
+    sometimes(probe::directory_move_delayed, is_directory && incomplete);
+    if (is_directory) {
+        delayed_.add(old.id, old.where, generation, incomplete);
+        if (changes_before_move(found, old, *where)) propose_rights_first(found, record, generation);
+        return;
+    }
+    sync_names_in(old.where.parent);
+    sync_names_in(where->parent);
+    delayed_.erase(old.id);  // clear_the_place() may have meant to move the file out of a directory's way
+    propose(std::move(command), generation);
+}
+
+/// Whether a user has changed the entry's rights, and other nodes must get those before its move to `where`.
+LOCKSTEP_DECL bool edit_tracker::changes_before_move(const finding& found, local_record old,
+                                                     const folder::placement& where) const {
+    if (delayed_.contains(old.id)) old.where = delayed_.place(old.id);
+    local_record next = old;
+    next.where = where;
+    if (found.disk.mode != old.disk.mode) next.mode = found.mode();
+    const bool has_other_accounts = detail::changes_since(old, found.metadata).sets != 0;
+    return folder::detail::changes_before_move(local_, old, local_, next, has_other_accounts);
+}
+
+/// Proposes only the rights, as if a scan had come between the chmod and the move. No content was read, so the record
+/// keeps its times and its doubts.
+LOCKSTEP_DECL void edit_tracker::propose_rights_first(const finding& found, const local_record& old,
+                                                      std::uint64_t generation) {
+    sometimes(probe::rights_proposed_before_move);
+    local_record record = old;
+    if (found.disk.mode != old.disk.mode) record.mode = found.mode();
+    record.disk.mode = found.disk.mode;
+    if (old.type == folder::entry_type::file) record.stamps_trusted = false;
+
+    folder::command command = describe(found, folder::operation::set_attributes);
+    command.entry = old.id;
+    command.where = old.where;
+    command.mode = record.mode;
+    command.mtime_ns = record.mtime_ns;
+    set_what_changed(command, old);
+    detail::add_metadata(command, record, old, found.metadata, std::nullopt);
+
+    closed_modes_.erase(old.id);
+    put(record);
+    syncs_.add({found.path, found.disk, found.sync});
+    propose(std::move(command), generation);
+    scan_other_names(old, generation);
+    scan_when_decided(old.id, found.path, generation);
+}
+
+}  // namespace lockstep::sync

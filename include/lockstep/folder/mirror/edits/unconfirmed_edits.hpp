@@ -1,0 +1,52 @@
+// Users' edits on this disk that are committed, but not in the journal yet. For each, a step writes the record that
+// replaces its proposal. Does no I/O.
+#pragma once
+
+#include <lockstep/folder/mirror/local/disk_types.hpp>
+#include <lockstep/folder/tree/tree.hpp>
+
+#include <optional>
+#include <set>
+#include <string>
+
+namespace lockstep {
+
+class unconfirmed_edits {
+public:
+    void add(entry_id id) { ids_.insert(id); }
+    /// Call when a step failed or was postponed. If the step came from take_step(), its edit is listed again.
+    void add_again(const sync::disk_action& action) {
+        using kind = sync::disk_action::kind;
+        if (action.what == kind::confirm || action.what == kind::forget) ids_.insert(action.entry);
+    }
+    bool contains(entry_id id) const { return ids_.contains(id); }
+    bool empty() const noexcept { return ids_.empty(); }
+
+    /// Call when the disk holds the committed state of the entry. If a user made that edit here, takes it off the list
+    /// and returns the step that writes it to the journal.
+    std::optional<sync::disk_action> take_step(entry_id id, const folder::tree& committed,
+                                               const sync::local_tree& local) {
+        const sync::known_record record = local.find(id);
+        const folder::entry* const entry = committed.find(id);
+        const auto path = record ? local.path_of(id) : std::nullopt;
+        if (ids_.erase(id) == 0) return std::nullopt;
+        sync::disk_action step;
+        step.entry = id;
+        if (!record && !entry) {
+            step.what = sync::disk_action::kind::forget;
+            return step;
+        }
+        if (!path || !entry) return std::nullopt;
+        step.what = sync::disk_action::kind::confirm;
+        step.path = *path;
+        step.record = *record;
+        step.record.content_version = entry->content_version;
+        step.record.placement_version = entry->placement_version;
+        return step;
+    }
+
+private:
+    std::set<entry_id> ids_;
+};
+
+}  // namespace lockstep

@@ -1,0 +1,39 @@
+// Callbacks from the mirror to the node that owns it. All are called on the event loop.
+#pragma once
+
+#include <lockstep/base/unique_function.hpp>
+#include <lockstep/concepts/observer.hpp>
+#include <lockstep/content/chunk.hpp>
+#include <lockstep/folder/mirror/local/options.hpp>
+#include <lockstep/folder/mirror/local/thin_files.hpp>
+#include <lockstep/folder/tree/command.hpp>
+
+#include <optional>
+#include <string>
+
+namespace lockstep {
+
+struct folder_mirror_callbacks {
+    unique_function<void(const folder::command&)> submit;
+    /// Reads the file content that was committed at a log index. Passes nullopt if it cannot be read now.
+    unique_function<void(log_index, content::chunk_ref, unique_function<void(std::optional<shared_bytes>)>)>
+        read_content;
+    unique_function<void(report)> observe;
+    unique_function<void(std::string)> fatal;
+    unique_function<void()> progress;  ///< something happened that a barrier may wait for
+    /// Optional. Stores the ignore rules that count, for folder_mirror::start() in the next run. It must be durable
+    /// before a batch of writes that begins later.
+    unique_function<void(std::string)> store_ignore_rules;
+    /// Optional. False while the cluster may have ignore rules that this node has missed. Scans then wait for
+    /// folder_mirror::in_touch().
+    unique_function<bool()> is_in_touch;
+    sync::thin_files* thin = nullptr;  ///< null if the packs have every content
+    /// Optional. Like `read_content`, for ignore rules that were committed as chunks.
+    unique_function<void(const content_hash& manifest, unique_function<void(std::optional<shared_bytes>)>)>
+        read_chunked;
+    /// Optional. Call folder_mirror::follow_rights() when the answer may have changed.
+    unique_function<replicated_rights()> rights;
+    unique_function<bool()> has_leader;  ///< optional
+};
+
+}  // namespace lockstep

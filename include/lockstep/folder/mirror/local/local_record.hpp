@@ -1,0 +1,128 @@
+// What this node knows of one file, directory or link on its disk, and how stat results are compared with that.
+#pragma once
+
+#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/folder/tree/local_entry.hpp>
+
+#include <cstdint>
+#include <optional>
+
+namespace lockstep::sync {
+
+/// Why a file or directory is held: it is missing on this node, but there is no evidence that a user removed it. The
+/// node proposes no removal for it, so the other nodes keep it.
+enum class hold : std::uint8_t {
+    none,
+    disk_absent,  ///< the entry is on a volume that is not mounted
+    covered,      ///< another file system is mounted over the entry
+    unexplained,  ///< the name is missing, but the timestamps of its directory show no removal
+    stranded,     ///< the entry was moved into the mount point of an absent volume
+};
+
+/// Whether the hold ends by itself once the right file systems are mounted.
+inline bool is_hold_of_mount(hold why) noexcept { return why == hold::disk_absent || why == hold::covered; }
+
+/// What this node last saw or wrote of one file, directory or link. `disk` is the stat result from that time.
+/// `stamps_trusted`: any later write changes the timestamps in `disk`. If false, the next scan hashes the file again.
+/// `doubted`: the machine has rebooted since, or the files were restored from a backup. A different content may then be
+/// damage instead of an edit.
+struct local_record : folder::local_entry {
+    file_status disk;
+    bool stamps_trusted = true;
+    bool doubted = false;
+    bool maybe_open = false;  ///< the kernel could not say whether the file is open; not stored in the journal
+    hold held = hold::none;
+    /// For a directory: its mtime when a scan last found all its known children. 0: unknown.
+    std::int64_t listed_ns = 0;
+    /// For the top directory of a volume: the number that identifies the volume (volume_identity.hpp). 0: unknown.
+    std::uint64_t volume = 0;
+    bool subvolume = false;  ///< `volume` identifies a Btrfs subvolume, not a mounted file system
+    /// The next scan reads the file even if its timestamps are trusted, to look for damage. Not stored in the journal.
+    bool suspect = false;
+    /// The metadata that the disk had, in this machine's numbers. Only a difference from it is an edit. An unknown part
+    /// was never compared, and yields to the cluster.
+    folder::shared_metadata seen{};
+    /// The stat result has survived a boot, but nobody has read the file since. A power failure can keep the bytes of a
+    /// write and lose its timestamps, so the file is read before it is replaced (folder/spares/boot_check.hpp).
+    bool unverified = false;
+    friend bool operator==(const local_record&, const local_record&) = default;
+};
+
+/// Call when the file has just been read or written.
+inline void forget_doubts(local_record& record) noexcept {
+    record.doubted = record.suspect = record.unverified = false;
+}
+
+/// Whether the directory has a sticky bit that is not sent yet, because a member's program is too old for it.
+inline bool has_unsent_sticky_bit(const local_record& record) noexcept {
+    return record.type == folder::entry_type::directory && (record.disk.mode & ~record.mode & folder::sticky_bit) != 0;
+}
+
+/// The `mode` with which `record` describes a file that has `disk_mode`.
+inline std::uint32_t recorded_mode(const local_record& record, std::uint32_t disk_mode) noexcept {
+    return disk_mode & (has_unsent_sticky_bit(record) ? 0777 : folder::mode_bits_of(record.type));
+}
+
+/// Whether some attributes are too large to be sent, or this disk has refused some.
+inline bool has_unequal_xattrs(const local_record& record) {
+    return record.seen &&
+           (!record.seen->oversized.empty() || (record.seen->differences(*record.metadata) & xattrs_part) != 0);
+}
+
+/// A "local version" is a file on a reader whose content does not come from the cluster. Its record has a size that no
+/// file has. So no comparison finds the file unchanged, and nothing deletes it, even after a restart.
+inline constexpr std::uint64_t local_version_size = ~std::uint64_t{0};
+inline bool is_local_version(const local_record& record) noexcept { return record.size == local_version_size; }
+inline void make_local_version(local_record& record) noexcept {
+    record.size = local_version_size;
+    record.stamps_trusted = false;
+}
+
+/// The result of a lookup in the local tree: a copy of the record, or nothing.
+using known_record = std::optional<local_record>;
+
+/// The inode number of the top directory of each Btrfs subvolume, and of each mounted Btrfs.
+inline constexpr std::uint64_t btrfs_top_inode = 256;
+
+/// Whether the record describes the top directory of a Btrfs subvolume. Unlike other volumes, a subvolume is part of
+/// the file system around it, and cannot be unmounted.
+inline bool is_subvolume(const local_record& record) noexcept { return record.subvolume && record.volume != 0; }
+
+/// Whether two stat results are of the same inode. The birth time reveals a reused inode number.
+inline bool same_inode(const file_status& a, const file_status& b) noexcept {
+    return a.inode == b.inode && a.birth_ns == b.birth_ns && a.type == b.type;
+}
+
+/// Whether no write or chmod happened between two stat results. Ignores the ctime, which a rename changes too.
+inline bool same_state_but_ctime(const file_status& a, const file_status& b) noexcept {
+    return same_inode(a, b) && a.size == b.size && a.mode == b.mode && a.mtime_ns == b.mtime_ns;
+}
+/// Whether no write, chmod or rename happened between two stat results.
+inline bool same_state(const file_status& a, const file_status& b) noexcept {
+    return same_state_but_ctime(a, b) && a.ctime_ns == b.ctime_ns;
+}
+
+/// Whether the stat result `now` proves that no program has written to the file since `known`.
+inline bool rules_out_writes(const local_record& known, const file_status& now) noexcept {
+    return known.stamps_trusted && same_state(known.disk, now);
+}
+/// Whether a scan that finds the stat result `now` must read the file.
+inline bool needs_read(const local_record& known, const file_status& now) noexcept {
+    return known.suspect || !rules_out_writes(known, now);
+}
+
+/// Whether the same file may be at another path too, through a hard link or a bind mount.
+inline bool may_have_more_names(const file_status& disk) noexcept {
+    return disk.links > 1 || (disk.type == file_type::regular && disk.mount == mount_point::yes);
+}
+
+/// Whether two stat results show the same, unchanged file or the same directory. For a directory only the inode is
+/// compared, since its timestamps and size change whenever a name is added or removed.
+inline bool same_thing(const file_status& a, const file_status& b) noexcept {
+    return a.type == file_type::directory ? same_inode(a, b) : same_state(a, b);
+}
+inline bool same_thing_but_ctime(const file_status& a, const file_status& b) noexcept {
+    return a.type == file_type::directory ? same_inode(a, b) : same_state_but_ctime(a, b);
+}
+
+}  // namespace lockstep::sync

@@ -1,0 +1,116 @@
+// Finds the steps that would leave their volume (mounted file system). rename() cannot move a file or directory between
+// volumes, so such a move becomes a removal at the old path and a later write at the new path. Does no I/O.
+#pragma once
+
+#include <lockstep/base/errc.hpp>
+#include <lockstep/folder/mirror/edits/edit_tracker.hpp>
+#include <lockstep/folder/mirror/local/disk_types.hpp>
+#include <lockstep/folder/mirror/local/staging.hpp>
+#include <lockstep/folder/mirror/local/volumes.hpp>
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+/// What a batch does in the place of a move between volumes.
+struct replaced_move {
+    std::vector<sync::disk_action> steps{};  ///< plan their entries again after the batch
+    bool must_wait = false;                  ///< retry the move later
+    error_code error{};                      ///< the move is impossible
+};
+
+class cross_volume_steps {
+public:
+    /// `actions_max` is the largest number of steps in a batch.
+    cross_volume_steps(const sync::edit_tracker& tracker, std::size_t actions_max)
+        : tracker_(tracker), actions_max_(actions_max) {}
+
+    /// If false, all steps stay on the volume of the root.
+    bool may_cross() const { return tracker_.local().has_mount_or_held() || !immovable_.empty(); }
+
+    /// The volume on which a step starts. An entry that waits in staging has no path, so its former path is used.
+    std::string volume_of(const sync::disk_action& action) const {
+        if (!action.path.empty()) return sync::volume_of(tracker_.local(), action.path);
+        const auto path = action.expected ? tracker_.local().path_of(action.expected->where) : std::nullopt;
+        return path ? sync::volume_of(tracker_.local(), *path) : std::string{};
+    }
+
+    /// Call when a step failed with errc::cross_device. If the step was a move, its file or directory will be removed
+    /// and written again instead. Returns true at the first such failure of an entry, when a retry can help.
+    bool learn_immovable(const sync::disk_action& action) {
+        return is_move(action) && immovable_.insert(action.entry).second;
+    }
+    /// Call when the entry is no longer on this disk.
+    void removed(entry_id id) { immovable_.erase(id); }
+
+    bool crosses(const sync::disk_action& action) const {
+        if (is_move(action) && immovable_.contains(action.entry)) return true;
+        return !action.to_path.empty() && sync::volume_of(tracker_.local(), action.to_path) != volume_of(action);
+    }
+
+    /// Replaces `move` with steps that remove the file or directory tree from its old path. No data is lost: the
+    /// content is committed, so a later batch can write it at the new path.
+    /// `is_busy(entry)` says whether a file or directory must be left alone.
+    template <class F>
+    replaced_move remove_instead(const sync::disk_action& move, F is_busy) const {
+        const sync::local_tree& local = tracker_.local();
+        if (move.expected && move.expected->disk.mount == mount_point::yes && !is_subvolume(*move.expected))
+            return {.error = errc::mounted};
+        if (move.path.empty() && move.expected && local.has_children(move.entry)) return bring_back_to_top(move);
+        std::vector<entry_id> ids{move.entry};
+        for (std::size_t i = 0; i < ids.size(); ++i)
+            for (entry_id child : local.children(ids[i])) ids.push_back(child);
+        if (std::ranges::any_of(ids, is_busy)) return {.must_wait = true};
+        // A directory that contains an unreplicated file, such as a socket, cannot be removed and rebuilt elsewhere. So
+        // report the move as failed.
+        const auto left = tracker_.skipped().lower_bound(move.path + "/");
+        if (!move.path.empty() && left != tracker_.skipped().end() && sync::lies_in(left->first, move.path))
+            return {.error = errc::cross_device};
+        std::vector<sync::disk_action> actions;
+        for (auto id = ids.rbegin(); id != ids.rend() && actions.size() < actions_max_; ++id) {
+            const sync::local_record record = *local.find(*id);
+            const auto path = local.path_of(*id);
+            // An entry has no path while a directory above it is in staging.
+            if (!path && !record.parked) return {.steps = std::move(actions), .must_wait = true};
+            sync::disk_action removal;
+            removal.what = record.type == folder::entry_type::directory ? sync::disk_action::kind::remove_directory
+                                                                        : sync::disk_action::kind::remove_file;
+            removal.entry = *id;
+            removal.moves_by_copy = true;
+            removal.path = path.value_or("");
+            removal.expected = removal.record = record;
+            actions.push_back(std::move(removal));
+        }
+        return {.steps = std::move(actions)};
+    }
+
+private:
+    /// Handles a directory that is parked (moved to staging to free its path). Its files have no paths, so no step can
+    /// remove them. Moves the directory to a temporary name at the top of its volume, where a later batch removes it.
+    replaced_move bring_back_to_top(const sync::disk_action& move) const {
+        const std::string volume = volume_of(move);
+        const auto top = tracker_.local().resolve(volume);
+        if (!top) return {.must_wait = true};
+        sync::disk_action back = move;
+        back.record = *move.expected;
+        back.record.parked = false;
+        back.record.where = {*top, sync::temporary_name(move.expected->where.name, move.entry)};
+        back.to_path = (volume.empty() ? std::string{} : volume + "/") + back.record.where.name;
+        return {.steps = {std::move(back)}};
+    }
+
+    static bool is_move(const sync::disk_action& action) noexcept {
+        return action.what == sync::disk_action::kind::move || action.what == sync::disk_action::kind::park;
+    }
+
+    const sync::edit_tracker& tracker_;
+    std::size_t actions_max_;
+    /// Entries that their file system refuses to rename. overlayfs does this with directories of a container's image.
+    std::set<entry_id> immovable_;
+};
+
+}  // namespace lockstep

@@ -1,0 +1,150 @@
+// Completes a node's status with the notes of its peers, and with the rates of its transfers. Does no I/O.
+// Only the sender of a large file knows its path, and only a receiver knows how much has arrived.
+#pragma once
+
+#include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/folder/node/report/content_names.hpp>
+#include <lockstep/folder/node/report/status_note.hpp>
+#include <lockstep/folder/node/status.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+class status_board {
+public:
+    static constexpr duration update_pause = std::chrono::milliseconds(500);
+    static constexpr duration repeat_after = std::chrono::seconds(5);  ///< for a note that has not changed
+    static constexpr duration note_life = 3 * repeat_after;            ///< of its transfers; the name stays
+    static constexpr duration rate_window = std::chrono::seconds(20);
+
+    explicit status_board(std::string machine) : machine_(std::move(machine)) {}
+
+    content_names& names() noexcept { return names_; }
+
+    /// Returns false if the report is no note.
+    bool heard(node_id peer, const synced_report& report, time_point now) {
+        if (report.id != status_note::report_id) return false;
+        if (auto note = status_note::read(report.unwritable)) notes_[peer] = {std::move(*note), now + note_life};
+        return true;
+    }
+
+    /// Call with a status that has this node's own transfers.
+    void fill(node_status& s, time_point now) const {
+        s.machine = machine_;
+        std::map<std::uint64_t, std::uint64_t> least_arrived;
+        for (peer_status& peer : s.peers) {
+            const auto at = notes_.find(peer.id);
+            if (at == notes_.end()) continue;
+            peer.machine = at->second.note.machine;
+            if (at->second.expires <= now || !peer.why_unreachable.empty()) continue;
+            for (const status_note::transfer& told : at->second.note.transfers) {
+                add_told(s, peer, told);
+                if (told.source == peer.id) continue;
+                std::uint64_t& least = least_arrived.try_emplace(told.content, told.arrived).first->second;
+                least = std::min(least, told.arrived);
+            }
+        }
+        for (transfer_status& one : s.transfers) {
+            if (one.kind == transfer_kind::sending || one.kind == transfer_kind::serving)
+                one.arrived = std::min(one.bytes, least_arrived[one.content]);
+            if (one.path.empty()) one.path = names_.path_of(one.content);
+            const auto at = tracks_.find(key_of(one));
+            if (at == tracks_.end()) continue;
+            if (one.path.empty()) one.path = at->second.path;
+            one.rate = at->second.rate();
+        }
+    }
+
+    bool is_due(time_point now) const noexcept { return update_at_ <= now; }
+
+    /// Measures the transfers of a status that fill() has completed. Returns the note for all peers, if one is due.
+    std::optional<synced_report> update(const node_status& s, time_point now) {
+        update_at_ = now + update_pause;
+        std::erase_if(notes_, [&](const auto& note) {
+            return std::ranges::find(s.peers, note.first, &peer_status::id) == s.peers.end();
+        });
+        measure(s.transfers, now);
+        status_note note{machine_};
+        for (const transfer_status& one : s.transfers) {
+            if (one.kind == transfer_kind::sending)
+                note.transfers.push_back({one.content, s.id, one.bytes, 0, one.path});
+            if (one.kind == transfer_kind::receiving)
+                note.transfers.push_back({one.content, one.source, one.bytes, one.arrived, one.path});
+        }
+        std::string text = note.text();
+        if (text == told_ && now < repeat_at_) return std::nullopt;
+        told_ = std::move(text);
+        repeat_at_ = now + repeat_after;
+        return synced_report{status_note::report_id, {}, told_};
+    }
+
+private:
+    struct heard_note {
+        status_note note;
+        time_point expires;
+    };
+    struct sample {
+        time_point at;
+        std::uint64_t bytes = 0;
+    };
+    struct track {
+        std::string path;  ///< a sender stops naming its file once a majority has it
+        std::vector<sample> samples;
+
+        void add(std::uint64_t bytes, time_point now) {
+            std::erase_if(samples, [&](const sample& old) { return now - old.at > rate_window || old.bytes > bytes; });
+            // The step from 0 includes the chunks that the receiver had before.
+            if (bytes != 0) samples.push_back({now, bytes});
+        }
+        std::uint64_t rate() const {
+            if (samples.empty()) return 0;
+            const auto ms = (samples.back().at - samples.front().at) / std::chrono::milliseconds(1);
+            return ms <= 0 ? 0 : (samples.back().bytes - samples.front().bytes) * 1000 / static_cast<std::uint64_t>(ms);
+        }
+    };
+    using key = std::tuple<transfer_kind, std::uint64_t, std::string>;
+
+    static key key_of(const transfer_status& one) {
+        return {one.kind, one.content, one.is_between_nodes() ? std::string() : one.path};
+    }
+
+    static void add_told(node_status& s, const peer_status& peer, const status_note::transfer& told) {
+        const auto own = std::ranges::find(s.transfers, told.content, &transfer_status::content);
+        if (own != s.transfers.end()) {
+            if (own->path.empty()) own->path = told.path;
+        } else if (told.source == s.id && peer.synced < s.commit) {
+            s.add_transfer(transfer_kind::serving,
+                           {.path = told.path, .bytes = told.bytes, .done = told.bytes, .content = told.content});
+        }
+    }
+
+    void measure(const std::vector<transfer_status>& transfers, time_point now) {
+        auto former = std::exchange(tracks_, {});
+        for (const transfer_status& one : transfers) {
+            if (one.progress() == 0 && !one.is_between_nodes()) continue;  // thousands may wait for their turn
+            const key k = key_of(one);
+            track& kept = tracks_.try_emplace(k, std::move(former[k])).first->second;
+            kept.path = one.path;
+            kept.add(one.progress(), now);
+        }
+    }
+
+    std::string machine_;
+    content_names names_;
+    std::map<node_id, heard_note> notes_;
+    std::map<key, track> tracks_;
+    std::string told_;
+    time_point update_at_{};
+    time_point repeat_at_{};
+};
+
+}  // namespace lockstep

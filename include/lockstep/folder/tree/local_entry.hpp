@@ -1,0 +1,26 @@
+// The last known state of an entry on this node's disk. The planner compares it with the committed tree.
+#pragma once
+
+#include <lockstep/folder/tree/entry.hpp>
+
+namespace lockstep::folder {
+
+/// The two versions identify the committed content and placement that the disk reflects. The next local edit of the
+/// entry uses them as its base versions.
+struct local_entry {
+    entry_id id;
+    placement where;
+    entry_type type = entry_type::file;
+    std::uint32_t mode = 0;
+    std::int64_t mtime_ns = 0;
+    content_hash hash;
+    std::uint64_t size = 0;
+    version content_version;
+    version placement_version;
+    bool parked = false;  ///< temporarily moved to the staging directory; `where` is its previous location
+    shared_metadata
+        metadata{};  ///< with the accounts as the cluster names them; also the parts that this node does not apply
+    friend bool operator==(const local_entry&, const local_entry&) = default;
+};
+
+}  // namespace lockstep::folder

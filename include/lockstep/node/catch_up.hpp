@@ -1,1 +1,0 @@
-#include <lockstep/snapshot/catch_up.hpp>  // the header has moved

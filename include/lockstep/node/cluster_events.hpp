@@ -1,1 +1,0 @@
-#include <lockstep/cluster/cluster_events.hpp>  // the header has moved

@@ -1,1 +1,0 @@
-#include <lockstep/cluster/cluster_metrics.hpp>  // the header has moved

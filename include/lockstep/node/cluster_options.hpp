@@ -1,1 +1,0 @@
-#include <lockstep/cluster/cluster_options.hpp>  // the header has moved

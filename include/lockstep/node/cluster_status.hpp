@@ -1,1 +1,0 @@
-#include <lockstep/cluster/cluster_status.hpp>  // the header has moved

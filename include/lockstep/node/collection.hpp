@@ -1,1 +1,0 @@
-#include <lockstep/transfer/collection.hpp>  // the header has moved

@@ -1,1 +1,0 @@
-#include <lockstep/member/commands/command_origin.hpp>  // the header has moved

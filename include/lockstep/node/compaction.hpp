@@ -1,1 +1,0 @@
-#include <lockstep/snapshot/compaction.hpp>  // the header has moved

@@ -1,1 +1,0 @@
-#include <lockstep/transfer/content_exchange.hpp>  // the header has moved

@@ -1,1 +1,0 @@
-#include <lockstep/mirror/folder_mirror.hpp>  // the header has moved

@@ -1,1 +1,0 @@
-#include <lockstep/mirror/write/folder_writer.hpp>  // the header has moved

@@ -1,1 +1,0 @@
-#include <lockstep/member/replica.hpp>  // the header has moved

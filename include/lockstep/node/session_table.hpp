@@ -1,1 +1,0 @@
-#include <lockstep/member/commands/session_table.hpp>  // the header has moved

@@ -1,1 +1,0 @@
-#include <lockstep/folder_transfer/tree_store.hpp>  // the header has moved

@@ -1,1 +1,0 @@
-#include <lockstep/member/commands/undecided_commands.hpp>  // the header has moved

@@ -1,0 +1,47 @@
+// Checks that files which a node temporarily cannot see are not removed. When an unmounted or covered disk returns, its
+// files must still be in the tree, unless a user replaced or removed them elsewhere.
+// Source: docs/operating/disks.md, "Mounted disks".
+#pragma once
+
+#include <sim/disk/disk_inode.hpp>
+#include <sim/folder/users/edit_history.hpp>
+
+#include <lockstep/folder/tree/tree.hpp>
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+namespace lockstep::sim {
+
+class absent_files {
+public:
+    absent_files(world& w, const edit_history& history) : world_(w), history_(history) {}
+
+    /// `hidden` is the directory that is visible again. `newest` is the tree of the node that has applied the most.
+    void came_back(node_id node, const disk_inode& hidden, const folder::tree& newest) {
+        std::set<std::uint64_t> kept;
+        newest.for_each([&](const folder::entry& e) { kept.insert(edit_history::key(e.hash)); });
+        for_each_file(hidden, [&](const disk_inode& file) {
+            const edit_history::closed_content* c = history_.find(file.content);
+            if (!c || !c->committed || c->given_up || c->left_behind) return;
+            // A moved file may be missing from the tree until its node finds the new path. nothing_lost checks such
+            // files at the end of the run.
+            if (c->moved_at != time_point{}) return;
+            world_.judged(checker_id::absent_files);
+            ++looks_;
+            if (kept.contains(edit_history::key(file.content))) return;
+            world_.fail(exit_class::correctness,
+                        "the content that node " + std::to_string(c->node.value) + " closed as " + c->path +
+                            " was removed while it was hidden from node " + std::to_string(node.value));
+        });
+    }
+    std::uint64_t looks() const noexcept { return looks_; }
+
+private:
+    world& world_;
+    const edit_history& history_;
+    std::uint64_t looks_ = 0;
+};
+
+}  // namespace lockstep::sim

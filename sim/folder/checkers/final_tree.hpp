@@ -1,0 +1,60 @@
+// The checks of the directory with which a run ends. They read one member's disk, since trees_equal shows that the
+// others have the same.
+#pragma once
+
+#include <sim/folder/checkers/nothing_lost.hpp>
+#include <sim/folder/checkers/successive_saves.hpp>
+#include <sim/folder/checkers/users_modes.hpp>
+#include <sim/folder/state_loss.hpp>
+#include <sim/folder/users/machine_users.hpp>
+#include <sim/members/census.hpp>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::sim {
+
+class final_tree final : public checker {
+public:
+    /// All arguments but `root` must outlive the run. `users` has one element for each machine.
+    final_tree(const std::vector<std::unique_ptr<machine>>& machines,
+               const std::vector<std::unique_ptr<machine_users>>& users, const census& members,
+               const state_losses& losses, std::string root, edit_history& history)
+        : machines_(machines), users_(users), members_(members), losses_(losses), root_(std::move(root)),
+          history_(history) {}
+
+    void at_end(world& w) override {
+        for (const auto& m : machines_)
+            if (!members_.is_present(m->id())) history_.out_of_reach(m->id());
+        // Check the last member. The first ones may have case-insensitive disks, on which some file names differ.
+        std::set<node_id> holders = members_.present();
+        std::erase_if(holders, [this](node_id id) { return !members_.has_data(id); });
+        const sim_disk& whole = disk_of(*holders.rbegin());
+        nothing_lost(whole, root_, history_).at_end(w);
+        users_modes(whole, root_, history_).at_end(w);
+        successive_saves saves(whole, root_, [this](node_id id, byte_view save) {
+            // Only the timestamps tell a node whether a save came after a boot.
+            const bool hides_boot = disk_of(id).power_losses() != 0 && machines_[id.value - 1]->clock_was_set_back();
+            const auto* const closed = history_.find(save);
+            return hides_boot || !members_.is_present(id) ||
+                   losses_.at(id).may_have_old_files(closed ? closed->at : time_point{});
+        });
+        for (const auto& u : users_)
+            if (u->saves) saves.add(*u->saves);
+        saves.at_end(w);
+    }
+
+private:
+    sim_disk& disk_of(node_id id) const { return machines_[id.value - 1]->disk(); }
+
+    const std::vector<std::unique_ptr<machine>>& machines_;
+    const std::vector<std::unique_ptr<machine_users>>& users_;
+    const census& members_;
+    const state_losses& losses_;
+    std::string root_;
+    edit_history& history_;
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,119 @@
+#pragma once
+
+#include <sim/folder/checkers/feed_listing.hpp>
+
+#include <lockstep/folder/tree/path.hpp>
+
+#include <algorithm>
+
+namespace lockstep::sim {
+
+LOCKSTEP_DECL void feed_listing::reset(log_index index, const folder::tree& tree) {
+    index_ = index;
+    items_ = listing_of(tree);
+}
+
+LOCKSTEP_DECL void feed_listing::apply(const history::record& record, const sim_disk* source,
+                                       const edit_history* local) {
+    using kind = history::change::kind;
+    if (record.index <= index_) return wrong("gets index " + std::to_string(record.index.value), "events out of order");
+    index_ = record.index;
+    move_and_remove(record);
+    // An event has no content and no mode. A client fetches them for the paths that the event names.
+    const listing committed = listing_of(committed_(index_));
+    for (const history::change& change : record.changes) {
+        if (change.what == kind::moved || change.what == kind::removed) continue;
+        const item fetched = committed.contains(change.path) ? committed.at(change.path) : item{};
+        items_[change.path].mode = fetched.mode;
+        if (change.what == kind::attributes) continue;
+        items_[change.path] = {change.type, change.size, fetched.hash, fetched.mode};
+        const bool is_promised = source && change.on_disk && change.type == folder::entry_type::file;
+        if (!is_promised || (local && local->is_touched(fetched.hash))) continue;
+        if (lacks(*source, fetched.hash) && !(source->has_volumes() && has_moved_on(change.path)))
+            wrong("hears of " + change.path + " before the node's disk has it", "an event before its file");
+    }
+    world_.judged(checker_id::feed_listing);
+    compare(committed);
+}
+
+LOCKSTEP_DECL bool feed_listing::equals(const sim_disk& disk, const std::string& root) const {
+    listing there;
+    if (const inode_ptr top = disk.find(root)) list(*top, {}, there);
+    return items_ == there;
+}
+
+LOCKSTEP_DECL feed_listing::listing feed_listing::listing_of(const folder::tree& tree) {
+    listing all;
+    tree.for_each([&](const folder::entry& e) { all[*tree.path_of(e.id)] = {e.type, e.size, e.hash, e.mode}; });
+    return all;
+}
+
+LOCKSTEP_DECL void feed_listing::list(const disk_inode& directory, const std::string& path, listing& into) {
+    for (const auto& [name, inode] : directory.entries) {
+        if (name == folder::reserved_name) continue;
+        const std::string at = folder::join(path, name);
+        const std::uint32_t mode = inode->mode & 01777;
+        if (inode->is_directory()) into[at] = {folder::entry_type::directory, 0, {}, mode};
+        else if (inode->type == file_type::symlink)
+            into[at] = {folder::entry_type::symlink, inode->content.size(), sha256(inode->content), 0};
+        else into[at] = {folder::entry_type::file, inode->content.size(), sha256(inode->content), mode};
+        list(*inode, at, into);
+    }
+}
+
+/// The changes of a record happen at once: all old paths are those before it. A path follows the innermost move above it.
+LOCKSTEP_DECL void feed_listing::move_and_remove(const history::record& record) {
+    std::map<std::string, std::string, std::greater<>> moves;
+    for (const history::change& change : record.changes) {
+        if (change.what == history::change::kind::removed) items_.erase(change.path);
+        if (change.what == history::change::kind::moved) moves[change.old_path] = change.path;
+    }
+    if (moves.empty()) return;
+    for (const auto& old : std::exchange(items_, {})) {
+        const auto move =
+            std::ranges::find_if(moves, [&](const auto& m) { return folder::is_within(old.first, m.first); });
+        items_[move == moves.end() ? old.first : move->second + old.first.substr(move->first.size())] = old.second;
+    }
+}
+
+/// Whether a later entry has moved this version. A node that moves it to another file system builds it anew.
+LOCKSTEP_DECL bool feed_listing::has_moved_on(const std::string& path) const {
+    const folder::entry& file = *committed_(index_).find(committed_(index_).resolve(path).value());
+    const folder::tree& newest = committed_(log_index(~std::uint64_t{0}));
+    for (log_index index = index_; &committed_(index) != &newest;) {
+        const folder::tree& later = committed_(++index);
+        if (!later.find(file.id) || later.find(file.id)->hash != file.hash) return false;
+        if (later.path_of(file.id).value() != path) return true;
+    }
+    return false;
+}
+
+/// Whether the disk lacks a content that no later version can have replaced. A moved file may leave the tree for a while.
+LOCKSTEP_DECL bool feed_listing::lacks(const sim_disk& disk, const content_hash& hash) const {
+    const byte_view bytes = history_.bytes_of(hash);
+    const edit_history::closed_content* const c = history_.find(bytes);
+    if (!c || c->given_up || c->maybe_lost || c->moved_at != time_point{}) return false;
+    bool is_there = false;
+    const auto search = [&](const disk_inode& top) {
+        for_each_file(top, [&](const disk_inode& file) { is_there = is_there || equal(bytes, file.content); });
+    };
+    search(*disk.root());
+    disk.for_each_hidden(search);
+    return !is_there;
+}
+
+LOCKSTEP_DECL void feed_listing::compare(const listing& right) {
+    const auto [mine, other] = std::ranges::mismatch(items_, right);
+    if (mine == items_.end() && other == right.end()) return;
+    const bool is_mine = other == right.end() || (mine != items_.end() && mine->first < other->first);
+    wrong("differs from the committed tree in " + (is_mine ? mine->first : other->first), "a listing differs");
+}
+
+LOCKSTEP_DECL void feed_listing::wrong(const std::string& what, std::string kind) {
+    world_.fail(exit_class::correctness,
+                "at index " + std::to_string(index_.value) + ", the feed's client on machine " +
+                    std::to_string(client_.value) + " " + what,
+                std::move(kind));
+}
+
+}  // namespace lockstep::sim

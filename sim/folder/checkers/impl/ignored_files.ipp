@@ -1,0 +1,75 @@
+#pragma once
+
+#include <sim/folder/checkers/ignored_files.hpp>
+#include <sim/folder/users/private_names.hpp>
+
+#include <lockstep/cluster/node/state/state_files.hpp>
+#include <lockstep/folder/codec/command.hpp>
+
+#include <algorithm>
+
+namespace lockstep::sim {
+
+LOCKSTEP_DECL void ignored_files::making(const std::string& name, byte_view content) {
+    if (ruled_since_ != never) kept_.emplace(name, sha256(content));
+}
+
+LOCKSTEP_DECL void ignored_files::applied(const raft::entry& e) {
+    if (kept_.empty() || e.kind != raft::entry_kind::command) return;
+    const auto command = decode_command(e.data);
+    if (!command) return;
+    world_.judged(checker_id::ignored_files);
+    for (const auto& [name, hash] : kept_)
+        if (command->hash == hash || command->path.find(name) != std::string::npos)
+            world_.fail(exit_class::correctness,
+                        "node " + std::to_string(node_.value) + " must ignore " + name + ", but index " +
+                            std::to_string(e.index.value) + " replicates it as " + command->path,
+                        "an ignored file is replicated");
+}
+
+LOCKSTEP_DECL void ignored_files::explained(const std::string& path, time_point asked, path_state state) {
+    // The last three describe a node that is starting, or a directory above the path that it cannot reach.
+    const bool is_right = state == path_state::ignored || state == path_state::unknown ||
+                          state == path_state::skipped || state == path_state::held;
+    const auto is_in_path = [&](const auto& file) { return path.find(file.first) != path.npos; };
+    if (is_right || ruled_since_ > asked || std::ranges::none_of(kept_, is_in_path)) return;
+    world_.fail(exit_class::correctness,
+                "node " + std::to_string(node_.value) + " must ignore " + path + ", but `why` calls it replicated",
+                "an ignored file is called replicated");
+}
+
+LOCKSTEP_DECL void ignored_files::after_event(world&) {
+    const auto found = root_->entries.find(folder::ignore_file_name);
+    const disk_inode* const file = found == root_->entries.end() ? nullptr : found->second.get();
+    const std::string_view text = file ? as_text(file->content) : std::string_view();
+    const bool is_denied = file && disk_.denies(*file);
+    if (ruled_since_ != never && !is_denied && text == version_) return;
+
+    if (text != decoded_) {
+        decoded_ = text;
+        is_well_formed_ = folder::decode_ignore_file(text).error.empty();
+    }
+    const bool is_usable = !is_denied && is_well_formed_;
+    if (is_usable && text.starts_with(private_rule)) {
+        version_ = text;
+        arrivals_.insert(version_);
+        ruled_since_ = world_.now();
+        ends_at_ = never;
+        return;
+    }
+    ruled_since_ = never;
+    if (is_usable) ends_at_ = std::min(ends_at_, world_.now() + moment);
+    constexpr std::string_view lost("\0lost\0", 6);
+    if (!kept_.empty() && !is_stored(world_.now() >= ends_at_ ? lost : "")) kept_.clear();
+}
+
+/// Whether the node is sure to know `version_`, also after a restart. A text that has appeared twice does not count: the
+/// node may hold it as a former rule that is about to end. `mark` must precede it in the stored file.
+LOCKSTEP_DECL bool ignored_files::is_stored(std::string_view mark) const {
+    const inode_ptr stored = disk_.find(state_ + "/" + std::string(ignore_rules_file_name));
+    return stored && !damaged_() && arrivals_.count(version_) == 1 &&
+           disk_.is_durable_name(*disk_.find(state_), ignore_rules_file_name) &&
+           as_text(stored->synced_bytes()).find(std::string(mark) + version_ + '\0') != std::string_view::npos;
+}
+
+}  // namespace lockstep::sim

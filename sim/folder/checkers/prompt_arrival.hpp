@@ -1,0 +1,110 @@
+// Checks that each edit is on all disks within a time limit. The time runs from a user's last call on a path, and not
+// while the file is open for writing. Bulk work has no limit itself, and does not extend that of other edits. A scenario
+// asks for this with `set arrive-within`, which needs quick links, a leader and no faults.
+// Source: docs/operating/replication.md, "A node sends a file as soon as it is closed".
+#pragma once
+
+#include <sim/disk/sim_disk.hpp>
+
+#include <lockstep/folder/mirror/local/local_tree.hpp>
+
+#include <list>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace lockstep::sim {
+
+/// The top-level directory in which users do bulk work.
+inline constexpr std::string_view bulk_directory = "bulk";
+
+/// Lifetime: the disks outlive it.
+class prompt_arrival final : public checker {
+public:
+    prompt_arrival(world& w, std::string root, duration limit) : world_(w), root_(std::move(root)), limit_(limit) {}
+
+    void watch(node_id node, sim_disk& disk) { disks_.emplace_back(*this, node, disk); }
+
+    void after_event(world& w) override {
+        const auto is_due = [&](const auto& item) { return item.second.at + limit_ < w.now(); };
+        for (const auto& item : edits_)
+            if (is_due(item)) judge(item.first, *item.second.author);
+        std::erase_if(edits_, is_due);
+    }
+
+private:
+    struct watched_disk final : disk_observer {
+        watched_disk(prompt_arrival& checker, node_id id, sim_disk& its_disk)
+            : owner(checker), node(id), disk(its_disk) {
+            disk.add_observer(*this);
+        }
+        ~watched_disk() override { disk.remove_observer(*this); }
+        watched_disk(const watched_disk&) = delete;
+        watched_disk& operator=(const watched_disk&) = delete;
+
+        void changed(const disk_inode& directory, event_kind kind, bool, std::uint32_t,
+                     std::string_view name) override {
+            if (disk.actor() != sim_disk::user || name.empty()) return;
+            const std::string path = path_in(directory, name);
+            owner.edited(path, *this);
+            if (kind == event_kind::moved_to) edited_below(path);
+        }
+
+        /// A directory arrives with all that it holds.
+        void edited_below(const std::string& path) {
+            const inode_ptr moved = disk.find(path);
+            if (!moved) return;
+            for (const auto& entry : moved->entries) {
+                owner.edited(path + "/" + entry.first, *this);
+                edited_below(path + "/" + entry.first);
+            }
+        }
+
+        prompt_arrival& owner;
+        node_id node;
+        sim_disk& disk;
+    };
+    struct edit {
+        const watched_disk* author = nullptr;
+        time_point at{};
+    };
+
+    static std::string path_in(const disk_inode& directory, std::string_view name) {
+        const inode_ptr parent = directory.parent.lock();
+        return (parent ? path_in(*parent, directory.name) : "") + "/" + std::string(name);
+    }
+
+    /// An edit supersedes the earlier ones at and below its path.
+    void edited(const std::string& path, const watched_disk& author) {
+        const auto is_below = [&](std::string_view top) { return sync::lies_in(path, root_ + "/" + std::string(top)); };
+        if (!path.starts_with(root_ + "/") || is_below(".lockstep") || is_below(bulk_directory)) return;
+        std::erase_if(edits_, [&](const auto& item) { return sync::lies_in(item.first, path); });
+        edits_[path] = {&author, world_.now()};
+    }
+
+    static bool are_equal(const inode_ptr& a, const inode_ptr& b) {
+        if (!a || !b) return a == b;
+        return a->type == b->type && a->mode == b->mode && a->content == b->content &&
+               (a->type != file_type::regular || a->mtime_ns == b->mtime_ns);
+    }
+
+    void judge(const std::string& path, const watched_disk& author) {
+        const inode_ptr original = author.disk.find(path);
+        if (original && original->writers != 0) return;
+        world_.judged(checker_id::prompt_arrival);
+        for (const watched_disk& other : disks_)
+            if (!are_equal(original, other.disk.find(path)))
+                world_.fail(exit_class::liveness, "an edit does not arrive in time: " + path + " of node " +
+                                                      std::to_string(author.node.value) + " differs on node " +
+                                                      std::to_string(other.node.value));
+    }
+
+    world& world_;
+    std::string root_;
+    duration limit_;
+    std::list<watched_disk> disks_;
+    std::map<std::string, edit> edits_;  ///< by absolute path; those that are not due yet
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,80 @@
+// Checks that each committed change stems from a call of a user on the node that proposed it, and that each call counts
+// once. So a node without users proposes nothing, whatever happens to it.
+// - Bytes that a power failure has torn may only become a conflict copy or a new file. After a clean stop, that does
+//   not hold for the mixed pages of two versions.
+// - A command that changes nothing needs a call too, but does not use it up.
+// - After two overlapping faults, a node may make a conflict copy, or repeat a command without effect. A directory or an
+//   uncommitted file may return.
+// - A removal is committed before the next barrier on its node passes, or never.
+// - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
+// - A new entry has an owner, ACLs and attributes that the author's disk had. A node changes none that it does not store,
+//   unless its user moves one file over another.
+// It also passes each command to durable_proposals.hpp.
+// Source: README, "What it promises".
+#pragma once
+
+#include <sim/disk/sim_disk.hpp>
+
+#include <lockstep/folder/tree/command.hpp>
+#include <lockstep/folder/tree/tree.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+namespace lockstep::sim {
+
+/// Must live until the last change of each disk.
+class provenance {
+public:
+    provenance(world& w, std::string root);
+    ~provenance();
+    provenance(const provenance&) = delete;
+    provenance& operator=(const provenance&) = delete;
+
+    /// The files that the disk already has count as new. A node that is not watched must propose no edit.
+    /// The node replicates `parts`, and its disk stores them.
+    void watch(node_id id, sim_disk& disk, metadata_parts parts = 0);
+    /// Call when a node's records may be lost or outdated. It may propose each of its files once more.
+    void lost_records(node_id id);
+    /// Likewise, from the node's next session on.
+    void starts_without_records(node_id id);
+    /// Call for each process of a node.
+    void started(node_id id);
+    void stopped_cleanly(node_id id);
+    /// Call if a node's recovery succeeds only at a later try. The first one begins with its session.
+    void recovered_late(node_id id);
+    /// Call once a node has had to send a command in an old log format. In those, an edit sets both mode and mtime, and
+    /// each directory returns with the mode 0755.
+    void allow_old_formats() noexcept { has_old_formats_ = true; }
+    /// Call before a user saves a file anew whose content no node has. That save removes the old entry.
+    void replaces_destroyed(const std::string& path) { destroyed_.insert(path); }
+    /// Call for each barrier that covers all edits from before `asked`.
+    void barrier_passed(node_id id, time_point asked);
+    /// Optional. Whether a failed call or an unmount may have kept the node from syncing an edit.
+    std::function<bool(node_id)> may_miss_syncs;
+    /// Optional. Gets the mode of each directory that a restarted node brings back.
+    std::function<void(std::uint32_t)> returned_after_restart;
+    /// Call whenever a node has applied a command.
+    void applied(log_index index, const folder::command& command, const folder::tree& after);
+
+private:
+    struct watched_node;
+
+    world& world_;
+    std::string root_;
+    bool has_old_formats_ = false;
+    std::map<node_id, std::unique_ptr<watched_node>> nodes_;
+    std::set<std::string> destroyed_;  ///< paths that may be removed once
+    std::set<std::string> paths_;      ///< of all commands
+    log_index judged_;
+    folder::tree tree_;                                     ///< at `judged_`
+    std::map<entry_id, folder::entry> directories_;         ///< the last state of each, also after its removal
+    std::map<entry_id, std::set<std::uint64_t>> contents_;  ///< all that each entry has had
+    std::map<entry_id, std::string> temporary_names_;       ///< the last one of each entry that was moved from one
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,165 @@
+// Checks that a file is never partial or missing while a node replaces it. From the moment it is visible, a file must
+// hold a complete version that a user closed or the cluster committed. A node must not leave the path of a committed
+// file empty, unless its file system cannot exchange two names. It never writes to a file that a user has open.
+// Source: README, "What it promises"; docs/traps.md, "The watched directory" 8, 11.
+#pragma once
+
+#include <sim/folder/checkers/node_changes.hpp>
+#include <sim/folder/users/edit_history.hpp>
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace lockstep::sim {
+
+class visible_files final : public node_changes {
+public:
+    /// Queries on the committed state as the node knows it.
+    /// `placed`: the log index at which the committed file at a path got that path, or 0 if there is none.
+    /// `whole`: whether some log entry has this content.
+    /// `stands`: whether the committed file at a path has this content.
+    struct decisions {
+        std::function<log_index(const std::string& path)> placed;
+        std::function<log_index()> applied;
+        std::function<bool(std::uint64_t content_key)> whole;
+        std::function<bool(const std::string& path, std::uint64_t content_key)> stands = {};
+    };
+
+    visible_files(world& w, sim_disk& disk, node_id node, std::string root, const edit_history& history,
+                  decisions decided)
+        : node_changes(disk), world_(w), node_(node), root_(std::move(root)), history_(history),
+          decided_(std::move(decided)) {}
+
+    std::uint64_t looks() const noexcept { return looks_; }
+    /// Call if the node may have lost its file records. It then treats all files as created by users.
+    void forgotten() { seen_.clear(); }
+    /// Call when a process starts. A power failure may have undone unsynced names, so forgets paths whose
+    /// inode changed.
+    void restarted() {
+        std::erase_if(seen_, [this](const auto& one) { return !stands(one.first, one.second.serial); });
+    }
+    /// Optional. Called with each user-visible path whose name, content or attributes the node changes.
+    std::function<void(const std::string& path)> on_change;
+    /// Set for a reader. It must not leave a path empty even if a user has written to the file.
+    bool sets_back = false;
+
+private:
+    void altering(const disk_inode& file, alteration how) override {
+        if (disk_.actor() == sim_disk::user && how == alteration::overwrite) overwritten_.insert(file.serial);
+        if (disk_.actor() == sim_disk::user || how == alteration::unlink || file.open < 2) return;
+        if (disk_.is_open_by_user(file))
+            world_.fail(exit_class::correctness,
+                        "node " + std::to_string(node_.value) + " writes to a file that a user has open");
+    }
+    void node_changed(const disk_inode& directory, event_kind kind, bool is_directory, std::string_view name) override {
+        if (kind == event_kind::closed_write) return;
+        const auto where = path_on(disk_, directory);
+        if (!where || !is_below(*where, root_)) return;
+        const std::string path = *where + "/" + std::string(name);
+        // Skip the node's own directories, in the root and on each mounted disk.
+        if ((path + "/").find("/.lockstep/") != path.npos) return;
+        if (on_change) on_change(path);
+        if (is_directory) return directory_changed(path, kind);
+        const auto found = directory.entries.find(name);
+        if (found == directory.entries.end()) {
+            // If the file system cannot exchange names, the old file must leave its path first.
+            if (!directory.pool->options.exchanges) seen_.erase(path);
+            else if (kind == event_kind::moved_from || kind == event_kind::removed) taken_away(path);
+            return;
+        }
+        const disk_inode& inode = *found->second;
+        if (inode.type != file_type::regular || kind == event_kind::attributes) return;
+        if (of_users_.contains(inode.serial)) {
+            seen_.erase(path);
+            return;
+        }
+        // An older batch may write a file that the cluster has since replaced. The node may remove that file before it
+        // writes the replacement.
+        if (is_current(path, inode)) seen_[path] = {decided_.applied(), inode.serial};
+        else seen_.erase(path);
+        shown(path, inode);
+    }
+    void user_changed(const disk_inode& directory, event_kind kind, std::string_view name) override {
+        if (kind == event_kind::attributes || kind == event_kind::closed_write) return;
+        const auto found = directory.entries.find(name);
+        const bool writes = kind == event_kind::created || kind == event_kind::modified;
+        if (writes && found != directory.entries.end()) of_users_.insert(found->second->serial);
+        if (sets_back && kind == event_kind::modified) return;
+        if (const auto where = path_on(disk_, directory)) forget(*where + "/" + std::string(name));
+    }
+    /// Stops tracking a path that a user changed, and everything below it.
+    void forget(const std::string& path) {
+        seen_.erase(path);
+        (void)take_below(path);
+    }
+    /// Tracked files follow their directory when it moves.
+    void directory_changed(const std::string& path, event_kind kind) {
+        if (kind == event_kind::moved_from || kind == event_kind::removed) carried_ = take_below(path);
+        if (kind != event_kind::moved_to) return;
+        for (const auto& [name, put] : std::exchange(carried_, {}))
+            if (stands(path + name, put.serial) && is_current(path + name, *disk_.find(path + name)))
+                seen_[path + name] = put;
+    }
+    /// Whether `file` has the committed content of `path`, as far as the node knows.
+    bool is_current(const std::string& path, const disk_inode& file) const {
+        return !decided_.stands || decided_.stands(path.substr(root_.size() + 1), edit_history::key(file.content));
+    }
+
+    struct put_there {
+        log_index applied;         ///< the node's applied index when it placed the file
+        std::uint64_t serial = 0;  ///< the file's inode serial
+    };
+    using files = std::map<std::string, put_there>;
+
+    files take_below(const std::string& path) {
+        files taken;
+        for (auto at = seen_.lower_bound(path + "/"); at != seen_.end() && at->first.starts_with(path + "/");
+             at = seen_.erase(at))
+            taken[at->first.substr(path.size())] = at->second;
+        return taken;
+    }
+    bool stands(const std::string& path, std::uint64_t serial) const {
+        const inode_ptr there = disk_.find(path);
+        return there && there->serial == serial;
+    }
+
+    void shown(const std::string& path, const disk_inode& inode) {
+        world_.judged(checker_id::visible_files);
+        ++looks_;
+        const byte_view content = inode.content;
+        if (content.empty() || history_.find(content) || decided_.whole(edit_history::key(content))) return;
+        if (history_.is_decayed(edit_history::key(content))) return;  // a node moves a file without reading it
+        if (overwritten_.contains(inode.serial)) return;
+        world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " shows " + path + " with " +
+                                                 std::to_string(content.size()) +
+                                                 " bytes that match no closed or committed version");
+    }
+    /// Fails if the node placed this file itself, no user touched it, and its committed placement has not changed
+    /// since. A user's own file may be renamed to make way for a committed one.
+    void taken_away(const std::string& path) {
+        ++looks_;
+        const auto seen = seen_.extract(path);
+        const log_index placed = decided_.placed(path.substr(root_.size() + 1));
+        if (seen.empty() || placed.value == 0 || placed > seen.mapped().applied) return;
+        world_.fail(exit_class::correctness,
+                    "node " + std::to_string(node_.value) + " took away " + path +
+                        " without a replacement, although it has been committed there since index " +
+                        std::to_string(placed.value));
+    }
+
+    world& world_;
+    node_id node_;
+    std::string root_;
+    const edit_history& history_;
+    decisions decided_;
+    std::set<std::uint64_t> of_users_;     ///< serials of files that users made or wrote to
+    std::set<std::uint64_t> overwritten_;  ///< by users; a write to a mapping causes no event
+    files seen_;                           ///< files that the node placed, by path
+    files carried_;                        ///< files of the directory being moved, by relative path
+    std::uint64_t looks_ = 0;
+};
+
+}  // namespace lockstep::sim

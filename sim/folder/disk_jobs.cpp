@@ -1,0 +1,17 @@
+// Instantiates the scanner, the materialiser and recovery for the simulated file system (base/config.hpp).
+#include <sim/disk/sim_file_system.hpp>
+
+#include <lockstep/folder/mirror/recovery/recovery.hpp>
+#include <lockstep/folder/mirror/scan/scanner.hpp>
+#include <lockstep/folder/mirror/write/materialiser.hpp>
+#include <lockstep/storage/journal.hpp>
+
+namespace lockstep::sync {
+
+using disk = sim::sim_file_system;
+
+template scan_result<disk::directory> run_scan(disk&, scan_request);
+template disk_result run_batch(disk&, storage::journal<disk>&, disk_request);
+template recovered_disk run_recovery(disk&, root_location, journal_state, committed_changes);
+
+}  // namespace lockstep::sync

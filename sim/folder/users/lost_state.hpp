@@ -1,0 +1,47 @@
+// Marks users' contents in a node's staging directory as possibly lost. They can be lost when the node's state is
+// wiped, or when the node can no longer identify the staged files.
+#pragma once
+
+#include <sim/disk/sim_disk.hpp>
+#include <sim/folder/users/edit_history.hpp>
+
+#include <lockstep/folder/mirror/local/staging.hpp>
+
+#include <string>
+#include <vector>
+
+namespace lockstep::sim {
+
+/// Called before `control`, a node's `.lockstep`, is wiped. Returns false to postpone that if a file in staging is open.
+inline bool may_wipe_state(const sim_disk& disk, const std::string& control, edit_history& history) {
+    std::vector<inode_ptr> staged{disk.find(control + "/staging")};
+    if (!staged.front()) staged.clear();
+    for (std::size_t i = 0; i < staged.size(); ++i) {
+        const inode_ptr inode = staged[i];
+        if (inode->open != 0) return false;
+        for (const auto& [name, below] : inode->entries) staged.push_back(below);
+    }
+    for (const inode_ptr& inode : staged)
+        if (inode->type == file_type::regular) history.may_be_lost(inode->content);
+    return true;
+}
+
+/// Called for a node that lost its journal. It keeps the files in its staging directories for an administrator, also
+/// those on disks that are mounted below `directory`. Files that are newer than `last_serial` have no such excuse.
+inline void note_kept_for_person(const disk_inode& directory, std::uint64_t last_serial, edit_history& history) {
+    for (const auto& [name, inode] : directory.entries) {
+        if (inode->type == file_type::directory) note_kept_for_person(*inode, last_serial, history);
+        else if (name.starts_with(sync::stray_prefix) && inode->serial <= last_serial)
+            history.may_be_lost(inode->content);
+    }
+}
+
+/// Called for a node that lost its journal. While a disk was absent, the node may have taken its mount point for a
+/// plain directory. Edits that it moved there are intact, but the disk covers them.
+inline void note_covered_edits(const sim_disk& disk, edit_history& history) {
+    disk.for_each_hidden([&](const disk_inode& covered) {
+        for_each_file(covered, [&](const disk_inode& file) { history.may_be_lost(file.content); });
+    });
+}
+
+}  // namespace lockstep::sim
