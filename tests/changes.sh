@@ -8,10 +8,13 @@ default_base() {
         git rev-list --first-parent --max-count=11 HEAD | tail -n 1
 }
 
-# base_commit [COMMIT]: prints the commit to compare with, and names the range on standard error.
+# base_commit [COMMIT]: prints the commit to compare with, and names the range on standard error. A later commit that only
+# moves or formats files takes its place.
 base_commit() {
     local base=${1:-${LOCKSTEP_BASE:-$(default_base)}}
-    commit_of "$base" || { echo "$base is no commit" >&2; return 2; }
+    commit_of "$base" >/dev/null || { echo "$base is no commit" >&2; return 2; }
+    base=$(git rev-list "$base..HEAD" | grep -m 1 -sxFf .git-blame-ignore-revs || commit_of "$base")
+    echo "$base"
     echo "range: $(git rev-parse --short "$base")..HEAD, commits: $(git rev-list --count "$base..HEAD")" >&2
 }
 

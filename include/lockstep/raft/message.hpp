@@ -1,4 +1,4 @@
-// The messages between Raft cores, as plain values. `codec/` defines their encoding.
+// The messages between Raft cores, as plain values. `cluster/codec/` defines their encoding.
 #pragma once
 
 #include <lockstep/raft/configuration.hpp>

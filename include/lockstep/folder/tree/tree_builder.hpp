@@ -1,4 +1,4 @@
-// Builds a tree from untrusted entries, and checks that it is valid. Decoding the entries is the job of `codec/`.
+// Builds a tree from untrusted entries, and checks that it is valid. Decoding the entries is the job of `folder/codec/`.
 #pragma once
 
 #include <lockstep/base/config.hpp>
