@@ -226,6 +226,14 @@ TEST_CASE("a new term drops the waiting appends and cancels their fetches") {
     CHECK(c.host.through[0].term == term(2));
 }
 
+TEST_CASE("a node that becomes the leader drops the waiting appends too") {
+    guarded_core c;
+    c.append(0, {naming(1, 1)});
+    c.gate.pass({node_id(3), node_id(1), term(2), raft::append_reply{}});
+    CHECK(c.gate.waiting() == 0);
+    CHECK(c.host.wishes.empty());
+}
+
 TEST_CASE("entries that a snapshot covers pass without their contents, and their fetches are cancelled") {
     guarded_core c;
     c.append(0, {naming(1, 1), naming(2, 2)});

@@ -37,6 +37,7 @@ public:
     void pass(raft::message m) {
         if (auto* forwarded = std::get_if<raft::forwarded_proposal>(&m.body))
             return pass_proposal(m, forwarded->commands);
+        if (std::holds_alternative<raft::append_reply>(m.body)) forget_before(m.term);  // this node is the new leader
         const auto* append = std::get_if<raft::append_request>(&m.body);
         if (!append) return let_through_(std::move(m));
         forget_before(m.term);
