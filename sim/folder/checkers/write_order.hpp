@@ -1,6 +1,7 @@
 // Checks the order in which a node writes another node's committed edits of small files, links and directories.
 // - The edits of one author below one top-level directory do not overtake each other.
-// - A directory or link leaves its name only after all earlier edits of its author.
+// - A directory or link leaves its name only after all earlier edits of its author. But a link or a renamed directory
+//   may wait for its release, and then holds back only the old release.
 // - A link arrives only after its author's earlier edits in the top-level directory that it names.
 // A scenario asks for this with `set arrive-in-order`. Its nodes must not restart, and only one user may edit each
 // top-level directory.
@@ -16,6 +17,7 @@
 
 #include <algorithm>
 #include <list>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -41,7 +43,10 @@ public:
             if (old) made.former_path = *before.path_of(id);
             made.is_directory = (now ? now : old)->type == folder::entry_type::directory;
             made.withdraws = old && old->type != folder::entry_type::file && (!now || now->where != old->where);
-            if (now && now->type == folder::entry_type::symlink) made.target = as_text(command.content.view());
+            if (now && now->type == folder::entry_type::symlink) {
+                made.target = as_text(command.content.view());
+                made.former_target = std::exchange(targets_[made.path], made.target);
+            }
             for (watched_disk& each : disks_)
                 if (each.node != made.author) expect(each, made);
         });
@@ -60,6 +65,7 @@ private:
         std::string former_path{};              ///< empty for a new entry
         std::optional<folder::entry> result{};  ///< empty for a removal
         std::string target{};                   ///< of a link
+        std::string former_target{};
         bool is_directory = false;
         bool withdraws = false;  ///< a directory or link leaves its name
 
@@ -70,8 +76,10 @@ private:
         }
         bool holds_back(const edit& later) const {
             const bool is_small = !result || result->manifest.empty();
+            const bool publishes = result && (withdraws || result->type == folder::entry_type::symlink);
+            const bool is_withdrawn = later.withdraws && (!publishes || later.former_path == former_target);
             return is_small && author == later.author && index < later.index &&
-                   (later.withdraws || top() == later.top() || (!top().empty() && top() == later.target));
+                   (is_withdrawn || top() == later.top() || (!top().empty() && top() == later.target));
         }
     };
 
@@ -134,6 +142,7 @@ private:
 
     std::string root_;
     std::list<watched_disk> disks_;
+    std::map<std::string, std::string> targets_;  ///< of each link, by its path
     log_index judged_;
     folder::tree tree_;  ///< at `judged_`
 };
