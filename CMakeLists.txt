@@ -57,7 +57,7 @@ target_compile_features(lockstep INTERFACE cxx_std_20)
 target_sources(lockstep INTERFACE
     FILE_SET HEADERS BASE_DIRS include FILES ${lockstep_headers}
     FILE_SET bodies TYPE HEADERS BASE_DIRS include FILES ${lockstep_bodies} ${lockstep_source} ${lockstep_tls_source}
-    FILE_SET former TYPE HEADERS BASE_DIRS ${lockstep_former_dir} FILES ${lockstep_former_library_headers})
+    FILE_SET former TYPE HEADERS BASE_DIRS ${lockstep_former_library_dir} FILES ${lockstep_former_library_headers})
 target_link_libraries(lockstep INTERFACE Boost::headers OpenSSL::Crypto Threads::Threads)
 if(LOCKSTEP_PORTABLE)
     target_compile_definitions(lockstep INTERFACE LOCKSTEP_PORTABLE)

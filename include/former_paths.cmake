@@ -129,8 +129,11 @@ merged_headers(folder/spares/drafts mirror/large/draft_files)
 
 # --- the simulator ---
 
+set(lockstep_former_library_dir ${lockstep_former_dir})
 set(lockstep_former_library_headers ${lockstep_former_headers})
 set(lockstep_former_headers "")
+# A directory of its own, since a user of the library alone may have headers in sim/.
+set(lockstep_former_dir ${PROJECT_BINARY_DIR}/sim/former_paths)
 set(base_of_folders ${CMAKE_CURRENT_LIST_DIR}/..)
 moved_folder(sim sim/core)
 moved_folder(sim/machine sim/computer)

@@ -37,8 +37,10 @@ cov export --format=lcov --summary-only | awk -F: '
         return sprintf(format, name, sum[name, "LF"], share(sum[name, "LH"], sum[name, "LF"]),
                        sum[name, "BRF"], share(sum[name, "BRH"], sum[name, "BRF"]))
     }
-    BEGIN { format = "%-18s %8s %8s %9s %8s"; printf format "\n", "folder", "lines", "reached", "branches", "reached"; fflush() }
-    $1 == "SF" { folder = $0; sub(/.*include\/lockstep\//, "", folder); sub(/\/.*/, "", folder); folders[folder] }
+    BEGIN { format = "%-20s %8s %8s %9s %8s"; printf format "\n", "folder", "lines", "reached", "branches", "reached"; fflush() }
+    $1 == "SF" { folder = $0; sub(/.*include\/lockstep\//, "", folder)
+                 match(folder, /^(cluster|folder)\/[^\/]*\/|^[^\/]*/); folder = substr(folder, 1, RLENGTH); sub(/\/$/, "", folder)
+                 folders[folder] }
     $1 ~ /^(L|BR)[FH]$/ { sum[folder, $1] += $2; sum["total", $1] += $2 }
     END { for (folder in folders) print row(folder) | "sort"; close("sort"); print row("total") }'
 

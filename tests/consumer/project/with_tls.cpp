@@ -1,6 +1,10 @@
 // Must link with lockstep::tls alone.
 #include <lockstep/os/tls_streams.hpp>
 
+#if __has_include(<sim/world.hpp>)
+#error "the library alone must not put the simulator's generic paths on the include path"
+#endif
+
 int main() {
     lockstep::asio_runtime rt;
     lockstep::tls_streams streams(rt);
