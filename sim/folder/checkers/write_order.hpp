@@ -1,10 +1,10 @@
 // Checks the order in which a node writes another node's committed edits of small files, links and directories.
 // - The edits of one author below one top-level directory do not overtake each other.
-// - A directory or link leaves its name only after all earlier edits of its author. But a link or a renamed directory
-//   may wait for its release, and then holds back only the old release.
+// - A directory or link leaves its name only after all earlier edits of its author. But a link may wait for its
+//   release, and the removal of the old release with it. They then hold back nothing else.
 // - A link arrives only after its author's earlier edits in the top-level directory that it names.
 // A scenario asks for this with `set arrive-in-order`. Its nodes must not restart, and only one user may edit each
-// top-level directory.
+// top-level directory. The steps of one batch count as simultaneous, since they are one event of the simulator.
 // Source: docs/operating/replication.md, "What may overtake".
 #pragma once
 
@@ -68,6 +68,7 @@ private:
         std::string former_target{};
         bool is_directory = false;
         bool withdraws = false;  ///< a directory or link leaves its name
+        bool may_wait = false;   ///< for the files of a new release
 
         /// Empty for the files directly in the root.
         std::string_view top() const {
@@ -76,8 +77,7 @@ private:
         }
         bool holds_back(const edit& later) const {
             const bool is_small = !result || result->manifest.empty();
-            const bool publishes = result && (withdraws || result->type == folder::entry_type::symlink);
-            const bool is_withdrawn = later.withdraws && (!publishes || later.former_path == former_target);
+            const bool is_withdrawn = later.withdraws && (!may_wait || later.former_path == former_target);
             return is_small && author == later.author && index < later.index &&
                    (is_withdrawn || top() == later.top() || (!top().empty() && top() == later.target));
         }
@@ -102,7 +102,12 @@ private:
 
     /// A node writes only the newest state of a path. So neither of two edits that meet there has a place in the order.
     /// A path that has just been written keeps its place in the node's queue for a moment.
-    void expect(watched_disk& on, const edit& made) const {
+    void expect(watched_disk& on, edit made) const {
+        const auto delays = [&](const edit& earlier) {
+            if (!made.target.empty()) return made.target == earlier.top();
+            return earlier.may_wait && !made.top().empty() && made.top() == earlier.former_target;
+        };
+        made.may_wait = std::ranges::any_of(on.awaited, delays) || std::ranges::any_of(on.recent, delays);
         const bool moves_all_below = made.withdraws && made.is_directory;
         const auto meets = [&](const edit& earlier) {
             return earlier.path == made.path || earlier.path == made.former_path ||

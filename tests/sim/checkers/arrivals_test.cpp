@@ -49,6 +49,20 @@ struct lagging_node : disk_bench {
         }
         commit(c);
     }
+    void point_current_at(const std::string& target) {
+        const auto old = tree.resolve("current");
+        folder::command c =
+            about(old ? folder::operation::write : folder::operation::create, "current", folder::entry_type::symlink);
+        c.mode = 0777;
+        c.content = shared_bytes::copy_of(target);
+        c.hash = sha256(c.content.view());
+        c.size = c.content.size();
+        if (old) {
+            c.entry = *old;
+            c.content_base = tree.find(*old)->content_version;
+        }
+        commit(c);
+    }
     void rename_directory(const std::string& from, const std::string& to) {
         folder::command c = about(folder::operation::move, to, folder::entry_type::directory);
         c.entry = tree.resolve(from).value();
@@ -58,6 +72,14 @@ struct lagging_node : disk_bench {
 
     void arrives(const std::string& directory, const std::string& name) {
         as_node([&] { write("/data/" + directory, name, "text"); });
+        order.after_event(w);
+    }
+
+    void link_arrives(const std::string& target) {
+        as_node([&] {
+            REQUIRE(disk.make_symlink(disk.open_directory(sim_disk::user, "/data").value(), "new", target));
+            rename("/data", "new", "/data", "current");
+        });
         order.after_event(w);
     }
 
@@ -87,6 +109,31 @@ TEST_CASE("a directory leaves its name only after its author's earlier edits") {
     n.as_node([&] { n.rename("/data", "b", "/data", "c"); });
     n.order.after_event(n.w);
     CHECK(n.failed_checker() == (is_in_order ? "" : "write_order"));
+}
+
+TEST_CASE("a link arrives only after its release") {
+    lagging_node n;
+    n.create("a/1");
+    n.point_current_at("a");
+    n.link_arrives("a");
+    CHECK(n.verdict() == "node 1 writes current of index 5 before a/1 of index 4");
+}
+
+TEST_CASE("a link that waits for its release holds back the old release, and no other directory") {
+    const std::string leaving = GENERATE("old", "b");
+    lagging_node n;
+    n.make("/data", "old");
+    n.create("old", folder::entry_type::directory);
+    n.point_current_at("old");
+    n.link_arrives("old");
+
+    n.create("a/1");
+    n.point_current_at("a");
+    n.rename_directory(leaving, "c");
+    n.arrives("a", "1");
+    n.as_node([&] { n.rename("/data", leaving, "/data", "c"); });
+    n.order.after_event(n.w);
+    CHECK(n.failed_checker() == (leaving == "old" ? "write_order" : ""));
 }
 
 TEST_CASE("a node must sync a file before users see it, even if the power stays on") {
