@@ -168,7 +168,11 @@ private:
     }
     std::string new_mode() {
         const bool has_mode = command_.type != folder::entry_type::symlink && command_.sets_mode;
-        return has_mode && !claim(aspect::mode, command_.mode) && !repeats_mode() ? "a change of the mode" : "";
+        // Two files that have had this path may have got the same mode.
+        const folder::entry* const now = after_.find(command_.entry);
+        const auto of_file = now && !is_directory() ? std::optional(edit_history::key(now->hash)) : std::nullopt;
+        return has_mode && !claim(aspect::mode, command_.mode, of_file) && !repeats_mode() ? "a change of the mode"
+                                                                                           : "";
     }
     /// New ACLs bring their mode along. An earlier command may have spent the credit of a mode that they leave alone.
     bool repeats_mode() const {
