@@ -9,6 +9,7 @@
 #include <sim/checkers/counted_peers.hpp>
 #include <sim/checkers/idle_cluster.hpp>
 #include <sim/checkers/leaders_settle.hpp>
+#include <sim/checkers/node_invariants.hpp>
 #include <sim/checkers/sound_majority.hpp>
 #include <sim/checkers/steady_leader.hpp>
 #include <sim/computer/machine.hpp>
@@ -77,6 +78,7 @@ public:
         faults_->disks().set_founded([this] { return consensus_.record().committed().index != log_index{}; });
         faults_->disks().set_voters([this] { return census_.voters(); });
         w_.add_checker(in_force_);
+        w_.add_checker(cores_);
         consensus_.seen().add(admitted_);
         consensus_.seen().add(counted_);
         consensus_.seen().add(sound_);
@@ -452,6 +454,12 @@ private:
         if (!first) first = failure{exit_class::liveness, says(e) + instead, {}, says(anywhere)};
     }
 
+    std::size_t check_cores() const {
+        for (const auto& m : machines_)
+            if (const raft::core* const core = core_of(m->id())) core->check_invariants();
+        return machines_.size();
+    }
+
     std::string why_unsettled() {
         std::string why = stuck();
         for (const auto& m : machines_)
@@ -504,6 +512,7 @@ private:
     consensus_checkers consensus_;
     census census_;
     configuration_in_force in_force_;
+    node_invariants cores_{[this] { return check_cores(); }};
     counted_peers counted_{w_, [this](node_id id) { return core_of(id); }};
     sound_majority sound_{w_, consensus_.record(), [this](node_id id) { return census_.is_lost(id); }};
     admitted_keys admitted_{w_, consensus_.record(), [this](node_id id) {
