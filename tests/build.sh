@@ -1,4 +1,4 @@
-# Sourced by scripts: configures and builds the preset `default` (docs/building.md). All messages go to standard error.
+# Sourced by scripts: configures and builds the preset `default` (docs/internals/building.md). All messages go to standard error.
 
 source_dir=$(readlink -f "$(dirname "${BASH_SOURCE[0]}")/..")
 build_dir=$source_dir/build/default

@@ -1,4 +1,4 @@
-# Decides how many compilers fit this machine or container (docs/building.md). `cmake -P jobs.cmake` prints the number.
+# Decides how many compilers fit this machine or container (docs/internals/building.md). `cmake -P jobs.cmake` prints the number.
 # Its test sets `system_root` to a directory with its own /proc and /sys.
 
 cmake_policy(VERSION 3.25)

@@ -1,4 +1,4 @@
-# Sourced by scripts: what each system calls the dependencies, and functions that install packages (docs/building.md).
+# Sourced by scripts: what each system calls the dependencies, and functions that install packages (docs/internals/building.md).
 
 # apt takes the first alternative that this release of Debian or Ubuntu has.
 apt_dependencies=('g++ (>= 4:12)' 'cmake (>= 3.25)' ninja-build ccache patch 'libboost-dev (>= 1.81) | libboost1.81-dev'
@@ -92,7 +92,7 @@ install_dependencies() {
         ask_to_run "Packages are missing." "${sudo[@]}" pacman -S --needed "${pacman_dependencies[@]}" ||
             ask_for_conda "$otherwise"
     else
-        ask_for_conda "Dependencies are missing; docs/building.md lists them."
+        ask_for_conda "Dependencies are missing; docs/internals/building.md lists them."
     fi
 }
 

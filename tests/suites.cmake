@@ -1,4 +1,4 @@
-# Sorts the tests into suites (docs/testing.md), and lets each test build the programs that it needs. A suite is a label
+# Sorts the tests into suites (docs/internals/testing.md), and lets each test build the programs that it needs. A suite is a label
 # of ctest, and the target <suite>_tests builds its programs.
 #
 # Each test is in one of three tiers:

@@ -1,4 +1,4 @@
-# Calls the scripts that a contributor runs (docs/ci.md). A tag also builds the Debian packages and the image.
+# Calls the scripts that a contributor runs (docs/internals/ci.md). A tag also builds the Debian packages and the image.
 name: CI
 
 on:

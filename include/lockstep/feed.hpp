@@ -1,4 +1,4 @@
-// Follows the `feed` of a state machine, on any node of a `cluster`: docs/recipes.md.
+// Follows the `feed` of a state machine, on any node of a `cluster`: docs/calls.md.
 #pragma once
 
 #include <lockstep/base/errc.hpp>

@@ -1,4 +1,4 @@
-// Gathers single commands into batches, for a `cluster` whose command and answer are vectors: docs/recipes.md.
+// Gathers single commands into batches, for a `cluster` whose command and answer are vectors: docs/calls.md.
 #pragma once
 
 #include <lockstep/cluster.hpp>

@@ -53,7 +53,7 @@ public:
     }
 
     /// Completes once this node holds the lock, and this disk has the edits of all earlier holders that unlocked without
-    /// an error. See docs/operating/locks.md.
+    /// an error. See docs/operating/scripts.md.
     ///
     /// Signature: `void(error_code, folder_lock)`. Errors: busy, timed_out, needs_person, refused, would_block,
     /// invalid_argument. The result's failure() gives the reason.

@@ -1,6 +1,6 @@
 // Checks that a follower acknowledges only durable state. The leader's term and all entries up to the acknowledged
 // index must be on its disk and match the leader's log. The follower must not truncate them while it is in that term.
-// Source: Ongaro 3.5, 10.2.1; docs/traps.md 3, 16 (rabbitmq/ra #637), 19, 20 (braft #119).
+// Source: Ongaro 3.5, 10.2.1; docs/internals/traps.md 3, 16 (rabbitmq/ra #637), 19, 20 (braft #119).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -1,7 +1,7 @@
 // Checks that a node of a cluster with keys sends data only to keys that it admits. The key must be one that a
 // configuration has listed, and the sender's own file `members` must not show that its owner was removed. Anybody else
 // gets only a refusal, a join request or the answer to one. No configuration lists a removed key under a new id.
-// Source: docs/formats/frames.md.
+// Source: docs/internals/formats/frames.md.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -1,6 +1,6 @@
 // Checks that appends are well formed. Entries follow prev_index without a gap, and their terms neither decrease nor
 // exceed the message's term. If prev_index is committed, prev_term matches the sender's disk.
-// Source: Ongaro 3.5; docs/traps.md 22 (openraft #1795).
+// Source: Ongaro 3.5; docs/internals/traps.md 22 (openraft #1795).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -2,7 +2,7 @@
 // and bytes. The count restarts if an append does not continue the previous one: the leader considers those in flight
 // lost. It also restarts after the transport refuses an append, which may have been such a retransmission,
 // and when a follower connects with a disk that is new to the leader.
-// Source: Ongaro's thesis 10.2.1; docs/traps.md 41 (scylla #31402).
+// Source: Ongaro's thesis 10.2.1; docs/internals/traps.md 41 (scylla #31402).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -1,7 +1,7 @@
 // Checks that a process applies each index once and in order, starting after the snapshot on its disk. It may skip only
 // entries that an installed snapshot covers. A snapshot must be durable before it is installed, and there must be no
 // gap between the snapshot and the durable log.
-// Source: Ongaro 5; docs/traps.md 37 (tikv #12618), 38 (openraft #2116), "Raft: always".
+// Source: Ongaro 5; docs/internals/traps.md 37 (tikv #12618), 38 (openraft #2116), "Raft: always".
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -4,7 +4,7 @@
 // - folder_checkers.hpp: entries that wait for chunks, proposals and the content cache;
 // - replicated_cluster.hpp: unanswered client requests.
 // append_window.hpp and pull_window.hpp check data in flight. tests/transport checks limits on connections and frames.
-// Source: docs/architecture.md, "Everything is bounded"; docs/traps.md 41 (scylla #31402).
+// Source: docs/internals/architecture.md, "Everything is bounded"; docs/internals/traps.md 41 (scylla #31402).
 #pragma once
 
 #include <sim/core/world.hpp>

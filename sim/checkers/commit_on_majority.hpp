@@ -1,7 +1,7 @@
 // Checks that no entry is reported as committed, or applied, before it is durable on a majority. That majority must
 // also hold an entry of the committing term. The leader's disk counts like any other. The applied entry must be the one
 // on those disks.
-// Source: Ongaro 3.6.2, 10.2.1; docs/traps.md 13, 14, 21 (openraft #1802).
+// Source: Ongaro 3.6.2, 10.2.1; docs/internals/traps.md 13, 14, 21 (openraft #1802).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -1,6 +1,6 @@
 // Checks that a node's commit index never decreases while its process runs, and is never below its applied index or its
 // initial snapshot. Within a term, the commit index in its heartbeats to a peer never decreases either.
-// Source: Ongaro 3.5, 5.1; docs/traps.md, "Raft: always".
+// Source: Ongaro 3.5, 5.1; docs/internals/traps.md, "Raft: always".
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

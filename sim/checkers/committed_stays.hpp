@@ -1,7 +1,7 @@
 // Checks that no disk drops a committed entry, except by moving the start of its log past the entry. A disk that has
 // not reached the committing term is exempt, because it is not part of the committing majority. Such a disk may have
 // stalled, and be late with a truncation that an earlier leader caused.
-// Source: Ongaro 3.6.1; docs/traps.md 15 (redpanda #25018).
+// Source: Ongaro 3.6.1; docs/internals/traps.md 15 (redpanda #25018).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

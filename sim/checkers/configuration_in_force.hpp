@@ -1,6 +1,6 @@
 // Checks that a running node works with the last configuration of its log, also after a restart, a truncation or the
 // installation of a snapshot. With any other, it may count a quorum that does not overlap those of its peers.
-// Source: Ongaro 4.1; docs/traps.md 30 (camunda #58304).
+// Source: Ongaro 4.1; docs/internals/traps.md 30 (camunda #58304).
 #pragma once
 
 #include <sim/checkers/raft_record.hpp>

@@ -1,6 +1,6 @@
 // Checks that a core's peers and voters are those of its configuration, which configuration_in_force.hpp compares with
 // the log. A voter counts only with the disk that the configuration lists: a wiped one has forgotten its promises.
-// Source: docs/traps.md 30, 31 (canonical/raft #250, dragonboat #256).
+// Source: docs/internals/traps.md 30, 31 (canonical/raft #250, dragonboat #256).
 #pragma once
 
 #include <sim/checkers/configuration_in_force.hpp>

@@ -1,6 +1,6 @@
 // Election safety: a node acts as leader of a term only if a majority durably voted for it in that term. Hence a term
 // has at most one leader. Also checks that no message has the empty id as its sender or receiver.
-// Source: Ongaro and Ousterhout, figure 3; docs/traps.md 12.
+// Source: Ongaro and Ousterhout, figure 3; docs/internals/traps.md 12.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

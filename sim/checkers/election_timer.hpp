@@ -5,7 +5,7 @@
 // Replies show which messages the node has processed. A rejection proves this for the rejected append. An
 // acknowledgement above both the snapshot and the term's earlier acknowledgements proves it for the first message that
 // reached its index.
-// Source: Ongaro 3.4, 4.2.3; docs/traps.md 9 (redpanda #30817).
+// Source: Ongaro 3.4, 4.2.3; docs/internals/traps.md 9 (redpanda #30817).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

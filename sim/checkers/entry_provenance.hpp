@@ -1,6 +1,6 @@
 // Checks that only the elected leader of a term creates entries of that term. Each entry must first appear on that
 // leader's disk or in one of its appends.
-// Source: hashicorp/raft #695; docs/traps.md 23.
+// Source: hashicorp/raft #695; docs/internals/traps.md 23.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -3,7 +3,7 @@
 // only if it is on its disk, and a leader whose messages reached that index reported it committed.
 // After a restart, it may also apply what an earlier process was allowed to. After a restore, that covers only the
 // entries that it knew as committed at the time of the backup.
-// Source: Ongaro 3.5; docs/traps.md 18 (etcd-io/raft #139).
+// Source: Ongaro 3.5; docs/internals/traps.md 18 (etcd-io/raft #139).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

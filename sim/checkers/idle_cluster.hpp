@@ -1,6 +1,6 @@
 // Checks that a settled cluster without edits stays idle. It must propose no command, append no entry, change no name
 // or content on a disk, and do little more than send heartbeats.
-// Source: docs/traps.md 39, "The watched directory" 13.
+// Source: docs/internals/traps.md 39, "The watched directory" 13.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -1,6 +1,6 @@
 // Checks that a leader's match index for a follower never decreases within a term. Even after stale rejections, the
 // leader must not resend acknowledged entries, except as progress_resets.hpp allows.
-// Source: Ongaro 3.5; docs/traps.md 17 (etcd #1207).
+// Source: Ongaro 3.5; docs/internals/traps.md 17 (etcd #1207).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -1,7 +1,7 @@
 // Checks that members change one step at a time, so that any two quorums that may be in use overlap. A leader writes a
 // configuration only after it has committed the previous one and an entry of its own term. Voters change only through
 // a joint configuration. An id is given out once, and a member keeps its key and, while it votes, its disk.
-// Source: Ongaro 4.1, 4.3; docs/traps.md 25 (camunda #60086), 31.
+// Source: Ongaro 4.1, 4.3; docs/internals/traps.md 25 (camunda #60086), 31.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -2,7 +2,7 @@
 // message except a pre-vote request or grant. It may campaign only in a term for which a majority,
 // including itself, granted pre-votes, or which its leader handed to it. So an isolated node's term grows by at most
 // one. A grant carries the requested term, and a rejection the voter's own.
-// Source: Ongaro 9.6; docs/traps.md 5, 6, 7.
+// Source: Ongaro 9.6; docs/internals/traps.md 5, 6, 7.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

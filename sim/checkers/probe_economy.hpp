@@ -1,6 +1,6 @@
 // Checks that the probes needed to reconcile diverged logs grow with the number of terms, not of entries. A follower's
 // rejection hint may decrease at most once for each term in the two logs.
-// Source: Ongaro and Ousterhout 5.3; docs/traps.md 24.
+// Source: Ongaro and Ousterhout 5.3; docs/internals/traps.md 24.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

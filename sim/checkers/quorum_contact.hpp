@@ -2,7 +2,7 @@
 // that requests a reply needs contact with a majority, including the leader, within the maximum election timeout. A
 // newly elected leader is exempt. The timeout includes four times the longest round trip to a voter. A part of a frame
 // is contact too, from the turn in which the node passes it to its core.
-// Source: Ongaro 6.2 (check-quorum); docs/traps.md 11 (openraft #2080).
+// Source: Ongaro 6.2 (check-quorum); docs/internals/traps.md 11 (openraft #2080).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

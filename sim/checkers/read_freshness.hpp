@@ -1,7 +1,7 @@
 // Checks that a read's index is at least the highest index that any node had applied when the read was requested. A
 // leader ensures this by waiting for a commit in its own term and for replies to later heartbeats. Only forwarded reads
 // are checked here. sim/replicated/linearizability_checker.hpp covers a leader's local reads.
-// Source: Ongaro 6.4; docs/traps.md 32 (etcd #7331), 33 (etcd #20418).
+// Source: Ongaro 6.4; docs/internals/traps.md 32 (etcd #7331), 33 (etcd #20418).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -1,5 +1,5 @@
 // Checks that an offered snapshot carries the configuration at its own index, neither an older nor a later one.
-// Source: Ongaro 5.1; docs/traps.md 30 (canonical/raft #250).
+// Source: Ongaro 5.1; docs/internals/traps.md 30 (canonical/raft #250).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -1,6 +1,6 @@
 // Checks that a node's durable term never decreases, even across restarts, and is at least the term of its last entry.
 // A message must carry at least its sender's durable term.
-// Source: Ongaro 3.3; docs/traps.md 4, 10, "Raft: always".
+// Source: Ongaro 3.3; docs/internals/traps.md 4, 10, "Raft: always".
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

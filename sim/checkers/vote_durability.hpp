@@ -2,7 +2,7 @@
 // restarts. Term and vote form one record, which must be durable before the node grants a vote or requests votes. A
 // founder whose disk was wiped does not vote until the members change. After that it cannot know whether its vote
 // counts, and election_safety checks that no candidate counts it.
-// Source: Ongaro 3.4, 3.8; docs/traps.md 1, 2, 3, 31.
+// Source: Ongaro 3.4, 3.8; docs/internals/traps.md 1, 2, 3, 31.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -1,4 +1,4 @@
-// Parses trace files (docs/formats/trace.md) for the viewer and the exports. Unknown fields are preserved.
+// Parses trace files (docs/internals/formats/trace.md) for the viewer and the exports. Unknown fields are preserved.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Converts a log to format version 1 (docs/formats/wal.md), as an older binary would have left it. The node's other
+// Converts a log to format version 1 (docs/internals/formats/wal.md), as an older binary would have left it. The node's other
 // state files (identity, journal, packs, snapshots, manifests) are not converted.
 #pragma once
 

@@ -1,6 +1,6 @@
 // A scenario describes a run: its configuration, and the schedule of its faults and workload. draw_scenario generates
 // one from a seed. A failing scenario can be shrunk (shrink.hpp), saved as text and replayed. On replay, the seed only
-// determines details such as delays and the action of each numbered edit. Format: docs/formats/scenario.md.
+// determines details such as delays and the action of each numbered edit. Format: docs/scenarios.md.
 #pragma once
 
 #include <sim/core/expectation.hpp>

@@ -22,7 +22,7 @@ namespace lockstep::sim::explore {
 
 /// An exploration has two time scales: the heartbeat interval is one nanosecond, the election timeout eighteen minutes.
 /// So heartbeats never make another timer expire, and `long_time` makes all timers expire.
-/// See docs/decisions/0021-exploration.md.
+/// See docs/internals/decisions/0021-exploration.md.
 inline raft::options explored_options() {
     raft::options o;
     o.heartbeat_interval = std::chrono::nanoseconds(1);

@@ -1,5 +1,5 @@
 // Finds the records in the files of a simulated host's log, and decides from those alone which ones a group needs.
-// Format: docs/formats/shared_log.md.
+// Format: docs/internals/formats/shared_log.md.
 #pragma once
 
 #include <sim/disk/kept_files.hpp>

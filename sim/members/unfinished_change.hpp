@@ -1,5 +1,5 @@
 // Tells whether the committed configuration is final. Once the faults stop, every change must end in bounded time.
-// Source: docs/traps.md 28, 29 (etcd #12136).
+// Source: docs/internals/traps.md 28, 29 (etcd #12136).
 #pragma once
 
 #include <sim/members/census.hpp>

@@ -1,6 +1,6 @@
 // Records a trace: gives each event an id, parents and a vector clock, and passes it to a sink. A world's recorder is
 // optional. Without one, tracing costs only a null check. For the causality rules, see
-// docs/decisions/0017-runs-are-scenarios.md.
+// docs/internals/decisions/0017-runs-are-scenarios.md.
 #pragma once
 
 #include <sim/core/world.hpp>

@@ -1,4 +1,4 @@
-// One event of a trace: its time, lane, kind and causes. For the file format, see docs/formats/trace.md.
+// One event of a trace: its time, lane, kind and causes. For the file format, see docs/internals/formats/trace.md.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

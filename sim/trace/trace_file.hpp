@@ -1,4 +1,4 @@
-// Writes the last events of a run as a trace file, with one JSON object per line (docs/formats/trace.md).
+// Writes the last events of a run as a trace file, with one JSON object per line (docs/internals/formats/trace.md).
 // commands/trace_reader.hpp reads it back for the viewer and the exports.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Enforces the layer table (docs/architecture.md, "Layers") on direct and transitive includes. Also checks that each
+// Enforces the layer table (docs/internals/architecture.md, "Layers") on direct and transitive includes. Also checks that each
 // rule detects violations.
 #include <tests/layers/rules.hpp>
 

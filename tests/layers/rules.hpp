@@ -32,7 +32,7 @@ wing wing_of(std::string_view path);
 /// Returns a message for each #include of a later wing.
 std::vector<std::string> check_wing(std::string_view path, std::string_view text);
 
-/// The table of docs/architecture.md, by area.
+/// The table of docs/internals/architecture.md, by area.
 const std::map<std::string, area_rule, std::less<>>& layer_table();
 
 /// Replaces comments and the contents of literals with spaces. Quoted paths in #include lines are kept.

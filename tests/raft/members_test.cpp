@@ -1,4 +1,4 @@
-// The rules of a single core for members that change. Numbers are rows of docs/traps.md.
+// The rules of a single core for members that change. Numbers are rows of docs/internals/traps.md.
 #include <tests/raft/member_bench.hpp>
 
 #include <tests/catch.hpp>

@@ -13,7 +13,7 @@ namespace lockstep::testing {
 
 /// The result of some prefix of a group's calls.
 struct group_log_state {
-    static constexpr std::uint64_t head_bytes = 78, entry_bytes = 13;  // docs/formats/shared_log.md
+    static constexpr std::uint64_t head_bytes = 78, entry_bytes = 13;  // docs/internals/formats/shared_log.md
 
     struct entry {
         log_record record;

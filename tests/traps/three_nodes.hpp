@@ -1,5 +1,5 @@
 // A cluster of three real processes, with real directories and kernel events, and helpers to check it.
-// "Row N" in a test's name is row N of "The watched directory" in docs/traps.md.
+// "Row N" in a test's name is row N of "The watched directory" in docs/internals/traps.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

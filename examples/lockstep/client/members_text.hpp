@@ -10,7 +10,7 @@ namespace program {
 
 /// A table with one line per member, and how many voters may fail. `now` is the time at which the node answered.
 std::string members_text(const boost::json::object& status, std::chrono::system_clock::time_point now);
-/// The same for scripts: docs/formats/admin.md.
+/// The same for scripts: docs/http_api.md.
 std::string members_json(const boost::json::object& status);
 
 }  // namespace program

@@ -1,5 +1,5 @@
 // The commands that read a node's history, or act on it. Each returns the exit status. Manuals:
-// docs/operating/history.md and docs/operating/events.md.
+// docs/operating/history.md and docs/operating/scripts.md.
 #pragma once
 
 #include "../command_line.hpp"

@@ -1,5 +1,5 @@
 // Hands the large files that a command replaces or removes to the node, since a thin file may be the last copy of its
-// content. The node then treats them like the files that it has retired itself. Names: docs/formats/spares.md.
+// content. The node then treats them like the files that it has retired itself. Names: docs/internals/formats/spares.md.
 #pragma once
 
 #include <lockstep/os/posix_file_system.hpp>

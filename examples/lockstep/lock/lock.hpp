@@ -1,4 +1,4 @@
-// `lockstep lock`: runs a program under a lock of the cluster. See docs/operating/locks.md.
+// `lockstep lock`: runs a program under a lock of the cluster. See docs/operating/scripts.md.
 #pragma once
 
 #include "../command_line.hpp"

@@ -1,4 +1,4 @@
-// Reads the file of `lockstep run --config`. Format: docs/operating/running.md.
+// Reads the file of `lockstep run --config`. Format: docs/operating/service.md.
 #pragma once
 
 #include <cstddef>

@@ -24,7 +24,7 @@ struct peer_address {
     public_key key{};     ///< the key that the peer must prove; only in a cluster with keys
 };
 
-/// Versions of the log format: docs/formats/frames.md, "Log formats". A peer that sends no version reads only
+/// Versions of the log format: docs/internals/formats/frames.md, "Log formats". A peer that sends no version reads only
 /// first_log_format.
 inline constexpr std::uint8_t first_log_format = 2;
 inline constexpr std::uint8_t newest_log_format = 6;
@@ -40,7 +40,7 @@ inline constexpr std::uint8_t two_way_log_format = 4;
 /// A random number that names the directory of a host of groups. 0 means "none".
 using host_badge = strong_number<struct host_badge_tag>;
 
-/// Tells the hosts of one service from those of another: docs/formats/hosts.md. Empty for any other node.
+/// Tells the hosts of one service from those of another: docs/internals/formats/hosts.md. Empty for any other node.
 struct known_badges {
     std::vector<host_badge> own{};  ///< that of this directory, and then those of its predecessors
     std::map<node_id, host_badge> peers{};

@@ -1,6 +1,6 @@
 // Cuts contents into chunks at positions that depend on the nearby bytes, so that an edit changes only the
 // chunks around it. Gear hash with normalised chunking (Xia et al., "FastCDC", USENIX ATC 2016, sections 3.2 to
-// 3.4). The positions are part of the format (docs/formats/contents.md): nodes share chunks only if they cut at
+// 3.4). The positions are part of the format (docs/internals/formats/contents.md): nodes share chunks only if they cut at
 // the same positions.
 #pragma once
 

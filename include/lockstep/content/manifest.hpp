@@ -1,5 +1,5 @@
 // A manifest lists the chunks of a content. If there are too many, the list itself is stored as chunks, and the
-// manifest lists those. So a manifest always fits into one chunk. Format: docs/formats/contents.md.
+// manifest lists those. So a manifest always fits into one chunk. Format: docs/internals/formats/contents.md.
 #pragma once
 
 #include <lockstep/base/config.hpp>

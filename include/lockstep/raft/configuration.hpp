@@ -1,5 +1,5 @@
 // The members of a cluster and their roles: the value that a log entry of kind `configuration` holds, always whole.
-// Format: docs/formats/members.md.
+// Format: docs/internals/formats/members.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

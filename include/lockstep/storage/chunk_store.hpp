@@ -1,6 +1,6 @@
 // Stores chunks in packs, by their SHA-256. This class runs on the event loop: it groups put() calls and schedules
 // garbage collections. Its state is in chunk_catalog. The I/O runs on the chunks lane (pack_recovery, pack_writer,
-// chunk_collector); chunk_reader reads on any lane. Format and recovery: docs/formats/packs.md.
+// chunk_collector); chunk_reader reads on any lane. Format and recovery: docs/internals/formats/packs.md.
 #pragma once
 
 #include <lockstep/base/assert.hpp>

@@ -1,5 +1,5 @@
 // Small files that are replaced atomically and checked with a checksum: after a crash, the file has either the old or
-// the new content. Used for the identity file, among others. Format: docs/formats/journal.md.
+// the new content. Used for the identity file, among others. Format: docs/internals/formats/journal.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

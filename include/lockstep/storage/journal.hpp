@@ -1,5 +1,5 @@
 // An append-only file of records. It is rewritten as a whole at a start, and when most of its records are obsolete.
-// Blocking: used in offloaded jobs, by one thread at a time. Format: docs/formats/journal.md.
+// Blocking: used in offloaded jobs, by one thread at a time. Format: docs/internals/formats/journal.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

@@ -1,4 +1,4 @@
-// Encodes and decodes packs and their indexes. Pure: no file access. Format: docs/formats/packs.md.
+// Encodes and decodes packs and their indexes. Pure: no file access. Format: docs/internals/formats/packs.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

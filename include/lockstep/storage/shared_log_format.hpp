@@ -1,4 +1,4 @@
-// Encodes and decodes the records of a shared log. Pure. Format: docs/formats/shared_log.md.
+// Encodes and decodes the records of a shared log. Pure. Format: docs/internals/formats/shared_log.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

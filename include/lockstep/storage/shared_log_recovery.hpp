@@ -1,5 +1,5 @@
 // Builds the index of a shared log from its records. Pure. Copies have changed the order of the records, so serials
-// decide. The rules: docs/formats/shared_log.md.
+// decide. The rules: docs/internals/formats/shared_log.md.
 #pragma once
 
 #include <lockstep/storage/shared_log_format.hpp>

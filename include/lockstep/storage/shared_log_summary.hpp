@@ -1,6 +1,6 @@
 // A summary names the owners of a range of records, so that they are still known when the records are damaged. Each
 // batch of a shared log ends with its own, and the host keeps one of the whole log. Pure.
-// Format: docs/formats/shared_log.md.
+// Format: docs/internals/formats/shared_log.md.
 #pragma once
 
 #include <lockstep/storage/shared_log_format.hpp>

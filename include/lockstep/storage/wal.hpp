@@ -1,6 +1,6 @@
 // A `log_storage` on a file system: the write-ahead log. This class runs on the event loop: it groups appends and keeps
 // the place of each record. The I/O runs on the log lane (wal_writer, wal_recovery) and the reads lane (wal_reader).
-// Format and recovery: docs/formats/wal.md.
+// Format and recovery: docs/internals/formats/wal.md.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>

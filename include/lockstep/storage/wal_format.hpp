@@ -1,5 +1,5 @@
 // Encodes and decodes the write-ahead log: segment headers, batches and records. Pure: no file access. Format:
-// docs/formats/wal.md.
+// docs/internals/formats/wal.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

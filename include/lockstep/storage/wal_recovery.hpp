@@ -1,5 +1,5 @@
 // Reads a write-ahead log after any kind of stop: replays complete batches, cuts off an unfinished write, and reports
-// corruption. Runs once, before the first append. Rules: docs/formats/wal.md.
+// corruption. Runs once, before the first append. Rules: docs/internals/formats/wal.md.
 #pragma once
 
 #include <lockstep/base/probe.hpp>

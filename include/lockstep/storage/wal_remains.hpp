@@ -1,5 +1,5 @@
 // Finds the intact records in the segments of a damaged write-ahead log, and tells which are lost. Pure. Only for a log
-// that keeps to sharing_terms. Rules: docs/formats/shared_log.md.
+// that keeps to sharing_terms. Rules: docs/internals/formats/shared_log.md.
 #pragma once
 
 #include <lockstep/base/endian.hpp>

@@ -1,4 +1,4 @@
-// Decides which nodes may connect, and what a refused node is told (docs/formats/frames.md, "Admission"). No I/O.
+// Decides which nodes may connect, and what a refused node is told (docs/internals/formats/frames.md, "Admission"). No I/O.
 #pragma once
 
 #include <lockstep/base/config.hpp>

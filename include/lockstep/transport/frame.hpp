@@ -1,5 +1,5 @@
 // Encodes frames in batches, and decodes them from bytes that arrive in pieces of any size. No I/O. Format:
-// docs/formats/frames.md.
+// docs/internals/formats/frames.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

@@ -1,5 +1,5 @@
 // A bundle is one frame between two hosts. It carries frames and signals of many groups. No I/O. Format:
-// docs/formats/group_links.md.
+// docs/internals/formats/group_links.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

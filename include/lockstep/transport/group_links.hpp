@@ -46,7 +46,7 @@ protected:
 }  // namespace detail
 
 /// The part of the transport that the groups of a host share. Each group uses it through a group_transport.
-/// Wire format: docs/formats/group_links.md.
+/// Wire format: docs/internals/formats/group_links.md.
 ///
 /// Threads: all calls and callbacks run on the event loop. Lifetime: `rt` and `between_hosts` must outlive this object,
 /// and it must outlive each group_transport that runs. It may be stopped at any time, even in a callback of a group.

@@ -1,4 +1,4 @@
-// The handshake messages (docs/formats/frames.md). admission.hpp decides which peers may connect. No I/O.
+// The handshake messages (docs/internals/formats/frames.md). admission.hpp decides which peers may connect. No I/O.
 #pragma once
 
 #include <lockstep/base/config.hpp>

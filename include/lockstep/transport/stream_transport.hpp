@@ -26,7 +26,7 @@
 namespace lockstep {
 
 /// Models `transport`, `measures_links` and `changes_peers`, and over `secure_streams` also `carries_joins`
-/// (docs/concepts/transport.md). Wire format: docs/formats/frames.md.
+/// (docs/concepts/transport.md). Wire format: docs/internals/formats/frames.md.
 ///
 /// Threads: all calls and callbacks run on the event loop. Lifetime: `rt` and `streams` must outlive the transport. It
 /// may be stopped or destroyed at any time, even in its own callbacks, and runs no callbacks afterwards.

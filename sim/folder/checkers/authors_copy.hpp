@@ -1,5 +1,5 @@
 // Checks that the author of a chunk of the tree keeps a private copy until every voter has the chunk.
-// Source: docs/decisions/0035-stored-once.md.
+// Source: docs/internals/decisions/0035-stored-once.md.
 #pragma once
 
 #include <sim/core/world.hpp>

@@ -2,7 +2,7 @@
 // build the file and to serve its peers. Only an entry that was committed before it reached the node's log may be
 // excused: by a full disk, or because the file may be thin and the node has recorded the commit. Chunks that users
 // have destroyed on all members are not needed.
-// Source: docs/architecture.md, "The log carries decisions, chunks carry contents".
+// Source: docs/internals/architecture.md, "The log carries decisions, chunks carry contents".
 #pragma once
 
 #include <sim/core/world.hpp>

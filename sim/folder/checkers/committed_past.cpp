@@ -8,7 +8,7 @@
 namespace lockstep::sim {
 namespace {
 
-/// See docs/formats/records.md. The path counts twice, since a conflict copy also names its original.
+/// See docs/internals/formats/records.md. The path counts twice, since a conflict copy also names its original.
 std::uint64_t recorded_bytes(const folder::tree& tree, const folder::entry* e) {
     constexpr std::uint64_t fixed_bytes = 170;
     if (!e) return 0;

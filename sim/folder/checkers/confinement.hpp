@@ -1,6 +1,6 @@
 // Checks that a node changes nothing outside its root directory and its state directory. This must hold for
 // any names and links that it receives, and even if paths are swapped while it works.
-// Source: docs/traps.md, "The watched directory" 19.
+// Source: docs/internals/traps.md, "The watched directory" 19.
 #pragma once
 
 #include <sim/folder/checkers/node_changes.hpp>

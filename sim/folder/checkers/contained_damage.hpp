@@ -1,6 +1,6 @@
 // Checks that a file whose bit has flipped never replaces the cluster's version. This holds if the node had finished
 // with the file before, and no user of that node touches it. So only the files of rotting_files.hpp count.
-// Source: docs/operating/replication.md, "Damaged files".
+// Source: docs/operating/files.md, "Damaged files".
 #pragma once
 
 #include <sim/folder/users/rotting_files.hpp>

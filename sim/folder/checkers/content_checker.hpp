@@ -4,7 +4,7 @@
 // The rest of the majority must still have it. After a change of the voters, a majority of the earlier voters is
 // enough for their entries, until a member is dropped: a demoted member still serves its chunks.
 // A witness stands in for one holder of an entry that it got before the commit, until enough data voters have it.
-// Source: docs/decisions/0015, 0016 and 0035.
+// Source: docs/internals/decisions/0015, 0016 and 0035.
 #pragma once
 
 #include <sim/core/world.hpp>

@@ -1,6 +1,6 @@
 // Checks that a file which a node has written is durable before users see it. Other checkers notice that only if the
 // power fails before anything else has synced or replaced the file.
-// Source: docs/architecture.md, "The way of an edit".
+// Source: docs/internals/architecture.md, "The way of an edit".
 #pragma once
 
 #include <sim/folder/checkers/node_changes.hpp>

@@ -1,6 +1,6 @@
 // Checks that a committed edit was durable on its author's disk: its bytes, its mode and its name. A power failure then
 // never leaves a node's disk older than its own commands.
-// Source: docs/decisions/0011-records-and-the-committed-tree.md.
+// Source: docs/internals/decisions/0011-records-and-the-committed-tree.md.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

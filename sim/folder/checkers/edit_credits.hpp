@@ -99,7 +99,7 @@ public:
     /// other paths: a large content may be on its way under the file's former name.
     void spend(const credit& spent, const std::string& path) {
         recovered_boots_ = session_boots_;
-        // A draft that was sent is a version, even if it was still open (crashes.md).
+        // A draft that was sent is a version, even if it was still open (guarantees.md).
         if (spent.what == aspect::content) accounts_[spent.inode].closed.insert(spent.value);
         for (credit& c : accounts_[spent.inode].credits)
             if (c.what == spent.what && c.call < spent.call) c.outdated_at.insert(path);

@@ -1,7 +1,7 @@
 // Checks that each command of a session takes effect once and in order, and never after a later session has fenced it.
 // After each entry, a node's session table must match the checker's own model, and an ignored entry must change
 // nothing. A session number must be durable before it is used, so that no two runs of a node share one.
-// Source: Ongaro 6.3; docs/formats/commands.md; docs/traps.md 40.
+// Source: Ongaro 6.3; docs/internals/formats/commands.md; docs/internals/traps.md 40.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

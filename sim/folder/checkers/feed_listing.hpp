@@ -1,6 +1,6 @@
 // Checks the copy of the directory that a client keeps from the feed of changes. After each event it must equal the
 // committed tree of that index, and in the end the disk. A content is reported only once the node's disk has it.
-// Source: docs/operating/events.md.
+// Source: docs/operating/scripts.md.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

@@ -1,6 +1,6 @@
 // Checks a node's answers about contents. It answers `prepare` only when the chunks are durable on its disk, and it
 // serves only the bytes that were asked for, whatever users do to its files.
-// Source: docs/decisions/0035-stored-once.md.
+// Source: docs/internals/decisions/0035-stored-once.md.
 #pragma once
 
 #include <sim/core/world.hpp>

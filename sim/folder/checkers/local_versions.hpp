@@ -6,7 +6,7 @@
 // - The node deleted it while its disk was nearly full, and no older file was aside.
 // - The node deleted it at the instant of a failed call, which may have hidden an older file or the free space.
 // trees_equal checks that the edits are set back. provenance checks that none is committed.
-// Source: docs/operating/readers.md.
+// Source: docs/operating/cluster.md.
 #pragma once
 
 #include <sim/core/world.hpp>

@@ -1,6 +1,6 @@
 // Checks the promises of a lock: holds never overlap in true time, fences rise, and each holder finds the updates of all
 // earlier holders that ended well.
-// Source: docs/operating/locks.md.
+// Source: docs/operating/scripts.md.
 #pragma once
 
 #include <sim/core/world.hpp>

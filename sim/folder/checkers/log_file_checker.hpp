@@ -1,6 +1,6 @@
 // Checks that every replica of an open, continuously written file equals the original at some moment. A replica must
 // never mix two states or contain part of a write.
-// Source: docs/traps.md, "The watched directory" 9 and 11.
+// Source: docs/internals/traps.md, "The watched directory" 9 and 11.
 #pragma once
 
 #include <sim/folder/users/log_writer.hpp>

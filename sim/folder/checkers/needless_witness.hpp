@@ -1,7 +1,7 @@
 // Checks that a witness gets an uncommitted entry only while too few data voters are sound. A voter is sound if no
 // fault has hit it, it has kept its connections, and its leader has got prompt answers. That must hold for some seconds
 // before the entry, and after it, since a broken connection shows late.
-// Source: docs/operating/shapes.md.
+// Source: docs/operating/cluster.md.
 #pragma once
 
 #include <sim/faults/fault_log.hpp>

@@ -1,6 +1,6 @@
 // Checks that a node never removes or overwrites its last durable copy of a chunk that the tree or its history needs.
 // A chunk is exempt while the node may not know yet that its user has changed a file with it.
-// Source: docs/decisions/0035-stored-once.md.
+// Source: docs/internals/decisions/0035-stored-once.md.
 #pragma once
 
 #include <sim/core/world.hpp>

@@ -1,6 +1,6 @@
 // Tells whether two faults of one node overlap: the second has struck before the node had recovered from the first.
 // The manual then allows a needless conflict copy, and that an uncommitted file or an empty directory returns.
-// Source: docs/operating/crashes.md, "What is promised".
+// Source: docs/guarantees.md, "What is promised".
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

@@ -1,7 +1,7 @@
 // Checks, by counting frames, that the number and size of a node's unanswered chunk queries to a peer are
 // bounded. So answers cannot overwhelm the node. A query stops counting after half the answer timeout, or
 // when either node makes a new connection.
-// Source: docs/architecture.md, "Everything is bounded"; docs/traps.md 41 (scylla #31402).
+// Source: docs/internals/architecture.md, "Everything is bounded"; docs/internals/traps.md 41 (scylla #31402).
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

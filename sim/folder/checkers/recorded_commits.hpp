@@ -1,5 +1,5 @@
 // Reads from a simulated disk which entries its node has recorded as committed.
-// Source: docs/formats/spares.md.
+// Source: docs/internals/formats/spares.md.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

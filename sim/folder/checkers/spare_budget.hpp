@@ -1,6 +1,6 @@
 // At rest, a node's spares are those of the newest contents that fit its budget. With reflinks, each content has one.
 // A run does not settle before that holds. Packs may keep garbage, so the upper limit is checked in the node's status.
-// Source: docs/decisions/0035-stored-once.md.
+// Source: docs/internals/decisions/0035-stored-once.md.
 #pragma once
 
 #include <sim/folder/checkers/disk_chunks.hpp>

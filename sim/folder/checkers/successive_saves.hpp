@@ -2,7 +2,7 @@
 // A file that only one program saves must have no conflict copies from that node, and must end up with the last save.
 // Only the bytes that a power failure leaves in the file may become a conflict copy, and saves that build on them
 // before the node has put the committed version back.
-// Source: docs/operating/replication.md, "Conflicts".
+// Source: docs/operating/files.md, "Conflicts".
 #pragma once
 
 #include <sim/folder/users/saver.hpp>

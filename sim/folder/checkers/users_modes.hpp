@@ -1,6 +1,6 @@
 // Checks, at the end of a run, that each directory has a mode that some user set. A node temporarily adds permissions
 // to work in a restricted directory, and must never replicate that as an edit.
-// Source: docs/traps.md, "The watched directory".
+// Source: docs/internals/traps.md, "The watched directory".
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

@@ -80,7 +80,7 @@ public:
 private:
     bool beats_removal(const placed_item& one) const {
         const placed_item& old = base_.at(one.what.id);
-        // docs/operating/limits.md: a later rename does not bring a directory back.
+        // docs/limits.md: a later rename does not bring a directory back.
         if (one.what.type == item_type::directory && !first_.contains(one.what.id)) return false;
         return one.where != old.where || one.what.bytes != old.what.bytes;
     }

@@ -1,4 +1,4 @@
-// What stays of two concurrent edits. Source: docs/operating/replication.md, "Conflicts".
+// What stays of two concurrent edits. Source: docs/operating/files.md, "Conflicts".
 #pragma once
 
 #include <sim/folder/turns/plain_tree.hpp>

@@ -135,7 +135,7 @@ private:
         return model_.propose(before, order, box(author).disk().clock_ns());
     }
 
-    /// Without a journal, edits have no base (docs/operating/crashes.md). Only a clean stop tells a slow clock from a
+    /// Without a journal, edits have no base (docs/guarantees.md). Only a clean stop tells a slow clock from a
     /// disk that was rolled back (docs/operating/disks.md).
     bool may_edit(node_id id) const {
         const node_state& node = nodes_.at(id);

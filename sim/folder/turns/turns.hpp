@@ -1,5 +1,5 @@
 // Plays a story, and checks that each node equals the model after each barrier that reaches it, and in the end.
-// Source: docs/operating/replication.md.
+// Source: docs/operating/files.md.
 #pragma once
 
 #include <sim/computer/machine.hpp>

@@ -140,7 +140,7 @@ public:
             if (c.node == node && !c.synced && !keys.contains(k)) c.vanished = true;
     }
     /// Records that an edit on `node` has made `hash` the content of a committed file. A user who makes a file anew
-    /// that a power failure has removed gives up its content: no disk tells that from a save (crashes.md).
+    /// that a power failure has removed gives up its content: no disk tells that from a save (guarantees.md).
     void committed(const content_hash& hash, entry_id file, node_id node) {
         committed(hash);
         const auto old = contents_.find(std::exchange(content_of_[file], key(hash)));

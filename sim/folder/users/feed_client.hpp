@@ -1,4 +1,4 @@
-// A client that follows the feed of changes as docs/operating/events.md says. It reads the tree, and then the events
+// A client that follows the feed of changes as docs/operating/scripts.md says. It reads the tree, and then the events
 // after that index. After a gap, or if a node's history begins later, it reads the tree again. It outlives the
 // processes of the nodes. While there are faults, it also pauses, and resumes on other nodes.
 #pragma once

@@ -1,5 +1,5 @@
 // What chmod, chown, setfacl and setfattr do to an inode, and which of them users draw. Pure.
-// Syntax: docs/formats/scenario.md.
+// Syntax: docs/scenarios.md.
 #pragma once
 
 #include <sim/disk/disk_inode.hpp>

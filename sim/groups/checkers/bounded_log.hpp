@@ -1,6 +1,6 @@
 // Checks that the files of a shared log stay within a multiple of the records that its groups need. So no idle, stopped
 // or erased group pins old segments.
-// Source: docs/formats/shared_log.md; raft-engine #193.
+// Source: docs/internals/formats/shared_log.md; raft-engine #193.
 #pragma once
 
 #include <sim/core/world.hpp>

@@ -1,6 +1,6 @@
 // Checks that an erased group stays erased, and that an interrupted erasure removes all of a group or nothing.
 // The host lists exactly the stored groups, and starts none that is half erased.
-// Source: docs/formats/hosts.md.
+// Source: docs/internals/formats/hosts.md.
 #pragma once
 
 #include <sim/core/world.hpp>

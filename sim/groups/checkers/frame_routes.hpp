@@ -1,6 +1,6 @@
 // Checks that no frame crosses groups or runs. A frame reaches only the member that it was sent to, and no later run of
 // that member. It comes from the run of its sender that `connected` has announced last. Each frame carries a label.
-// Source: docs/formats/group_links.md.
+// Source: docs/internals/formats/group_links.md.
 #pragma once
 
 #include <sim/core/world.hpp>

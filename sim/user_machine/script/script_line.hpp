@@ -1,4 +1,4 @@
-// A line `step` of a scenario: a command for the user's machine, a time or a snapshot. See docs/formats/scenario.md.
+// A line `step` of a scenario: a command for the user's machine, a time or a snapshot. See docs/scenarios.md.
 #pragma once
 
 #include <algorithm>

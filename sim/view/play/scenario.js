@@ -1,4 +1,4 @@
-// Reads and changes the text of a scenario (docs/formats/scenario.md). Only the server judges whether it is valid.
+// Reads and changes the text of a scenario (docs/scenarios.md). Only the server judges whether it is valid.
 
 export const SECOND = 1e9;
 /** The duration of a fault that lasts until it is mended. */

@@ -1,4 +1,4 @@
-// Runs the recipes of docs/recipes.md that have other policies, in an empty working directory.
+// Runs the recipes of docs/calls.md that have other policies, in an empty working directory.
 #include "plugin/plugin.hpp"
 
 #include <manual/counted.hpp>

@@ -223,7 +223,7 @@ def redirections(one: Node, two: Node) -> None:
 
 
 def recipe(*all_nodes: Node) -> None:
-    manual = (Path(__file__).parents[3] / "docs/operating/locks.md").read_text()
+    manual = (Path(__file__).parents[3] / "docs/operating/scripts.md").read_text()
     blocks = dict(re.findall(r"```(\w+)\n(.*?)```", manual, re.DOTALL))
     one = all_nodes[0]
     one.save("once-a-day", blocks["sh"])

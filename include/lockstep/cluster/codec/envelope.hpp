@@ -1,5 +1,5 @@
 // The envelope of all messages between nodes: the group, and a message of Raft or of the node. Format:
-// docs/formats/messages.md.
+// docs/internals/formats/messages.md.
 #pragma once
 
 #include <lockstep/base/config.hpp>

@@ -1,5 +1,5 @@
 // The encoding of the small files in a state directory: the node's identity, its newest snapshot and the members.
-// Formats: docs/formats/commands.md, docs/formats/snapshots.md, docs/formats/members.md.
+// Formats: docs/internals/formats/commands.md, docs/internals/formats/snapshots.md, docs/internals/formats/members.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

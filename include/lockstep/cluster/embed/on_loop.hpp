@@ -1,4 +1,4 @@
-// Policies of a `cluster` that save the changes of thread in a command's way: docs/recipes.md, "Lower latency".
+// Policies of a `cluster` that save the changes of thread in a command's way: docs/calls.md, "Lower latency".
 #pragma once
 
 #include <lockstep/cluster/embed/hosted_node.hpp>

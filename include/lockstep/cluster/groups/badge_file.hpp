@@ -1,4 +1,4 @@
-// The file `badges` of a host (docs/formats/hosts.md). No error stops the host: without the file, its peers admit it
+// The file `badges` of a host (docs/internals/formats/hosts.md). No error stops the host: without the file, its peers admit it
 // like an emptied one.
 #pragma once
 

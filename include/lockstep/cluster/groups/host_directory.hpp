@@ -1,4 +1,4 @@
-// The directory of a host: its identity, and a directory for each group. Format: docs/formats/hosts.md.
+// The directory of a host: its identity, and a directory for each group. Format: docs/internals/formats/hosts.md.
 // Blocking: runs outside the event loop.
 #pragma once
 

@@ -1,5 +1,5 @@
 // The empty files with which a host tells a group that the shared log may have lost its records. They stay until the
-// member has given up its vote, however much later it starts. Format: docs/formats/hosts.md. Blocking.
+// member has given up its vote, however much later it starts. Format: docs/internals/formats/hosts.md. Blocking.
 #pragma once
 
 #include <lockstep/base/result.hpp>

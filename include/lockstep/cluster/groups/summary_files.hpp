@@ -1,5 +1,5 @@
 // The two files in which a host keeps the summary of its log. They are overwritten in turn, so a write needs no room, and
-// a crash leaves one whole. Format: docs/formats/hosts.md. Blocking: used by one thread at a time.
+// a crash leaves one whole. Format: docs/internals/formats/hosts.md. Blocking: used by one thread at a time.
 #pragma once
 
 #include <lockstep/storage/durable_file.hpp>

@@ -1,6 +1,6 @@
 // The cereal archives for the user's states, commands and answers. They work with the headers in cereal/types/.
 // Numbers are little-endian, and lengths have 64 bits. A length is checked against the input before memory is
-// allocated. Format: docs/formats/machines.md.
+// allocated. Format: docs/internals/formats/machines.md.
 #pragma once
 
 #include <lockstep/base/endian.hpp>

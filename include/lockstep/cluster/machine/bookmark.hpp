@@ -1,5 +1,5 @@
 // What a machine on disk stores with each commit: all that a node needs to go on after the last applied entry. Pure.
-// Format: docs/formats/machines.md.
+// Format: docs/internals/formats/machines.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

@@ -1,4 +1,4 @@
-// The payloads of numbered commands of version 2. Format: docs/formats/machines.md.
+// The payloads of numbered commands of version 2. Format: docs/internals/formats/machines.md.
 #pragma once
 
 #include <lockstep/base/byte_arena.hpp>

@@ -1,5 +1,5 @@
 // The shape of the user's command: hashes of the types that its serialize() visits. Two programs whose shapes conflict
-// cannot read each other's commands. Format: docs/formats/machines.md.
+// cannot read each other's commands. Format: docs/internals/formats/machines.md.
 #pragma once
 
 #include <algorithm>

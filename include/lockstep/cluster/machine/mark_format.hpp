@@ -1,5 +1,5 @@
 // A mark is the log entry that ends a window of digests, and may tell the shapes of a member's commands. It belongs to
-// no session, since a repeated one does no harm. Format: docs/formats/machines.md.
+// no session, since a repeated one does no harm. Format: docs/internals/formats/machines.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

@@ -1,5 +1,5 @@
 // A time entry tells how long its leader has led. The cluster's time is the sum over all terms. The entry belongs to no
-// session, since a lost or repeated one does no harm. Pure. Format: docs/formats/machines.md.
+// session, since a lost or repeated one does no harm. Pure. Format: docs/internals/formats/machines.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

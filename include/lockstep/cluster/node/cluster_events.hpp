@@ -1,4 +1,4 @@
-// The changes of a cluster_status, as a node reports them to its program: docs/recipes.md.
+// The changes of a cluster_status, as a node reports them to its program: docs/calls.md.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

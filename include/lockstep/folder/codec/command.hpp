@@ -1,4 +1,4 @@
-// The encoding of folder commands in the log. Format: docs/formats/commands.md.
+// The encoding of folder commands in the log. Format: docs/internals/formats/commands.md.
 #pragma once
 
 #include <lockstep/base/config.hpp>

@@ -1,4 +1,4 @@
-// Encodes a whole folder tree in pieces, as the content of a snapshot. Format: docs/formats/snapshots.md.
+// Encodes a whole folder tree in pieces, as the content of a snapshot. Format: docs/internals/formats/snapshots.md.
 //
 // Equal trees have equal encodings, and similar trees have similar ones, so successive snapshots share most chunks. To
 // achieve this, entries are sorted by id and do not store their position in the encoding. The sessions and the digest,

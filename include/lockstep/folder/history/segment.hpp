@@ -1,4 +1,4 @@
-// Encodes and decodes one file of records, in the format of a journal. Pure. Format: docs/formats/records.md.
+// Encodes and decodes one file of records, in the format of a journal. Pure. Format: docs/internals/formats/records.md.
 #pragma once
 
 #include <lockstep/base/checksum.hpp>

@@ -1,5 +1,5 @@
 // A record as the history stores it: with each touched entry before and after, so that it can be undone. Pure.
-// Format: docs/formats/records.md.
+// Format: docs/internals/formats/records.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

@@ -1,4 +1,4 @@
-// Decides what the admin server answers to each request. Does no I/O. API: docs/formats/admin.md.
+// Decides what the admin server answers to each request. Does no I/O. API: docs/http_api.md.
 #pragma once
 
 #include <lockstep/folder/http/admin_answer.hpp>

@@ -1,5 +1,5 @@
 // The admin server of a node: HTTP/1.1 on a port, on a Unix socket or on both, in the event loop of the node.
-// docs/formats/admin.md lists the routes, their answers, and who may use them.
+// docs/http_api.md lists the routes, their answers, and who may use them.
 #pragma once
 
 #include <lockstep/base/result.hpp>

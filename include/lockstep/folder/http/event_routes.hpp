@@ -1,4 +1,4 @@
-// GET /events: the records as server-sent events. API: docs/operating/events.md.
+// GET /events: the records as server-sent events. API: docs/operating/scripts.md.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>

@@ -1,4 +1,4 @@
-// Records and entries as JSON. The keys are a stable interface: docs/formats/admin.md.
+// Records and entries as JSON. The keys are a stable interface: docs/http_api.md.
 #pragma once
 
 #include <lockstep/folder/history/record.hpp>

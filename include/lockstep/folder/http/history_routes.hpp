@@ -1,4 +1,4 @@
-// GET /history, GET /log, POST /history/trim and POST /history/purge. API: docs/formats/admin.md.
+// GET /history, GET /log, POST /history/trim and POST /history/purge. API: docs/http_api.md.
 #pragma once
 
 #include <lockstep/folder/http/history_json.hpp>

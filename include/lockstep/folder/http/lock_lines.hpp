@@ -1,4 +1,4 @@
-// The lines in which a node tells the events of a lock, after POST /lock. API: docs/formats/admin.md.
+// The lines in which a node tells the events of a lock, after POST /lock. API: docs/http_api.md.
 #pragma once
 
 #include <lockstep/folder/http/query.hpp>

@@ -1,4 +1,4 @@
-// POST /lock: the connection leaves HTTP, and belongs to one request for a lock. API: docs/formats/admin.md.
+// POST /lock: the connection leaves HTTP, and belongs to one request for a lock. API: docs/http_api.md.
 // Also the two routes that serve it: POST /unlock and POST /replaced.
 #pragma once
 

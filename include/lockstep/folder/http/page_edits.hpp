@@ -1,4 +1,4 @@
-// POST /page-restore and POST /page-resolve: the only requests that edit files. API: docs/formats/admin.md.
+// POST /page-restore and POST /page-resolve: the only requests that edit files. API: docs/http_api.md.
 #pragma once
 
 #include <lockstep/folder/http/admin_answer.hpp>

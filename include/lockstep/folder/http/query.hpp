@@ -1,4 +1,4 @@
-// The query of a request whose values are bytes, such as "path=a%20b&at=17". API: docs/formats/admin.md.
+// The query of a request whose values are bytes, such as "path=a%20b&at=17". API: docs/http_api.md.
 #pragma once
 
 #include <lockstep/folder/tree/tree_path.hpp>

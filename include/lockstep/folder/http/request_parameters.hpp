@@ -1,4 +1,4 @@
-// Reads the parameters of an admin request from a query or a JSON body. API: docs/formats/admin.md.
+// Reads the parameters of an admin request from a query or a JSON body. API: docs/http_api.md.
 #pragma once
 
 #include <lockstep/folder/http/query.hpp>

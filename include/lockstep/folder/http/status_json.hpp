@@ -1,4 +1,4 @@
-// The status of a node as JSON. The keys are a stable interface: docs/formats/admin.md.
+// The status of a node as JSON. The keys are a stable interface: docs/http_api.md.
 // These functions are inline even with separate compilation, so that only a program that calls them needs Boost.JSON.
 #pragma once
 

@@ -1,4 +1,4 @@
-// GET /tree, GET /conflicts, GET /file and GET /copy: the directory at one moment. API: docs/formats/admin.md.
+// GET /tree, GET /conflicts, GET /file and GET /copy: the directory at one moment. API: docs/http_api.md.
 #pragma once
 
 #include <lockstep/folder/http/history_json.hpp>

@@ -1,4 +1,4 @@
-// POST /verify: checks and repairs this node's files, and streams the progress. API: docs/formats/admin.md.
+// POST /verify: checks and repairs this node's files, and streams the progress. API: docs/http_api.md.
 #pragma once
 
 #include <lockstep/folder/http/admin_hooks.hpp>

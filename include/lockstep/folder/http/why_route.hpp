@@ -1,4 +1,4 @@
-// GET /why: how one path stands on this node. API: docs/formats/admin.md.
+// GET /why: how one path stands on this node. API: docs/http_api.md.
 #pragma once
 
 #include <lockstep/folder/http/admin_hooks.hpp>

@@ -1,4 +1,4 @@
-// Says how one path stands, by comparing the disk, the local tree and the committed tree. See docs/operating/status.md.
+// Says how one path stands, by comparing the disk, the local tree and the committed tree. See docs/operating/troubleshooting.md.
 #pragma once
 
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>

@@ -1,4 +1,4 @@
-// A probe and its answer. They travel in the frames of a join request. Format: docs/formats/probes.md. No I/O.
+// A probe and its answer. They travel in the frames of a join request. Format: docs/internals/formats/probes.md. No I/O.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

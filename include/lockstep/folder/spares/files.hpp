@@ -1,5 +1,5 @@
 // The disk work for thin files, drafts and content files. Blocking: jobs call it, on any lane.
-// Names: docs/formats/spares.md.
+// Names: docs/internals/formats/spares.md.
 #pragma once
 
 #include <lockstep/folder/mirror/local/thin_files.hpp>

@@ -1,4 +1,4 @@
-// Which large contents of the tree a node has had, by their versions. Format: docs/formats/messages.md. Pure.
+// Which large contents of the tree a node has had, by their versions. Format: docs/internals/formats/messages.md. Pure.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

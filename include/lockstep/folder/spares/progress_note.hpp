@@ -1,5 +1,5 @@
 // Knows up to which index all voters have the large contents, and records durably which log entries are committed.
-// Format: docs/formats/spares.md.
+// Format: docs/internals/formats/spares.md.
 //
 // A user can destroy the chunks of a committed entry. A restarted leader that took the entry for an open one would wait
 // for a follower that cannot get them.

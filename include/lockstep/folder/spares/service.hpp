@@ -1,4 +1,4 @@
-// Stores large files once, beyond a budget for spares. Reasons: docs/decisions/0035-stored-once.md.
+// Stores large files once, beyond a budget for spares. Reasons: docs/internals/decisions/0035-stored-once.md.
 //
 // Every chunk of the committed tree is durable on a majority of the voters, in a private copy or in a thin file. Its
 // author keeps a private copy until every voter has it. A node never destroys bytes that the tree or its history needs.

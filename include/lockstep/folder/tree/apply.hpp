@@ -3,7 +3,7 @@
 // Each command names the versions that its author saw: a write the content version, a move the placement version (name
 // and parent), and a removal both. If those versions are still current, the command is applied. Identical contents are
 // merged. Otherwise the first command in the log keeps the name, and the later one gets a conflict copy. An edit wins
-// against a concurrent removal. See docs/architecture.md.
+// against a concurrent removal. See docs/internals/architecture.md.
 #pragma once
 
 #include <lockstep/folder/tree/command.hpp>

@@ -1,5 +1,5 @@
 // The metadata of an entry as a shared value: which values are valid, how edits change them, and their encoding. Pure.
-// Format: docs/formats/commands.md.
+// Format: docs/internals/formats/commands.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

@@ -1,4 +1,4 @@
-// Encodes a configuration and its index as a field of a message. Format: docs/formats/members.md.
+// Encodes a configuration and its index as a field of a message. Format: docs/internals/formats/members.md.
 #pragma once
 
 #include <lockstep/cluster/codec/archive.hpp>

@@ -1,6 +1,6 @@
 // Ensures that each command is applied exactly once, even if its node sends it again. A node numbers its commands
 // within a session. A session is identified by the log index that opened it. This code does no I/O. Format:
-// docs/formats/replicated.md.
+// docs/internals/formats/replicated.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

@@ -1,5 +1,5 @@
 // Notes how far a machine_node has applied its log, so that its next start can replay that far without a leader.
-// The notes also reveal a log that has lost entries. Format: docs/formats/machines.md.
+// The notes also reveal a log that has lost entries. Format: docs/internals/formats/machines.md.
 //
 // A note is only a hint: losing one loses no command. So it is overwritten in place, and errors are ignored.
 // Each of the two files has one writer. Commands never wait for the periodic note, and reads never queue behind it.

@@ -1,5 +1,5 @@
 // The files of a state directory that say who the members are, and who this node is: `members` and `key`. Blocking.
-// Format: docs/formats/members.md.
+// Format: docs/internals/formats/members.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

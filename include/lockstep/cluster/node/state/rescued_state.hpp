@@ -1,6 +1,6 @@
 // What a node saves when another program has harmed its state directory: its identity, and the journal that it still has
 // open. With the journal, the next start knows the users' newest files as edits, and they keep their names. The files go
-// to `rescued/`, a name that the running program has not listed. Format: docs/formats/commands.md. Blocking.
+// to `rescued/`, a name that the running program has not listed. Format: docs/internals/formats/commands.md. Blocking.
 #pragma once
 
 #include <lockstep/cluster/codec/state.hpp>

@@ -1,5 +1,5 @@
 // The file `diverged` of a state directory: this node's digest that a majority has contradicted. Blocking.
-// Format: docs/formats/machines.md.
+// Format: docs/internals/formats/machines.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

@@ -6,7 +6,7 @@
 namespace lockstep::detail::page {
 
 inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
- * The answers of the node, as far as the page reads them. See docs/formats/admin.md.
+ * The answers of the node, as far as the page reads them. See docs/http_api.md.
  * @typedef {{path: string, path_base64?: string}} Named
  * @typedef {{id: number, address: string, machine: string, reachable: boolean, synced: number, kind: string}} Peer
  * @typedef {{id: number, address: string, voter: boolean, counts: boolean, joining: boolean, leaving: boolean,

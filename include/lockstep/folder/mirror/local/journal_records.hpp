@@ -1,5 +1,5 @@
 // The journal's record types. Local records describe the files on this node's disk. For crash recovery, intents announce
-// the node's changes to them, and proposals announce its users' changes. Format: docs/formats/journal.md.
+// the node's changes to them, and proposals announce its users' changes. Format: docs/internals/formats/journal.md.
 #pragma once
 
 #include <lockstep/base/config.hpp>

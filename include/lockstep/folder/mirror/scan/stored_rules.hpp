@@ -1,4 +1,4 @@
-// What a node stores about ignore rules for its next start. Format: docs/formats/commands.md. Pure.
+// What a node stores about ignore rules for its next start. Format: docs/internals/formats/commands.md. Pure.
 #pragma once
 
 #include <lockstep/folder/mirror/local/renamed_paths.hpp>

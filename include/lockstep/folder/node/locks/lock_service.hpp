@@ -1,4 +1,4 @@
-// What a client can ask of its node about locks, and what the node tells it. See docs/operating/locks.md.
+// What a client can ask of its node about locks, and what the node tells it. See docs/operating/scripts.md.
 #pragma once
 
 #include <lockstep/base/errc.hpp>

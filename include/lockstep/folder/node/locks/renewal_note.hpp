@@ -1,5 +1,5 @@
 // The leader's word that a renewal is committed. It overtakes the entries and the contents that the holder's node has
-// yet to receive. Format: docs/formats/messages.md.
+// yet to receive. Format: docs/internals/formats/messages.md.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

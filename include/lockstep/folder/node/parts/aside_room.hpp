@@ -1,5 +1,5 @@
 // Decides when a reader's files that are aside give way: after a full disk has refused a write for the cluster's files.
-// The rules for users: docs/operating/readers.md.
+// The rules for users: docs/operating/cluster.md.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>

@@ -1,4 +1,4 @@
-// The file `boot` of the state directory (docs/formats/journal.md). It tells a start whether the machine has rebooted,
+// The file `boot` of the state directory (docs/internals/formats/journal.md). It tells a start whether the machine has rebooted,
 // and how the last run has ended. Pure.
 #pragma once
 
