@@ -76,7 +76,7 @@ private:
 
 }  // namespace
 
-TEST_CASE("old contents thin out with age, and the briefest give way first") {
+TEST_CASE("all old contents stay until they expire, and the briefest give way first") {
     saved_files f;
     f.save(59min + 10s, "a", "hour");
     f.save(60min + 10s, "a", "minute");
@@ -86,15 +86,14 @@ TEST_CASE("old contents thin out with age, and the briefest give way first") {
     f.save(61min + 13s, "a", "newer");
     f.save(61min + 14s, "a", "current");
     CHECK(f.kept(f.survey_at(62min)) == "older newer removed minute hour ");
-    CHECK(f.kept(f.survey_at(3h)) == "minute hour ");
-    CHECK(f.kept(f.survey_at(26h)) == "hour ");
+    CHECK(f.kept(f.survey_at(29 * 24h)) == "older newer removed minute hour ");
     CHECK(f.survey_at(26h).next_expiry_ms() == std::chrono::milliseconds(30 * 24h + 59min + 10s).count());
     CHECK(f.kept(f.survey_at(31 * 24h)).empty());
     CHECK(f.survey_at(29 * 24h).last_to_drop(1 << 20) == log_index{});
     CHECK(f.survey_at(31 * 24h).last_to_drop(1 << 20) == f.last());
 }
 
-TEST_CASE("the last content of a removed file is thinned out by the life of the file") {
+TEST_CASE("the last content of a removed file is ranked by the life of the file") {
     saved_files f;
     f.save(10min, "old", "first");
     f.save(70min + 1s, "young", "");
@@ -102,8 +101,7 @@ TEST_CASE("the last content of a removed file is thinned out by the life of the 
     f.save(80min + 2s, "old", "last");
     f.save(80min + 2s, "young", "young");
     for (const char* path : {"old", "young"}) f.remove(80min + 3s, path);
-    CHECK(f.kept(f.survey_at(4h)) == "young first last ");
-    CHECK(f.kept(f.survey_at(48h)) == "first last ");
+    CHECK(f.kept(f.survey_at(48h)) == "second young first last ");
 }
 
 TEST_CASE("with an age of 0 only records stay, for an hour") {

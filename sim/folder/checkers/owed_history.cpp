@@ -8,8 +8,8 @@
 namespace lockstep::sim {
 namespace {
 
-/// Each version and each record stays for this long, unless a limit is lower.
-constexpr duration thinned_after = std::chrono::hours(1);
+/// The list of edits is kept for this long, even if old versions expire earlier.
+constexpr duration records_age_min = std::chrono::hours(1);
 
 /// An upper bound, with the list of chunks.
 std::uint64_t stored_bytes(const folder::entry& file, const content::chunking& cuts) {
@@ -50,7 +50,7 @@ bool owed_history::owes_tree(node_id node, log_index index) const {
     constexpr std::uint64_t bytes_dropped_at_once = 4096;
     const history_faults& own = *nodes_.at(node);
     if (!own.recorded().contains(index)) return false;
-    if (own.age_of(index) >= std::max(tuned_.node.history.age, thinned_after)) return false;
+    if (own.age_of(index) >= std::max(tuned_.node.history.age, records_age_min)) return false;
     const std::uint64_t limit = tuned_.history_bytes_max;
     return limit == 0 || past_.record_bytes_after(index) + bytes_dropped_at_once <= limit / 2;
 }
@@ -60,7 +60,7 @@ bool owed_history::owes_content(node_id node, log_index index, const folder::ent
     const log_index ended = past_.end_of(file);
     if (!owes_tree(node, index) || own.lacked_room_for(file.content_version, ended)) return false;
     if (ended == committed_past::not_yet) return true;
-    if (own.age_of(ended) >= std::min(tuned_.node.history.age, thinned_after) || !fits_limit(index)) return false;
+    if (own.age_of(ended) >= tuned_.node.history.age || !fits_limit(index)) return false;
     // A purge takes a content from all files that had it.
     const auto is_equal = [&](const committed_past::version& v) { return v.file.hash == file.hash; };
     return std::ranges::none_of(past_.files(), [&](const auto& other) {

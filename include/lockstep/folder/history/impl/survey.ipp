@@ -10,7 +10,7 @@
 namespace lockstep::history {
 namespace detail {
 
-inline constexpr std::int64_t minute_ms = 60'000, hour_ms = 60 * minute_ms, day_ms = 24 * hour_ms;
+inline constexpr std::int64_t minute_ms = 60'000, hour_ms = 60 * minute_ms;
 
 /// Whether a multiple of `step` is at or after `from`, and before `to`.
 inline bool passes_full(std::int64_t step, std::int64_t from, std::int64_t to) noexcept {
@@ -75,16 +75,9 @@ LOCKSTEP_DECL void survey::add_ended(const folder::entry& old, bool removed, con
     old_content c{old.hash, old.manifest, old_content::span::brief, removed, r.at.index, first_index_of(r)};
     // Undoing a removal needs the last content, however briefly the file had it. So the life of the file counts.
     const log_index since = removed ? first_versions_.at(old.id) : old.content_version;
-    const std::int64_t age_ms = age_ms_of(r);
-    std::int64_t stays_ms = std::min(age_ms, detail::hour_ms);
-    if (since < hour_began_) {
-        c.current_at = old_content::span::full_hour;
-        stays_ms = age_ms;
-    } else if (since < minute_began_) {
-        c.current_at = old_content::span::full_minute;
-        stays_ms = std::min(age_ms, detail::day_ms);
-    }
-    const std::int64_t expiry = r.at.age_clock_ms + stays_ms;
+    if (since < hour_began_) c.current_at = old_content::span::full_hour;
+    else if (since < minute_began_) c.current_at = old_content::span::full_minute;
+    const std::int64_t expiry = r.at.age_clock_ms + age_ms_of(r);
     if (expiry <= now_ms_) return;
     next_expiry_ms_ = std::min(next_expiry_ms_, expiry);
     contents_.push_back(c);
