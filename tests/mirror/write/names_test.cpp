@@ -99,6 +99,13 @@ TEST_CASE("a scan reports a file under the directory name that is listed") {
     }
 }
 
+TEST_CASE("a scan tells that it has listed the directory in place of a missing name") {
+    folding_world w;
+    w.rename("Report", "Docs/Report");
+    CHECK(w.scan(w.local, {{.path = "Report", .grace_over = true}}).widened == std::vector<std::string>{"Report"});
+    CHECK(w.scan(w.local, {{.path = "Docs", .grace_over = true}}).widened.empty());
+}
+
 TEST_CASE("a recorded file is gone if it replaced a file with another spelling of its name") {
     folding_world w;
     w.write("new", "moved");

@@ -243,6 +243,8 @@ struct scan_result {
     std::vector<scan_target> rest;  ///< targets that were not scanned yet
     /// The paths of those in `rest` that the request had, and that lay beyond the limits of the scan.
     std::vector<std::string> beyond_limits;
+    /// Requested paths whose whole directories are scanned instead, maybe as part of `rest`.
+    std::vector<std::string> widened;
     /// Targets whose directory is gone. If the directory was renamed, they must be scanned under its new path.
     std::vector<scan_target> unreachable;
     /// Volumes seen in this scan that seem to store timestamps in whole seconds only.

@@ -361,6 +361,7 @@ private:
         for (const auto& path : barrier_scans_.scanned(context_.watcher, targets, result))
             queue_.add({.path = path}, generation);
         for (const auto& target : result.rest) told.insert(target.path);
+        told.insert(result.widened.begin(), result.widened.end());
         for (auto& target : result.rest) queue_.add(std::move(target), on_the_way);
         for (const std::string& path : result.beyond_limits) queue_.restore_place(path);
         files_read_ += result.files_read;

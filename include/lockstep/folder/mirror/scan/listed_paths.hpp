@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace lockstep::sync {
@@ -20,9 +21,11 @@ public:
     listed_paths(FileSystem& fs, scan_handles<FileSystem>& handles, const local_tree& local)
         : fs_(fs), handles_(handles), local_(local) {}
 
-    void correct(std::vector<scan_target>& targets) {
+    /// Returns the paths whose targets now name their directories.
+    std::vector<std::string> correct(std::vector<scan_target>& targets) {
         if constexpr (tells_case<FileSystem>)
             for (scan_target& target : targets) correct(target);
+        return std::move(widened_);
     }
 
 private:
@@ -37,7 +40,7 @@ private:
         // After `mv a A`, a stat of `a` still succeeds. Only a listing shows that `a` is gone, so scan the parent.
         const auto parent = handles_.open(at.parent);
         if (!parent || !fs_.ignores_case(**parent, at.name) || lists_name(fs_, **parent, at.name)) return;
-        target.path = at.parent;
+        widened_.push_back(std::exchange(target.path, at.parent));
         target.inside = true;
     }
 
@@ -68,6 +71,7 @@ private:
     scan_handles<FileSystem>& handles_;
     const local_tree& local_;
     std::map<std::string, std::string> listed_;
+    std::vector<std::string> widened_;
 };
 
 }  // namespace lockstep::sync

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <lockstep/folder/mirror/local/scan_types.hpp>
-#include <lockstep/folder/mirror/scan/listed_paths.hpp>
 #include <lockstep/folder/mirror/scan/scan_handles.hpp>
 
 #include <algorithm>
@@ -18,7 +17,6 @@ namespace lockstep::sync {
 template <file_system FileSystem>
 std::vector<scan_target> moved_directories_first(FileSystem& fs, scan_handles<FileSystem>& handles,
                                                  const local_tree& local, std::vector<scan_target> targets) {
-    listed_paths<FileSystem>(fs, handles, local).correct(targets);
     const auto status_of = [&](const std::string& path) {
         const split_path at(path);
         auto parent = handles.open(at.parent);

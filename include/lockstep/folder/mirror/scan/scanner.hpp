@@ -6,6 +6,7 @@
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/local/volumes.hpp>
 #include <lockstep/folder/mirror/scan/ignored_names.hpp>
+#include <lockstep/folder/mirror/scan/listed_paths.hpp>
 #include <lockstep/folder/mirror/scan/listings.hpp>
 #include <lockstep/folder/mirror/scan/metadata_reader.hpp>
 #include <lockstep/folder/mirror/scan/new_mounts.hpp>
@@ -46,6 +47,7 @@ public:
         ignored_.begin(*root_);
         evidence_.check_mounts(root_);
         for (const auto& [path, why] : evidence_.away()) note_away(path, why);
+        out_.widened = listed_paths<FileSystem>(fs_, handles_, request_.local).correct(request_.targets);
         request_.targets = moved_directories_first(fs_, handles_, request_.local, std::move(request_.targets));
         for (auto& target : request_.targets) {
             if (target.path.empty() && !target.inside)
