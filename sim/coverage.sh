@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # sim/coverage.sh [SEEDS]: measures which lines and branches of include/ the seeds of `lockstep-sim all` reach.
-# The default is 0..999. Needs the packages clang-19, llvm-19 and libclang-rt-19-dev. See docs/simulator.md.
+# The default is 0..999. Needs the packages clang-19, llvm-19 and libclang-rt-19-dev. See docs/internals/simulator.md.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 seeds=${1:-0..999}

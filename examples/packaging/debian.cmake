@@ -42,7 +42,7 @@ if(TARGET lockstep_main)
     set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA ${scripts}/postinst ${scripts}/prerm)
     set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_STRICT_PERMISSION ON)
     set(CPACK_DEBIAN_PROGRAM_DESCRIPTION "${PROJECT_DESCRIPTION}
-Every node takes edits, and no saved edit is lost. The package has the program,
+Every node takes edits, and no committed edit is lost. The package has the program,
 its simulator, and services for the system and for users.")
 endif()
 

@@ -1,6 +1,6 @@
 // Checks that leadership comes to rest after the faults. The preferred voter must take over. If two voters prefer each
 // other, each must double the time between its hand-overs.
-// Source: docs/operating/cluster.md, "A preferred leader".
+// Source: docs/internals/decisions/0008-members.md.
 #pragma once
 
 #include <sim/checkers/onlooker.hpp>

@@ -1,5 +1,5 @@
-// Converts a log to format version 1 (docs/internals/formats/wal.md), as an older binary would have left it. The node's other
-// state files (identity, journal, packs, snapshots, manifests) are not converted.
+// Converts a log to format version 1 (docs/internals/formats/wal.md), as an older binary would have left it. The node's
+// other state files (identity, journal, packs, snapshots, manifests) are not converted.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

@@ -2,8 +2,8 @@
 // damage stored data choose from these ranges.
 //
 // The last log batches and journal records are excluded until a later one confirms that they were synced
-// (docs/internals/formats/wal.md, "Recovery"). Damage there is indistinguishable from a crash, so the format allows losing them
-// silently.
+// (docs/internals/formats/wal.md, "Recovery"). Damage there is indistinguishable from a crash, so the format allows
+// losing them silently.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

@@ -3,7 +3,8 @@
 //
 // The damaged members are a minority of every set of voters that counts now or may come to count. So every vote, entry
 // and content that a majority acknowledged survives on at least one intact disk. A disk stays damaged, because
-// undetected damage may remain; it stops counting once its member is dropped. See docs/internals/decisions/0022-fault-atlas.md.
+// undetected damage may remain; it stops counting once its member is dropped. See
+// docs/internals/decisions/0022-fault-atlas.md.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

@@ -1,5 +1,5 @@
-// Enforces the layer table (docs/internals/architecture.md, "Layers") on direct and transitive includes. Also checks that each
-// rule detects violations.
+// Enforces the layer table (docs/internals/architecture.md, "Layers") on direct and transitive includes. Also checks
+// that each rule detects violations.
 #include <tests/layers/rules.hpp>
 
 #include <tests/catch.hpp>

@@ -1,4 +1,5 @@
-// Encodes and decodes a journal: a header followed by records. Pure: no file access. Format: docs/internals/formats/journal.md.
+// Encodes and decodes a journal: a header followed by records. Pure: no file access. Format:
+// docs/internals/formats/journal.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

@@ -1,5 +1,6 @@
 // The logs of many Raft groups inside one `log_storage`, so that they share its syncs. This class orders the writes,
-// and does the I/O of recovery and cleaning. A group uses it through a group_log. Format: docs/internals/formats/shared_log.md.
+// and does the I/O of recovery and cleaning. A group uses it through a group_log. Format:
+// docs/internals/formats/shared_log.md.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>

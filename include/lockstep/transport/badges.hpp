@@ -1,4 +1,5 @@
-// The rules by which hosts without keys recognise a host of another service (docs/internals/formats/hosts.md, "Badges"). No I/O.
+// The rules by which hosts without keys recognise a host of another service (docs/internals/formats/hosts.md,
+// "Badges"). No I/O.
 //
 // Hosts have no log in which they could agree on an id of their service. So each one remembers whom it has met.
 #pragma once

@@ -1,7 +1,7 @@
 // Checks the guarantee of a passed barrier. Every content closed on its node before the request must be committed, and
 // be on the disk of every node that the leader reaches. A file with hard links must be there once per name, because
 // other nodes store each link as a separate file.
-// Source: docs/operating/troubleshooting.md, "Barriers".
+// Source: docs/operating/scripts.md, "Barriers".
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

@@ -1,7 +1,7 @@
 // Checks that the bytes of a large file hold up no log once the node has heard that the file is committed. The node
 // then needs only its own disk, however slow its links are. It may still wait for small files. Files whose chunk list is in
 // pieces are not judged, since the node must fetch that list first.
-// Source: docs/operating/files.md.
+// Source: docs/internals/decisions/0024-slow-links.md.
 #pragma once
 
 #include <sim/checkers/durable_log.hpp>

@@ -5,7 +5,7 @@
 // - Once a node has synced a version, the versions that had ended before it no longer count.
 // - The path solo_name must stay within what its user has shown there, whatever the entry had at other paths.
 // In the end, each node has the committed owners, ACLs and attributes, as far as its options and its disk go.
-// Source: docs/operating/servers.md, "Rules".
+// Source: docs/operating/servers.md.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

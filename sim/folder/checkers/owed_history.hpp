@@ -1,5 +1,5 @@
 // Tells which trees and contents the history of each node must have, given its limits, the purges and its faults.
-// Source: docs/operating/history.md, "What is kept".
+// Source: docs/internals/decisions/0029-history.md, "What is kept".
 #pragma once
 
 #include <sim/computer/machine.hpp>

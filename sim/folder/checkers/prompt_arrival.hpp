@@ -1,7 +1,7 @@
 // Checks that each edit is on all disks within a time limit. The time runs from a user's last call on a path, and not
 // while the file is open for writing. Bulk work has no limit itself, and does not extend that of other edits. A scenario
 // asks for this with `set arrive-within`, which needs quick links, a leader and no faults.
-// Source: docs/operating/files.md, "A node sends a file as soon as it is closed".
+// Source: docs/operating/files.md, "When an edit arrives".
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

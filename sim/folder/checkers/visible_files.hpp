@@ -1,7 +1,7 @@
 // Checks that a file is never partial or missing while a node replaces it. From the moment it is visible, a file must
 // hold a complete version that a user closed or the cluster committed. A node must not leave the path of a committed
 // file empty, unless its file system cannot exchange two names. It never writes to a file that a user has open.
-// Source: README, "What it promises"; docs/internals/traps.md, "The watched directory" 8, 11.
+// Source: docs/guarantees.md; docs/internals/traps.md, "The watched directory" 8, 11.
 #pragma once
 
 #include <sim/folder/checkers/node_changes.hpp>

@@ -5,7 +5,7 @@
 // - A link arrives only after its author's earlier edits in the top-level directory that it names.
 // A scenario asks for this with `set arrive-in-order`. Its nodes must not restart, and only one user may edit each
 // top-level directory. The steps of one batch count as simultaneous, since they are one event of the simulator.
-// Source: docs/operating/files.md, "What may overtake".
+// Source: docs/internals/decisions/0015-large-contents.md, "What may overtake".
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

@@ -1,5 +1,5 @@
 // Edits of one user that build on each other, and that are not known to be committed. This class states all that a
-// power failure of their node may do to them. docs/simulator.md has the same rules as a table.
+// power failure of their node may do to them. docs/internals/simulator.md has the same rules as a table.
 #pragma once
 
 #include <sim/folder/turns/plain_tree.hpp>

@@ -1,5 +1,5 @@
 // One step of a story: a line `then ...` of the workload `turns`. A step has no time, and begins when the step before it
-// is over. Format: docs/scenarios.md.
+// is over. Format: docs/internals/simulator.md.
 #pragma once
 
 #include <sim/folder/users/edit_order.hpp>

@@ -40,7 +40,7 @@ std::string copy_mark_in(const plain_tree& found, const plain_tree& before, node
     return start + "INDEX";
 }
 
-/// docs/operating/upgrades.md: a node that restarts while a member is away may bring a removed directory back as 0755.
+/// docs/changelog.md: a node that restarts while a member is away may bring a removed directory back as 0755.
 void allow_default_modes(plain_tree& both, const plain_tree& base, const plain_tree& first, const plain_tree& found) {
     const auto has = [](const plain_tree& tree, const item& it) {
         return std::ranges::any_of(tree, [&](const auto& entry) { return entry.second.id == it.id; });

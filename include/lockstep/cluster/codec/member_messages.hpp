@@ -1,4 +1,5 @@
-// The messages with which nodes join a cluster and change its members, or track their proposals. Plain values. Format: docs/internals/formats/members.md.
+// The messages with which nodes join a cluster and change its members, or track their proposals. Plain values. Format:
+// docs/internals/formats/members.md.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

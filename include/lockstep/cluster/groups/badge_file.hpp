@@ -1,5 +1,5 @@
-// The file `badges` of a host (docs/internals/formats/hosts.md). No error stops the host: without the file, its peers admit it
-// like an emptied one.
+// The file `badges` of a host (docs/internals/formats/hosts.md). No error stops the host: without the file, its peers
+// admit it like an emptied one.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

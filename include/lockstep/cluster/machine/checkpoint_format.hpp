@@ -1,4 +1,5 @@
-// Turns the files of a checkpoint into the bytes of a snapshot, and back. Blocking. Format: docs/internals/formats/machines.md.
+// Turns the files of a checkpoint into the bytes of a snapshot, and back. Blocking. Format:
+// docs/internals/formats/machines.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

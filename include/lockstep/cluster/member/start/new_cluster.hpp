@@ -1,4 +1,5 @@
-// The values with which a node founds a new cluster from its stored state. No I/O. Format: docs/internals/formats/members.md.
+// The values with which a node founds a new cluster from its stored state. No I/O. Format:
+// docs/internals/formats/members.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>

@@ -1,4 +1,5 @@
-// What a node tells its peers for their status: its machine's name and its transfers. Format: docs/internals/formats/messages.md.
+// What a node tells its peers for their status: its machine's name and its transfers. Format:
+// docs/internals/formats/messages.md.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

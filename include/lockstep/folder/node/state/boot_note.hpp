@@ -1,5 +1,5 @@
-// The file `boot` of the state directory (docs/internals/formats/journal.md). It tells a start whether the machine has rebooted,
-// and how the last run has ended. Pure.
+// The file `boot` of the state directory (docs/internals/formats/journal.md). It tells a start whether the machine has
+// rebooted, and how the last run has ended. Pure.
 #pragma once
 
 #include <algorithm>
