@@ -36,10 +36,12 @@ namespace embed {
 struct simulated_handle;
 }
 
-/// One node. It owns its `Machine`, which must be `replicable`, and has threads of its own. The base class has the calls that start and stop the
-/// node and change the members, and the rules for threads and handlers.
+/// One node. It owns its `Machine`, which must be `replicable`, and has threads of its own. It is neither copied nor
+/// moved.
 ///
-/// Each `async_` call takes an Asio completion token last. Without `within`, its limit is cluster_options::timeout.
+/// Each `async_` call takes an Asio completion token last. A call that can take `within` is otherwise limited by
+/// cluster_options::timeout. The other calls have no time limit, so cancel them through the token. For the errors and
+/// the rules for threads and handlers, see docs/reference.md.
 template <detail::names_commands Machine, class Policies = standard_policies>
 class cluster : public embed::node_handle<embed::hosted_cluster, cluster_status> {
 public:
@@ -60,6 +62,9 @@ public:
     /// Applies the command once on every node. Completes with `(error_code, answer)` once the command is durable on a
     /// majority and applied here. After errc::outcome_unknown it may be applied; after any other error it never is.
     /// Commands of one node are applied in the order of their calls. Throws what the command's serialize() throws.
+    ///
+    /// Errors: outcome_unknown, timed_out, too_large, newer_format, would_block, halted, operation_aborted. For their
+    /// causes, see docs/reference.md.
     template <class Token>
     auto async_apply(const command& c, within time, Token&& token) {
         return send<answer>(encode(c), time, std::forward<Token>(token), &to_answer);
@@ -94,7 +99,8 @@ public:
         return async_open_session(timeout_, std::forward<Token>(token));
     }
 
-    /// Like async_apply(), but may be repeated through any node. A repeated request gets the first answer.
+    /// Like async_apply(), but may be repeated through any node. A repeated request gets the first answer. The further
+    /// errors are session_expired and stale_request.
     template <class Token>
     auto async_apply_once(request_id request, const command& c, within time, Token&& token) {
         machine_command once = encode(c);
@@ -108,7 +114,8 @@ public:
     }
 
     /// Completes with `(error_code, f(machine))`. `f` sees every command that was answered, on any node, before this
-    /// call. It runs on the thread of apply(), and never after the completion.
+    /// call. It runs on the thread of apply(), and never after the completion. Its result must be void or
+    /// default-constructible. If it throws, the error is errc::machine_failed.
     template <std::invocable<const Machine&> F, class Token>
     auto async_read(F f, within time, Token&& token) {
         return read(read_kind::linearizable, std::move(f), time, std::forward<Token>(token));
@@ -133,7 +140,9 @@ public:
             no_limit, std::forward<Token>(token), embed::pass_on{});
     }
 
-    /// Saves a snapshot of all that is applied here, and cuts the log. Completes with `(error_code, log_index)`.
+    /// Saves a snapshot of all that is applied here, and cuts the log. Completes with `(error_code, log_index)`. A
+    /// leader keeps the tail of the log for each follower that it has heard within an election time-out. A machine on
+    /// disk makes a checkpoint. If the disk fails, the call has its error.
     template <class Token>
     auto async_snapshot(Token&& token) {
         return on_node<void(error_code, log_index), log_index>(
@@ -144,7 +153,8 @@ public:
     }
 
     /// Completes with `(error_code, term)` once this node leads, and has applied all entries of earlier terms. Another
-    /// node may lead by then: give the term to other systems as a fencing token. Has no time limit.
+    /// node may lead by then: give the term to other systems as a fencing token. Has no time limit. Up to 1,024 calls
+    /// of async_lead() and async_deposed() may wait.
     template <class Token>
     auto async_lead(Token&& token) {
         return on_node<void(error_code, term), term>(
@@ -159,8 +169,9 @@ public:
                                          std::forward<Token>(token));
     }
 
-    /// Completes with `(error_code, cluster_events)` once there are events after `cursor`. Cursor 0, or one that is too
-    /// old or of another run, completes at once with `missed`. Has no time limit.
+    /// Completes with `(error_code, cluster_events)` once there are events after `cursor`. Begin with cursor 0. That
+    /// cursor, one of another run, or one that is more than 1,024 events old completes at once with `missed`. Has no
+    /// time limit. Up to 1,024 calls may wait.
     template <class Token>
     auto async_events(std::uint64_t cursor, Token&& token) {
         return on_node<void(error_code, cluster_events), cluster_events>(

@@ -35,8 +35,9 @@ struct feed_wait {
 }  // namespace detail
 
 /// Completes with `(error_code, feed_page<Event>)` once `node` has events after `cursor`. After an error, the page is
-/// empty and has the same cursor. `feed_of` is a pointer to the machine's field, or a function of the const machine that
-/// returns a reference to the feed. The rules of cluster::async_wait() apply: a node that is cut off waits silently.
+/// empty and has the same cursor. `feed_of` is a pointer to the machine's field, or a function of the const machine
+/// that returns a reference to the feed. The rules of cluster::async_wait() apply: a node that is cut off waits
+/// silently. The call counts against cluster_options::reads_max.
 template <class Cluster, class FeedOf, class Token>
 auto async_follow(Cluster& node, FeedOf feed_of, std::uint64_t cursor, within time, Token&& token) {
     return detail::feed_wait::start(node, std::move(feed_of), cursor, time, std::forward<Token>(token));

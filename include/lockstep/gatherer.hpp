@@ -13,10 +13,15 @@
 
 namespace lockstep {
 
-/// Keeps one batch in flight. Calls that are made meanwhile, or within one handler, share the next batch. No command
-/// waits for a timer. The machine's apply() must return one answer for each command, in their order.
+/// Joins single commands into batches. The machine's `command` and `answer` must each be a std::vector, and its apply()
+/// must return one answer for each command, in their order. Otherwise the batch ends with errc::outcome_unknown.
 ///
-/// Thread safety: call, cancel and destroy it only on the node's executor, which must run one handler at a time.
+/// It keeps one batch in flight. Calls that are made meanwhile, or within one handler, share the next batch. No command
+/// waits for a timer.
+///
+/// Thread safety: call, cancel and destroy it only on the node's executor, or while no thread runs that. The executor
+/// must run one handler at a time. A `deferred` call must start while the gatherer exists. Handlers run as those of the
+/// node do, but their allocators are not used.
 template <embed::applies_batches Machine, class Policies = standard_policies>
 class gatherer {
 public:
@@ -41,7 +46,8 @@ public:
     /// invalid_argument (serialize() threw) fail only the command that causes them.
     ///
     /// The error is would_block while 16 full batches wait. A cancelled call ends with operation_aborted before its
-    /// batch is sent, and with outcome_unknown afterwards.
+    /// batch is sent, and with outcome_unknown afterwards. A command that was sent ignores the cancellation type
+    /// `total`. The time limit is cluster_options::timeout, and counts from the moment when the batch is sent.
     template <class Token>
     auto async_apply(command c, Token&& token) {
         return boost::asio::async_initiate<Token, void(error_code, answer)>(initiation{this}, token, std::move(c));

@@ -10,11 +10,18 @@
 
 namespace lockstep {
 
-/// One node of the cluster, with threads of its own. cluster/embed/node_handle.hpp has the calls for start, stop, status and
-/// members, and the rules for threads and cancellation.
+/// One node of the cluster, with threads of its own. It is neither copied nor moved. For the errors and the rules for
+/// threads and cancellation, see docs/reference.md.
 ///
 /// async_start() creates missing directories, with their parents. It never creates the replicated directory for a state
 /// directory that has been in use, since the directory's disk may only be unmounted.
+///
+/// A path is relative to the directory, and "" is the directory itself. A path that has ".", ".." or an empty name, or
+/// is in `.lockstep`, gives errc::invalid_argument.
+///
+/// For async_why() and the calls that read the history, errc::would_block means that 64 of them are pending, or that
+/// the history is busy. With errc::not_found, the path did not exist then, or the result's `refused` says why the
+/// history lacks the answer. Without a history, that is `too_old`.
 template <class Policies = standard_policies>
 class shared_folder : public embed::node_handle<embed::hosted_folder, node_status> {
 public:
@@ -31,7 +38,7 @@ public:
     /// reachable node. This disk then also holds all that was committed before the call.
     ///
     /// Signature: `void(error_code, barrier_result)`. With errc::timed_out and errc::needs_person, the result says what
-    /// is missing. errc::would_block: embed::hosted_folder::barriers_max barriers are pending.
+    /// is missing. errc::would_block: 1,024 barriers are pending.
     template <class Token>
     auto async_barrier(within time, Token&& token) {
         return async_barrier(time, barrier_scope::reachable_nodes, std::forward<Token>(token));
@@ -46,7 +53,7 @@ public:
     /// once with `rescan` if the node cannot tell them, as for cursor 0. Each reader keeps its own cursor.
     ///
     /// Signature: `void(error_code, folder_changes)`. A cancelled call loses no change: repeat it with the same cursor.
-    /// errc::would_block: embed::hosted_folder::readers_max calls are pending.
+    /// errc::would_block: 1,024 calls are pending.
     template <class Token>
     auto async_changes(std::uint64_t cursor, Token&& token) {
         return ask<folder_changes>(&hosted::changes, std::forward<Token>(token), cursor);
@@ -80,40 +87,42 @@ public:
         return on_node<void(error_code)>(std::move(begin), std::forward<Token>(token));
     }
 
-    // A path is relative to the directory, and "" is the directory itself. errc::invalid_argument: a path has ".", ".."
-    // or an empty name, or is in `.lockstep`.
-
-    /// Accepts or restores the held removals at and below `path`. Completes with the number of paths affected.
+    /// Accepts or restores the held removals at and below `path`. Completes with the number of paths affected. A node
+    /// that is still starting holds none yet.
     template <class Token>
     auto async_decide_removals(std::string path, removal_choice choice, Token&& token) {
         return ask<std::size_t>(&hosted::decide_removals, std::forward<Token>(token), std::move(path), choice);
     }
 
-    // For the next four calls, errc::would_block means that embed::hosted_folder::questions_max of them are pending, or
-    // that the history is busy. With errc::not_found, the result's `refused` says why the history lacks the answer.
-
-    /// Completes with how `path` stands on this node, and why.
+    /// Completes with a path_explanation: how `path` stands on this node, and why.
     template <class Token>
     auto async_why(std::string path, Token&& token) {
         return ask<path_explanation>(&hosted::why, std::forward<Token>(token), std::move(path));
     }
-    /// Completes with one page of the history's records.
+    /// Completes with a history::record_page. The query's `limit` must be from 1 to 1,000, or the error is
+    /// errc::invalid_argument.
     template <class Token>
     auto async_records(history::record_query query, Token&& token) {
         return ask<history::record_page>(&hosted::records, std::forward<Token>(token), std::move(query));
     }
-    /// Completes with the names and attributes of all files at a moment.
+    /// Completes with a history::past_tree: the names and attributes of all files at a moment. `{}` is the newest edit
+    /// that this node has applied.
     template <class Token>
     auto async_tree(history::moment at, Token&& token) {
         return ask<history::past_tree>(&hosted::tree, std::forward<Token>(token), at);
     }
-    /// Completes with the bytes that a file had at a moment. Errors: not_found, is_a_directory, too_large.
+    /// Completes with a file_version: the bytes that a file had at a moment, or the target of a link. Errors:
+    /// not_found, is_a_directory, and too_large for more than `bytes_max`.
     template <class Token>
     auto async_content(std::string path, history::moment at, std::size_t bytes_max, Token&& token) {
         return ask<file_version>(&hosted::content, std::forward<Token>(token), std::move(path), at, bytes_max);
     }
 
     /// Opens an `admin_port` (admin_port.hpp) until the node ends. If the node is starting, the call waits for that.
+    /// Completes with `(error_code, admin_port::access)`.
+    ///
+    /// errc::address_invalid: the address is not "IP:PORT". errc::permission_denied: it is not a loopback address, and
+    /// `insecure` is not set. errc::already_exists: the port is open already.
     template <class Port, class Token>
     auto async_serve(Port port, Token&& token) {
         using access = typename Port::access;

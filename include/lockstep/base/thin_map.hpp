@@ -1,4 +1,4 @@
-// Deprecated: use std::map.
+// Deprecated: use std::map, with try_emplace() for emplace(). Its at() throws for a missing key, where this one asserts.
 #pragma once
 
 #include <lockstep/base/assert.hpp>

@@ -18,7 +18,8 @@ class unique_function;
 /// Like std::function, but it is only moved, so its target need not be copyable. It is empty after a move from it.
 ///
 /// Small targets are stored in the object itself, without allocation. If a call may move or destroy the function
-/// object, move it into a local variable before calling it.
+/// object, move it into a local variable before calling it. A target is small if it has at most `inline_bytes_max`
+/// bytes, its move does not throw, and its alignment is at most a pointer's.
 template <class R, class... Args>
 class unique_function<R(Args...)> {
 public:

@@ -15,6 +15,8 @@ enum class report_kind : std::uint8_t {
     needs_new_state,  ///< this node cannot be a member with its present state directory
 };
 
+/// A message of a node. The library never logs, but passes each report to the report handler. After a `fatal` one, the
+/// node has stopped for good.
 struct report {
     enum class level : std::uint8_t { debug, info, warning, error, fatal };
     level severity = level::info;

@@ -22,6 +22,7 @@ public:
     node_handle(const node_handle&) = delete;
     node_handle& operator=(const node_handle&) = delete;
 
+    /// Completes with `(error_code, Status)`: the present cluster_status or node_status of this node.
     template <class Token>
     auto async_status(Token&& token) {
         return async_wait_status([](const Status&) { return true; }, std::forward<Token>(token));
@@ -43,11 +44,12 @@ public:
         return this->template on_node<void(error_code, Status), Status>(std::move(begin), std::forward<Token>(token));
     }
 
-    // A change of members can be asked of any node, and can be repeated. It has no time limit. After errc::refused, the
-    // report handler has received the reason. A change that has begun goes on after a cancellation.
-
-    /// Adds a node to a cluster without keys. Completes once it has caught up. It becomes a voter if that gives the
-    /// cluster three or five.
+    /// Adds a node to a cluster without keys, and completes once it has caught up. It votes by then, if that makes
+    /// three or five voters and all of them answer. It needs an id above all that the cluster has used. A cluster has
+    /// at most 64 members, of which 9 vote.
+    ///
+    /// Like every change of members, it can be asked of any node, can be repeated, and has no time limit. After
+    /// errc::refused, the report handler has received the reason. A change that has begun goes on after a cancellation.
     template <class Token>
     auto async_add_member(peer_address newcomer, Token&& token) {
         return change({.kind = member_change::what::add, .node = newcomer.node, .address = std::move(newcomer.address)},
@@ -62,20 +64,23 @@ public:
                        .replaces = old},
                       std::forward<Token>(token));
     }
+    /// Completes once the member is dropped. Its node ends with errc::removed.
     template <class Token>
     auto async_remove_member(node_id member, Token&& token) {
         return change({.kind = member_change::what::remove, .node = member}, std::forward<Token>(token));
     }
+    /// Completes once the member votes. This also returns the vote to a member whose directory was wiped or restored.
     template <class Token>
     auto async_promote(node_id member, Token&& token) {
         return change({.kind = member_change::what::promote, .node = member}, std::forward<Token>(token));
     }
+    /// Makes the member a learner until it is promoted: it has the state and takes calls, but does not vote.
     template <class Token>
     auto async_demote(node_id member, Token&& token) {
         return change({.kind = member_change::what::demote, .node = member}, std::forward<Token>(token));
     }
-    /// With `no_node`, a random one of the other voters that keep up takes over. If `preferred_leader` will undo the
-    /// transfer, the report handler gets a warning before the call completes.
+    /// Completes once the member leads. With `no_node`, a random one of the other voters that keep up takes over. If
+    /// `preferred_leader` will undo the transfer, the report handler gets a warning before the call completes.
     template <class Token>
     auto async_transfer_leadership(node_id to, Token&& token) {
         return change({.kind = member_change::what::transfer, .node = to}, std::forward<Token>(token));
@@ -95,8 +100,8 @@ public:
             },
             std::forward<Token>(token));
     }
-    /// The first invitation with a role needs all reachable members to be upgraded. Only a shared_folder invites readers
-    /// and witnesses.
+    /// The first invitation with a role needs all reachable members to be upgraded. Only a shared_folder invites
+    /// readers and witnesses. A `learner` gets no vote until it is promoted.
     template <std::same_as<newcomer_role> Role, class Token>
     auto async_invite(Role role, Token&& token) {
         return this->template on_node<void(error_code, std::string), std::string>(

@@ -31,13 +31,15 @@ public:
     /// Why the start failed or the node stopped by itself, in one line. Otherwise empty.
     std::string failure() const { return host_->failure(); }
 
-    /// Opens the directory and listens. Does not wait for a leader. A node starts only once.
+    /// Opens the directory, loads the snapshot and listens. Does not wait for a leader. A node starts only once. After
+    /// an error, failure() says why: see docs/reference.md.
     template <class Token>
     auto async_start(Token&& token) {
         return on_host<void(error_code)>([](node_host& host, call_ptr<> c) { host.start(std::move(c)); },
                                          std::forward<Token>(token));
     }
-    /// Hands leadership over, completes all pending calls, and frees the port and the directory.
+    /// Takes no new calls, and waits for the commands under way. Then it hands leadership over, completes all pending
+    /// calls, and frees the port and the directory. The destructor also stops the node, but without a handover.
     template <class Token>
     auto async_stop(Token&& token) {
         return on_host<void(error_code)>([](node_host& host, call_ptr<> c) { host.stop(std::move(c)); },

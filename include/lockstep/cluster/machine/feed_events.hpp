@@ -34,13 +34,16 @@ public:
 
     /// Ignores push() until keep() is called. An upgrade needs that, since old commands must not change a new field.
     feed() = default;
+    /// Like keep(count).
     explicit feed(std::uint64_t count) : events_max_(count) {}
 
-    /// Keeps the last `count` events from now on. With 0, events are still counted, and followers miss them.
+    /// Turns the feed on, and keeps the last `count` events from now on. A snapshot stores that number. With 0, events
+    /// are still counted, and followers miss them.
     void keep(std::uint64_t count) {
         events_max_ = count;
         drop_oldest();
     }
+    /// Appends an event, if the feed is on.
     void push(Event event) {
         if (!is_on()) return;
         events_.push_back(std::move(event));

@@ -9,13 +9,14 @@
 
 namespace lockstep {
 
-/// One change of this node's status. `node` is the member that it concerns, or else this node.
+/// One change of this node's status. `node` is the member that it concerns, or else this node. A change of the members
+/// may not be committed yet.
 struct cluster_event {
     enum class kind : std::uint8_t {
         leader_changed,      ///< `node` leads in `term`. It is `no_node` if this node knows no leader
         member_added,        ///< also for each founder, once the cluster is known
         member_removed,      ///< follows peer_down, if the member was connected
-        role_changed,        ///< the member has gained or lost its vote
+        role_changed,        ///< the member has gained or lost its vote: see `votes`
         peer_up,             ///< this node has connected to the member
         peer_down,           ///< this node has lost its connection to the member
         snapshot_saved,      ///< the newest durable snapshot is the one at `index`. It may be another node's

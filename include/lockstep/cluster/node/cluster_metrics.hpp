@@ -1,5 +1,5 @@
 // What a node that replicates a user's machine counts and measures, and the same as text for Prometheus. The names in
-// that text are a stable interface: docs/reference.md.
+// that text are a stable interface: see metrics_text().
 #pragma once
 
 #include <lockstep/base/duration_histogram.hpp>
@@ -69,7 +69,13 @@ inline void write_member(metrics_writer& out, const cluster_metrics& m) {
 
 }  // namespace detail
 
-/// Serve it as `text/plain; version=0.0.4`.
+/// The metrics as text for Prometheus. Serve it as `text/plain; version=0.0.4`. Each name begins with `lockstep_`.
+///
+/// The counters are `commands_total`, `calls_failed_total`, `calls_unknown_total`, `leader_changes_total` and
+/// `snapshots_installed_total`. The histograms are `commit_duration_seconds`, `apply_duration_seconds` and
+/// `log_sync_duration_seconds`. The gauges are `calls_pending`, `log_bytes`, `snapshot_bytes`, `has_leader`,
+/// `is_leader`, `term`, `commit_index`, `applied_index`, `diverged`, `peer_connected`, `peer_lag_entries` and
+/// `build_info`.
 inline std::string metrics_text(const cluster_metrics& m) {
     detail::metrics_writer out;
     detail::write_library_version(out);

@@ -15,14 +15,15 @@
 namespace lockstep {
 
 struct cluster_options {
-    /// In a cluster with keys, leave it 0: the id comes from `directory`, or from the inviter.
+    /// Not 0, except in a cluster with keys. There, leave it 0: the id comes from `directory`, or from the inviter.
     node_id id{};
-    std::string directory{};  ///< holds the log and the snapshot; one for each node; created if it is missing
-    std::string listen{};     ///< "host:port"; may be empty for a node that runs alone
+    std::string
+        directory{};       ///< holds the log, the snapshot and a machine on disk; one for each node; created if missing
+    std::string listen{};  ///< "host:port"; may be empty for a node that runs alone
     /// The first members, at most 9; the same list on every node. Its ids count until the node has joined its cluster.
-    /// A node that it omits waits to be added.
+    /// A node that it omits waits to be added. If the list is empty, this node founds a cluster alone.
     std::vector<peer_address> founders{};
-    duration timeout = std::chrono::seconds(10);  ///< of a call without `within`
+    duration timeout = std::chrono::seconds(10);  ///< of a call that omits its `within`; duration::max() is none
     /// The size of the log at which a snapshot is saved. It waits until the log is as large as the last snapshot.
     std::uint64_t log_bytes_max = 64 << 20;
     /// The bytes of log that a snapshot leaves for slow followers; at most half of `log_bytes_max` counts.
@@ -43,7 +44,7 @@ struct cluster_options {
     // For a cluster with keys, which needs tls_policies.
     std::string advertise{};  ///< the address at which the other nodes reach this one; if empty: `listen`
     std::string join{};       ///< an invitation from async_invite(); may stay set at later starts
-    duration invitation_lifetime = std::chrono::hours(1);
+    duration invitation_lifetime = std::chrono::hours(1);  ///< how long this node's invitations are valid
 
     /// New addresses of members. Each is dialled in turn with the stored one, as a changed address in `founders` is.
     std::vector<peer_address> addresses{};
@@ -51,7 +52,8 @@ struct cluster_options {
     bool may_found = true;
     /// A node that would found a cluster alone first listens for this long. The start fails if a member dials it.
     duration founding_wait = std::chrono::seconds(3);
-    /// How long async_stop() waits for the answers to commands that have left the node.
+    /// How long async_stop() waits for the answers to commands that have left the node. It waits only while a leader or
+    /// a majority is in reach. Unanswered commands end with errc::outcome_unknown.
     duration stop_timeout = std::chrono::seconds(5);
     /// The voter that should lead; the same on every node. Another leader hands over once that voter has kept up for
     /// 5 to 15 s. An id that names no voter has no effect.

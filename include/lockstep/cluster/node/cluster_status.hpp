@@ -22,8 +22,8 @@ struct cluster_status {
     node_id id;
     node_id leader;  ///< `no_node` if this node knows none
     lockstep::term term;
-    log_index commit;
-    log_index applied;
+    log_index commit;                  ///< the last entry that this node knows to be committed
+    log_index applied;                 ///< the last entry that this node has applied
     log_index snapshot;                ///< the last entry that the newest durable snapshot covers
     log_index log_base;                ///< the log holds the entries after this one
     std::uint64_t installs = 0;        ///< snapshots of other members that this run has installed

@@ -17,9 +17,11 @@ struct folder_change {
         removed,  ///< `path` is gone. The names below a directory are reported before it
     };
     kind what = kind::written;
-    std::string path{};          ///< relative to the directory
-    std::string from{};          ///< only for `moved`
-    node_id author{};            ///< the node on which the edit was made; `no_node` if this node does not know
+    std::string path{};  ///< relative to the directory
+    std::string from{};  ///< only for `moved`
+    /// The node on which the edit was made. It is `no_node` if the edit came in a snapshot, or was applied before the
+    /// first async_changes().
+    node_id author{};
     bool conflict_copy = false;  ///< `path` has the name of a conflict copy
     friend bool operator==(const folder_change&, const folder_change&) = default;
 };

@@ -22,7 +22,7 @@ struct node_options {
     /// `no_node` takes the id from the state directory. A new one founds a cluster with keys, or joins one by `join`.
     node_id id;
     std::string directory;        ///< the directory to replicate; for a folder_node, it must exist
-    std::string state_directory;  ///< if empty: <directory>/.lockstep
+    std::string state_directory;  ///< if empty: `.lockstep` inside `directory`
     /// Declares that a moved or restored state directory is up to date, so that the node keeps its vote. Set it for one
     /// start only, and only if no other node has newer state.
     bool state_moved = false;
@@ -113,9 +113,8 @@ struct node_options {
     /// New addresses of members. Each is dialled in turn with the stored one, as a changed address in `founders` is.
     std::vector<peer_address> addresses{};
 
-    // Only for a shared_folder. cluster_options describes both.
-    bool may_found = true;
-    duration founding_wait = std::chrono::seconds(3);
+    bool may_found = true;                             ///< as in cluster_options; only for a shared_folder
+    duration founding_wait = std::chrono::seconds(3);  ///< as in cluster_options; only for a shared_folder
 
     option_names names{};  ///< for messages
 
@@ -128,7 +127,8 @@ struct node_options {
     std::string secret{};         ///< with `cluster`: 32 to 4,096 bytes that admit a newcomer
     std::string reader_secret{};  ///< admits only readers, which give it as their `secret`
     /// The budget for spare copies of the newest files, in bytes, or `all_spares`. Other large files are stored once.
-    /// If empty: 8 GiB, and at most a quarter of the free space; `all_spares` for a state of an earlier release.
+    /// If empty: 8 GiB, and at most a quarter of the free space; `all_spares` for a state of an earlier release. With a
+    /// `log_format` below 5, or a transport with fixed peers, all spare copies stay.
     std::optional<std::uint64_t> spare_max{};
     lockstep::spares::options spares{};
 
@@ -136,7 +136,7 @@ struct node_options {
 
     // These three act once all members read log format 6. See docs/operating/servers.md.
     /// Sends and applies users, groups, ACLs and the setgid bits of directories. The process needs CAP_CHOWN,
-    /// CAP_DAC_OVERRIDE, CAP_FOWNER and CAP_FSETID.
+    /// CAP_DAC_OVERRIDE, CAP_FOWNER and CAP_FSETID. Without them, the start fails with errc::permission_denied.
     owner_matching owners = owner_matching::off;
     bool xattrs = false;          ///< sends and applies the extended attributes `user.*`
     bool hide_conflicts = false;  ///< the conflict copies of this node's edits begin with a dot
