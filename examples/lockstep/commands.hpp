@@ -57,6 +57,8 @@ int leave(const std::string& directory);
 struct node_target {
     std::optional<address> admin;
     std::optional<std::string> directory;  ///< a replicated directory or one below it; if not set, the current one
+    /// The PATH of a command. Without `directory`, it names the node, unless the current directory's node has it.
+    std::optional<std::string> path{};
 };
 
 enum class status_form : std::uint8_t { summary, verbose, json };

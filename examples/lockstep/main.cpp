@@ -1,5 +1,6 @@
 // lockstep: keeps a directory identical on every node of a cluster. Checks the values of a command, and runs it.
 #include "algorithms.hpp"
+#include "client/local_node.hpp"
 #include "command_line.hpp"
 #include "commands.hpp"
 #include "history/history_commands.hpp"
@@ -49,8 +50,25 @@ std::string entry_path(std::string path) {
     return path == "." || path.starts_with("/") ? std::string() : path;
 }
 
+/// Whether the PATH of a command for removals is a path on this machine, and not one as `lockstep status` prints it.
+bool is_path_on_machine(const std::string& path, const node_target& node) {
+    if (node.admin || path.empty()) return false;
+    if (path.starts_with('/')) return true;
+    return !node.directory && (path.starts_with("../") || !search_local_node(node, /*takes_admin=*/true).node);
+}
+
+int decide_removals_at(const std::string& given, node_target node, lockstep::removal_choice choice) {
+    node.path = given;
+    const auto place = find_local_node(node);
+    if (!place) return 1;
+    const auto path = tree_path(*place, given);
+    return path ? decide_removals(node, *path, choice) : wrong_usage;
+}
+
 int removals_command(const command_line& line, const node_target& node, lockstep::removal_choice choice) {
     const bool has_path = !line.operands.empty();
+    if (has_path && is_path_on_machine(line.operands[0], node))
+        return decide_removals_at(line.operands[0], node, choice);
     const std::string path = has_path ? entry_path(line.operands[0]) : "";
     if (has_path && path.empty())
         return misused("PATH is " + (line.operands[0].empty() ? std::string("empty") : line.operands[0]) +

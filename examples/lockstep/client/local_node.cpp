@@ -29,10 +29,47 @@ std::optional<std::string> part_below(const std::string& top, const std::filesys
     std::optional<std::string> below;
     for (const std::filesystem::path& name : path) {
         std::error_code ignored;
+        above /= name;
         if (below) below = lockstep::folder::join(*below, name.string());
-        else if (std::filesystem::equivalent(above /= name, top, ignored)) below = "";
+        else if (above == top || std::filesystem::equivalent(above, top, ignored)) below = "";
     }
     return below;
+}
+
+/// Follows the links of an absolute path until it enters a replicated directory, where links are ordinary entries.
+std::filesystem::path with_outer_links_followed(const std::filesystem::path& path) {
+    std::filesystem::path followed;
+    bool is_replicated = false;
+    for (const std::filesystem::path& name : path) {
+        if (name.empty()) continue;
+        std::error_code error;
+        const bool is_link = std::filesystem::is_symlink(followed / name, error);
+        if (is_link && !is_replicated) is_replicated = find_state_upwards(followed).is_usable();
+        followed /= name;
+        if (!is_link || is_replicated) continue;
+        if (auto real = std::filesystem::weakly_canonical(followed, error); !error) followed = std::move(real);
+    }
+    return followed;
+}
+
+/// The part of the user's path below the node's directory.
+std::optional<std::string> part_in(const local_node& node, const std::string& given) {
+    const std::filesystem::path whole = (std::filesystem::path(node.here) / given).lexically_normal();
+    const auto part = part_below(node.directory, whole);
+    return part ? part : part_below(node.directory, with_outer_links_followed(whole));
+}
+
+/// Where the search for the node of `path` begins: before its first file or link. Removed directories are kept,
+/// since the replicated directory may be one of them.
+std::string directory_part(const std::filesystem::path& path) {
+    std::filesystem::path directory;
+    for (const std::filesystem::path& name : with_outer_links_followed(path)) {
+        std::error_code ignored;
+        const auto status = std::filesystem::symlink_status(directory / name, ignored);
+        if (exists(status) && !is_directory(status)) break;
+        directory /= name;
+    }
+    return directory.string();
 }
 
 local_node node_of_state(const std::string& state, ::uid_t user) {
@@ -50,26 +87,40 @@ node_search confirmed(local_node node) {
     return {.problem = "the .lockstep of " + node.directory + " leads to a node that replicates " + served};
 }
 
-}  // namespace
-
-node_search search_local_node(const node_target& target, bool takes_admin) {
-    const auto start = start_directory(target);
-    if (!start) return {.problem = target.directory.value_or(".") + ": " + start.error().message()};
-    const found_state found = find_state_upwards(*start);
+node_search search_upwards(const std::string& start, const node_target& target, bool takes_admin) {
+    const found_state found = find_state_upwards(start);
     if (found.is_usable()) {
-        const local_node node{found.directory, found.state, *start, found.user};
+        const local_node node{found.directory, found.state, start, found.user};
         const bool is_checked = found.kind == found_state::what::inside || found.user == ::geteuid() ||
                                 recorded_directory(found.state) == found.directory;
         return is_checked ? node_search{node} : confirmed(node);
     }
     // A first start writes the marker a moment before it names the state.
     if (found.kind != found_state::what::none) return {.problem = found.problem(), .is_hopeless = !found.state.empty()};
-    if (target.directory && holds_state(*start))
-        if (const auto user = owner_of(*start)) return {node_of_state(*start, *user)};
+    if (target.directory && holds_state(start))
+        if (const auto user = owner_of(start)) return {node_of_state(start, *user)};
     // The first start of a node may be under way in a directory that the user has named.
-    return {.problem = *start + " is not in a replicated directory. Name one with -C DIR" +
+    return {.problem = start + " is not in a replicated directory. Name one with -C DIR" +
                        (takes_admin ? ", or a node with --admin" : ""),
             .is_hopeless = !target.directory};
+}
+
+}  // namespace
+
+node_search search_local_node(const node_target& target, bool takes_admin) {
+    const auto start = start_directory(target);
+    const node_search of_start =
+        start ? search_upwards(*start, target, takes_admin)
+              : node_search{.problem = target.directory.value_or(".") + ": " + start.error().message()};
+    if (target.directory || !target.path) return of_start;
+    if (of_start.node && part_in(*of_start.node, *target.path)) return of_start;
+    if (!start && !target.path->starts_with('/')) return of_start;
+
+    const std::filesystem::path here = start ? *start : "/";
+    node_search of_path = search_upwards(directory_part((here / *target.path).lexically_normal()), target, takes_admin);
+    if (of_path.node) of_path.node->here = here.string();
+    // If only the current directory has a node, tree_path() will say that the path is outside of it.
+    return of_path.node || !of_start.node ? of_path : of_start;
 }
 
 std::optional<local_node> find_local_node(const node_target& target) {
@@ -89,7 +140,7 @@ lockstep::result<lockstep::os::posix_file_system::directory> open_for_output(con
 }
 
 std::optional<std::string> tree_path(const local_node& node, const std::string& given) {
-    const auto path = part_below(node.directory, (std::filesystem::path(node.here) / given).lexically_normal());
+    const auto path = part_in(node, given);
     if (given.empty()) complain("PATH is empty: write . for the current directory");
     else if (!path) complain(given + " is outside the replicated directory " + node.directory);
     else if (lockstep::folder::is_reserved(*path)) complain(given + " belongs to the node, and is not replicated");

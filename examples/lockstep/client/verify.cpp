@@ -113,11 +113,13 @@ answer begin_verification(node_connection& node, const std::string& path) {
 }  // namespace
 
 int verify_files(node_target target, const std::vector<std::string>& operands, bool json) {
+    // From outside, a directory is read like that of -C. So it may be a link, or the node's state.
     std::error_code ignored;
     const bool names_directory = !operands.empty() && std::filesystem::is_directory(operands.front(), ignored);
     const bool is_from_outside =
         names_directory && !target.directory && !search_local_node(target, /*takes_admin=*/false).node;
     if (is_from_outside) target.directory = operands.front();
+    else if (!operands.empty()) target.path = operands.front();
     const auto place = find_local_node(target);
     if (!place) return 1;
     const auto path = operands.empty() ? std::string() : tree_path(*place, is_from_outside ? "." : operands.front());

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 #include <string_view>
 
 namespace program {
@@ -57,7 +58,10 @@ std::string check_history_options(const command_line& line) {
 }
 
 /// Empty if the node takes edits.
-std::string why_no_edits(const node_target& target) {
+std::string why_no_edits(const node_target& target, const local_node& place) {
+    if (std::error_code error; !std::filesystem::exists(place.directory, error) && !error)
+        return place.directory +
+               " is gone: mount its disk or move it back, or copy its files out with `restore --to DIR`";
     const answer got = ask_status(target);
     for (const auto kind : {lockstep::member_kind::reader, lockstep::member_kind::witness})
         if (lockstep::wording::view::is_a(kind, got.body)) return refusal_of(kind);
@@ -66,7 +70,7 @@ std::string why_no_edits(const node_target& target) {
 
 }  // namespace
 
-std::optional<int> run_history_command(const command_line& line, const node_target& target) {
+std::optional<int> run_history_command(const command_line& line, node_target target) {
     const auto* const command = std::ranges::find(all_history_commands, line.command, &history_command::name);
     if (command == std::end(all_history_commands)) return std::nullopt;
     const history_arguments& given = line.history;
@@ -76,10 +80,11 @@ std::optional<int> run_history_command(const command_line& line, const node_targ
     const parsed_when when = given.at ? parse_when(*given.at, std::chrono::system_clock::now()) : parsed_when();
     if (!when.problem.empty()) return complain("--at " + given.at.value_or("") + ": " + when.problem, wrong_usage);
 
+    if (!line.operands.empty()) target.path = line.operands.front();
     const auto place = find_local_node(target);
     if (!place) return 1;
     if (line.command == "resolve" || (line.command == "restore" && !given.to))
-        if (const std::string why = why_no_edits(target); !why.empty()) return complain(why);
+        if (const std::string why = why_no_edits(target, *place); !why.empty()) return complain(why);
     const auto path = line.operands.empty() ? std::string() : tree_path(*place, line.operands.front());
     if (!path) return wrong_usage;
     const history_request asked{.path = *path,

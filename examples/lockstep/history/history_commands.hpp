@@ -26,7 +26,7 @@ struct history_request {
 };
 
 /// Returns nothing if `line` has another command.
-std::optional<int> run_history_command(const command_line& line, const node_target& target);
+std::optional<int> run_history_command(const command_line& line, node_target target);
 
 int print_log(node_connection& node, const history_request& asked);
 int print_tree(node_connection& node, const history_request& asked);

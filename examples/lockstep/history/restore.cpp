@@ -36,7 +36,8 @@ int open_copy(const local_node& place, const history_request& asked, guarded_dir
 std::string undo_command(const local_node& place, const std::string& path, std::uint64_t index) {
     const std::filesystem::path whole = path.empty() ? place.directory : place.directory + "/" + path;
     std::error_code ignored;
-    const bool is_here = std::filesystem::equivalent(".", place.here, ignored);
+    const bool is_here =
+        is_within(place.here, place.directory) && std::filesystem::equivalent(".", place.here, ignored);
     std::string operand = whole.lexically_relative(is_here ? place.here : place.directory).string();
     if (operand.starts_with('-')) operand.insert(0, "./");
     return "lockstep " + (is_here ? "" : "-C " + shell_word(place.directory) + " ") + "restore " + shell_word(operand) +
