@@ -1,18 +1,19 @@
 #include "members_text.hpp"
 
 #include "../printable.hpp"
+#include "host_names.hpp"
 #include "status_text.hpp"
 
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/folder/http/wording/summary.hpp>
 
-#include <array>
+#include <vector>
 
 namespace program {
 namespace {
 
 using namespace view;
-using table_row = std::array<std::string, 4>;
+using table_row = std::vector<std::string>;
 
 std::string role_of(const cluster& all, const object& member) {
     if (number_of(member, "id") == number_of(all.status, "leader")) return "leader";
@@ -31,7 +32,7 @@ std::string role_text(const cluster& all, const object& member) {
 }
 
 std::string table_text(const std::vector<table_row>& rows) {
-    std::array<std::size_t, 3> widths{};
+    std::vector<std::size_t> widths(rows.front().size() - 1);
     for (const table_row& row : rows)
         for (std::size_t i = 0; i < widths.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
     std::string text;
@@ -86,12 +87,15 @@ std::string members_text(const object& status, wall_time now) {
     auto progress = progress_of_nodes(all, now);
     for (const auto* reader : all.readers) progress[number_of(*reader, "id")].text = line_of(all, *reader, now);
     std::vector<table_row> rows{table_row{"id", "role", "address", "lag"}};
+    const host_names hosts(status);
+    if (!hosts.empty()) rows.back().insert(rows.back().begin() + 1, "host");
     for (const auto* member : all.members) {
         const std::uint64_t id = number_of(*member, "id");
         const std::string at = text_of(*member, "address");
         rows.push_back({std::to_string(id), role_text(all, *member), at.empty() ? "none" : at,
                         (progress.contains(id) ? progress[id].text : "not known here") +
                             (id == number_of(status, "id") ? " (this node)" : "")});
+        if (!hosts.empty()) rows.back().insert(rows.back().begin() + 1, hosts.of(id).empty() ? "?" : hosts.of(id));
     }
     return table_text(rows) + "\n" + preference_text(status) + missing_links_text(all) + failures_text(all) + " " +
            links_text(status) + "\n";

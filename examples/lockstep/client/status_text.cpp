@@ -1,6 +1,7 @@
 #include "status_text.hpp"
 
 #include "../printable.hpp"
+#include "host_names.hpp"
 
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/folder/http/wording/summary.hpp>
@@ -81,32 +82,36 @@ void add_ignore_notes(std::string& text, const object& status) {
 
 void add_conflicts(std::string& text, const object& status, wall_time now) {
     std::size_t named = 0;
+    const host_names hosts(status);
     const auto copies = list_of(status, "conflict_copies");
     for (const auto* copy : copies) {
         if (named++ == paths_shown_max) break;
         add_line(text, "conflict",
-                 text_of(*copy, "path") + ": a conflicting edit made on node " + text_of(*copy, "node") + ", kept" +
-                     since(time_of(*copy, "age_ms"), now));
+                 text_of(*copy, "path") + ": a conflicting edit made on " + hosts.node_text(number_of(*copy, "node")) +
+                     ", kept" + since(time_of(*copy, "age_ms"), now));
     }
     const std::uint64_t all = number_of(group_of(status, "counters"), "conflict_copies");
     if (all > paths_shown_max) add_line(text, "conflict", "and " + std::to_string(all - paths_shown_max) + " more");
+    if (!copies.empty() && is_a(lockstep::member_kind::data, status))
+        add_line(text, "", "To keep one version, run `lockstep resolve COPY --keep copy` or `--keep original`.");
 }
 
 void add_locks(std::string& text, const object& status, std::size_t max) {
+    const host_names hosts(status);
     const auto locks = list_of(status, "locks");
     for (std::size_t i = 0; i < std::min(locks.size(), max); ++i)
         add_line(text, "lock",
-                 text_of(*locks[i], "name") + ": held on node " + text_of(*locks[i], "node") + ", fence " +
-                     text_of(*locks[i], "fence") + ", " + text_of(*locks[i], "waiters") + " waiting");
+                 text_of(*locks[i], "name") + ": held on " + hosts.node_text(number_of(*locks[i], "node")) +
+                     ", fence " + text_of(*locks[i], "fence") + ", " + text_of(*locks[i], "waiters") + " waiting");
     if (locks.size() > max) add_line(text, "lock", "and " + std::to_string(locks.size() - max) + " more");
 }
 
 // --- one line per node -----------------------------------------------------------------------------------------------
 
-/// Returns a text such as " (learner, joining)". Empty for an ordinary voter.
-std::string role_notes(const cluster& all, std::uint64_t id) {
+/// Returns a text such as " (berlin, learner, joining)". Empty for an ordinary voter without a `host`.
+std::string role_notes(const cluster& all, std::uint64_t id, const std::string& host) {
     const object& member = all.member(id);
-    std::string notes;
+    std::string notes = host.empty() ? host : ", " + host;
     if (id == number_of(all.status, "leader")) notes += ", leader";
     else if (!is_a(lockstep::member_kind::data, member)) notes += ", " + text_of(member, "kind");
     else if (!member.empty() && !is_true(member, "voter")) notes += ", learner";
@@ -116,9 +121,10 @@ std::string role_notes(const cluster& all, std::uint64_t id) {
 }
 
 std::string node_lines(const cluster& all, wall_time now) {
+    const host_names hosts(all.status);
     std::string text;
     for (const auto& [id, line] : progress_of_nodes(all, now))
-        text += "node " + std::to_string(id) + role_notes(all, id) + ": " + line.text + "\n";
+        text += "node " + std::to_string(id) + role_notes(all, id, hosts.of(id)) + ": " + line.text + "\n";
     for (const std::string& note : shape_notes(all)) text += note + "\n";
     const bool may_be_new = all.status.contains("members") && all.is(lockstep::node_state::waiting);
     if (all.members.empty() && may_be_new && !all.unreachable().empty())

@@ -83,11 +83,13 @@ lockstep::history::record record_of(const boost::json::object& line) {
     return record;
 }
 
-std::string record_text(const lockstep::history::record& record) {
+std::string record_text(const lockstep::history::record& record, const host_names& hosts) {
     std::string start = std::to_string(record.index.value);
     start.insert(0, 6 - std::min<std::size_t>(start.size(), 6), ' ');
     start += "  " + exact_time_text(record.time_ms) + "  ";
-    start += record.gap_from ? "gap     " : "node " + std::to_string(record.node.value) + "  ";
+    std::string author = record.gap_from ? "gap   " : hosts.node_text(record.node.value);
+    author.resize(std::max(author.size(), hosts.columns()), ' ');
+    start += author + "  ";
     std::string text;
     if (record.gap_from)
         text = start + "this node has missed the edits after index " + std::to_string(record.gap_from->value) + "\n";
@@ -196,6 +198,8 @@ std::optional<lockstep::node_id> own_id(node_connection& node) {
     complain_of(got);
     return std::nullopt;
 }
+
+host_names ask_host_names(node_connection& node) { return host_names(node.get("/status").body); }
 
 void print_line(std::string_view line) {
     std::fwrite(line.data(), 1, line.size(), stdout);

@@ -1,6 +1,7 @@
 // Reads records, trees and contents from a node, and waits for its barriers.
 #pragma once
 
+#include "../client/host_names.hpp"
 #include "../client/node_connection.hpp"
 
 #include <lockstep/folder/history/record.hpp>
@@ -33,7 +34,7 @@ using tree_items = std::map<std::string, tree_item>;
 tree_item item_of(const boost::json::object& line);
 lockstep::history::record record_of(const boost::json::object& line);
 /// One line for each change, for a terminal.
-std::string record_text(const lockstep::history::record& record);
+std::string record_text(const lockstep::history::record& record, const host_names& hosts = {});
 
 /// Whether `path` is `top` or lies below it.
 inline bool is_within(std::string_view path, std::string_view top) {
@@ -86,6 +87,9 @@ std::string pass_barrier(node_connection& node);
 
 /// The id of the node. Complains if it does not answer.
 std::optional<lockstep::node_id> own_id(node_connection& node);
+
+/// Has no names if the node does not answer.
+host_names ask_host_names(node_connection& node);
 
 void print_line(std::string_view line);
 

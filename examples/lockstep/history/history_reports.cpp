@@ -67,12 +67,13 @@ std::string holder_text(const std::string& holder, const std::string& purged) {
 }  // namespace
 
 int print_log(node_connection& node, const history_request& asked) {
+    const host_names hosts = asked.json ? host_names() : ask_host_names(node);
     bool has_changes = false;
     const answer got =
         read_log(node, asked.path, asked.limit, [&](std::string_view text, const boost::json::object& line) {
             has_changes = has_changes || !list_of(line, "changes").empty();
             if (asked.json) print_line(text);
-            else std::fputs(record_text(record_of(line)).c_str(), stdout);
+            else std::fputs(record_text(record_of(line), hosts).c_str(), stdout);
         });
     if (const int code = status_of_answer(got)) return code;
     if (has_changes || asked.limit == "0" || exists_now(node, asked.path)) return 0;
@@ -101,11 +102,12 @@ int print_file(node_connection& node, const history_request& asked) {
 
 int print_conflicts(node_connection& node, const history_request& asked) {
     using lockstep::detail::get_path;
+    const host_names hosts = asked.json ? host_names() : ask_host_names(node);
     return status_of_answer(
         read_listing(node, "/conflicts", [&](std::string_view text, const boost::json::object& line) {
             if (asked.json) return print_line(text);
             print_line(printable(get_path(line, "path")) + "  (an edit of " + printable(get_path(line, "original")) +
-                       " on node " + text_of(line, "node") + ", index " + text_of(line, "index") + ")");
+                       " on " + hosts.node_text(number_of(line, "node")) + ", index " + text_of(line, "index") + ")");
         }));
 }
 

@@ -35,7 +35,7 @@ int print_why(node_connection& node, const history_request& asked) {
     print_line(shown_path(asked.path) + ": " + state + ": " + text_of(got.body, "reason"));
     if (const std::string behind = behind_text(got.body); !behind.empty()) print_line("not yet on " + behind);
     if (const boost::json::object& last = group_of(got.body, "last"); !last.empty())
-        std::fputs(("last edit:\n" + record_text(record_of(last))).c_str(), stdout);
+        std::fputs(("last edit:\n" + record_text(record_of(last), ask_host_names(node))).c_str(), stdout);
     return 0;
 }
 
