@@ -320,6 +320,28 @@ int run_many(const run_request& r) {
     return all.worst();
 }
 
+constexpr const char* other_commands_help = R"(Other commands:
+  play                        break a simulated cluster by hand, in a browser
+  all                         run seeds that also draw the workload
+  demo                        tell one run in plain words, then find a planted bug
+  consensus                   run replicated registers, and check the clients' results
+  machine                     run the node of lockstep::cluster, and check every call
+  rendezvous                  check that nodes with one list of names form one cluster
+  groups                      run hosts whose groups share a log and connections
+  explore                     check every state that a small cluster can reach within bounds
+  stories                     try every two edits, as a race and with each kind of crash
+  view                        turn a trace into a page for a browser, or into a diagram
+  check-history               check whether histories of operations are linearizable
+
+Each command has a --help. `lockstep-sim run` is the same as `lockstep-sim`.
+
+)";
+
+constexpr const char* run_status_help = R"(Exit status: 0 all runs passed;
+1 wrong usage, or a file cannot be read or written; 127 a node crashed;
+128 something did not happen in time; 129 a property was violated.
+)";
+
 /// Without a workload, the seeds draw it.
 int run_workload(std::optional<workload_kind> workload, const char* what, const char* name, int argc, char** argv) {
     CLI::App app{what, name};
@@ -360,15 +382,13 @@ int run_workload(std::optional<workload_kind> workload, const char* what, const 
     app.add_flag("--all-probes", r.all_probes, "fail if no run reached some probe");
     app.add_flag("--verbose", r.verbose, "print options, counts and, for a single run, the nodes' reports");
     app.set_version_flag("--version", version());
-    app.footer("Exit status: 0 all runs passed;\n"
-               "1 wrong usage, or a file cannot be read or written; 127 a node crashed;\n"
-               "128 something did not happen in time; 129 a property was violated.\n\n"
-               "Other commands, each with --help:\n"
-               "lockstep-sim play, all, demo, consensus, machine, rendezvous, groups, explore,\n"
-               "stories, view, check-history. `lockstep-sim run` is the same as `lockstep-sim`.");
     try {
         app.parse(argc, argv);
-    } catch (const CLI::Success& asked) {  // --help, --version
+    } catch (const CLI::CallForHelp&) {
+        // These texts are no footer, because CLI11 2.5 and later would wrap the table.
+        std::printf("%s%s%s", app.help().c_str(), r.word.empty() ? other_commands_help : "", run_status_help);
+        return 0;
+    } catch (const CLI::Success& asked) {  // --version
         return app.exit(asked);
     } catch (const CLI::ParseError& error) {
         return complain(error.what());

@@ -34,7 +34,7 @@ check_command() {
     name=${name// /-}
     help=$("${programs[$1]}" "${@:2}" --help)
     text=$(page "$name")
-    diff <(sed -E '/^Examples:$/,/^$/d; s/^Usage: //; /^[A-Za-z]+( commands)?:$/d' <<<"$help" | words) \
+    diff <(sed -E '/^Examples:$/,/^$/d; s/^Usage: //; /^[A-Za-z]+( commands|[a-z ]* options)?:$/d' <<<"$help" | words) \
         <(sed "/^\.nf/,/^\.fi/d; /^\.[A-Za-z]/d; s/^$name - //" <<<"$text" | words) || fail "$name differs from --help"
     diff <(grep -oE '^ {2,12}(-[A-Za-z-]+(, *)?)+' <<<"$help" | words | sort) <(completed "$@" - | words | sort) ||
         fail "$name completes other options than --help has"
@@ -62,11 +62,12 @@ has lockstep ".SH COMMANDS" ".SS Everyday" .TP run "run a node until Ctrl-C or S
 has lockstep ".SH EXAMPLES" .nf "lockstep run * start the first node"
 if "$1" --help | grep -i '^subcommands:'; then fail "a command of lockstep is in no group"; fi
 has lockstep-member-remove ".SH OPERANDS" .TP ID "the member's id, as ?lockstep members? shows it" ".SH OPTIONS"
-has lockstep-run .TP "--listen TEXT" "HOST:PORT on which to listen for the other nodes; without it, the node runs alone"
-has lockstep-run .TP "--election-timeout TEXT" "how long a leader may be silent *"
-has lockstep-barrier ".SH NOTES" "Nodes that were not waited for * but all other edits were." ".SH SEE ALSO"
+has lockstep-run ".SS Cluster" .TP "--listen HOST:PORT" "where to listen for the other * the node runs alone"
+has lockstep-run .TP "--election-timeout TIME" "how long a leader may be silent *"
+has lockstep-barrier ".SH NOTES" "Nodes that were not waited for * but all other edits were." ".SH EXAMPLES"
 has lockstep-sim ".SH NAME" "lockstep-sim - Runs the shipped node * and checks what it does." ".SH SYNOPSIS"
 has lockstep-sim ".SH EXAMPLES" .nf "lockstep-sim play * in a browser"
+has lockstep-sim ".SH COMMANDS" ".SS Other" .TP play "break a simulated cluster by hand, in a browser"
 has lockstep-sim-explore .TP "--witness Excludes: --change" "the last node is a witness"
 [[ $("$2" view --help) == *'(?<event>.*)\n(?<host>\S*) (?<clock>{.*})'* ]] || fail "the expression for ShiViz is wrapped"
 

@@ -3,6 +3,7 @@
 #   completion   one case for completion.bash.in
 #   commands     the names of the commands below this one
 #
+# help_text.cpp lays out the help of lockstep, and CLI11 that of lockstep-sim.
 # From version 2.5 on, CLI11 prints no "Usage:", has headings in capitals, indents long options and wraps all text.
 
 function joined(text, more) { return text (text == "" || more == "" ? "" : " ") more }
@@ -29,14 +30,6 @@ function add_item(term, text) {
 function add_command(name) {
     commands = joined(commands, name)
     see_also = see_also (see_also == "" ? "" : ",\n") ".BR " roff(page "-" name) " (1)"
-}
-
-# The simulator names its commands in its notes.
-function add_noted_commands(text,    names, count, i) {
-    if (!sub(".*Other commands, each with --help: " command " ", "", text)) return
-    sub(/\..*/, "", text)
-    count = split(text, names, ", ")
-    for (i = 1; i <= count; i++) add_command(names[i])
 }
 
 # The term is like "-o, --page TEXT". A flag has no type, but may have a remark such as "Excludes: --change".
@@ -78,6 +71,7 @@ usage == "" { summary = joined(summary, $0); next }
 /^(Options|OPTIONS):$/ { section = "OPTIONS"; next }
 /^(Subcommands|SUBCOMMANDS):$/ { section = "COMMANDS"; next }
 /^[A-Z][a-z]+ commands:$/ { section = "COMMANDS"; headings[items + 1] = $1; next }
+/^[A-Z][a-z ]+ options:$/ { section = "OPTIONS"; headings[items + 1] = substr($0, 1, length($0) - 9); next }
 /^$/ { section = ""; next }
 
 /^[^ ]/ {
@@ -105,7 +99,6 @@ END {
         print "cannot read the output of " command " --help" > "/dev/stderr"
         exit 1
     }
-    for (n = 1; n <= paragraphs; n++) add_noted_commands(notes[n])
     if (form == "man") print_page()
     if (form == "commands") print commands
     if (form == "completion")
