@@ -157,7 +157,7 @@ class Team(Host):
         self.start_unit("other", self.join("shared"))
         self.settle()
         recipe = re.search(
-            r"## A team's directory.*?```sh\n(.*?)```", (SOURCE / "docs/operating/service.md").read_text(), re.S
+            r"## A directory for a team.*?```sh\n(.*?)```", (SOURCE / "docs/operating/service.md").read_text(), re.S
         )[1]
         for name in ("shared", "other"):
             root.does(f"dir={name}\n{recipe}")
