@@ -5,7 +5,8 @@
 # As a script: cmake -DTO=DIRECTORY -P code_blocks.cmake
 
 cmake_policy(VERSION 3.25)
-set(manual_pages README.md docs/library.md docs/calls.md docs/library_layers.md docs/stored_machines.md docs/groups.md
+set(manual_pages README.md docs/library.md docs/installing.md docs/calls.md docs/concepts/replicable.md
+    docs/running_a_service.md docs/concepts/README.md docs/library_layers.md docs/stored_machines.md docs/groups.md
     docs/simulating_a_service.md)
 list(TRANSFORM manual_pages PREPEND ${CMAKE_CURRENT_LIST_DIR}/../../)
 
