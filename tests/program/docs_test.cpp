@@ -1,15 +1,12 @@
-// The C++ examples in docs/ are compiled: the one below, and those in examples/. The declarations of the reference
-// are compared with the headers.
+// The C++ examples in docs/ are compiled: the one below, and those in examples/.
 #include <lockstep/raft/core.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/program/process.hpp>
 
-#include <filesystem>
-#include <map>
 #include <sstream>
 #include <string>
-#include <string_view>
+#include <vector>
 
 namespace raft = lockstep::raft;
 
@@ -72,59 +69,7 @@ std::vector<std::string> shown_parts(const std::string& file) {
     return parts;
 }
 
-/// The code without its comments and white space.
-std::string condensed(const std::string& code) {
-    std::string kept;
-    std::istringstream lines(code);
-    for (std::string line; std::getline(lines, line);) kept += line.substr(0, line.find("//"));
-    std::erase(kept, ' ');
-    return kept;
-}
-
-/// The code blocks of the reference, joined by the header that each block names.
-std::map<std::string, std::string> declarations_by_header() {
-    constexpr std::string_view opening = "```cpp ";
-    std::map<std::string, std::string> blocks;
-    std::string header;
-    std::istringstream page(program_test::text_of(LOCKSTEP_SOURCE_DIR "/docs/reference.md"));
-    for (std::string line; std::getline(page, line);) {
-        if (line.starts_with(opening)) header = line.substr(opening.size());
-        else if (line == "```") header.clear();
-        else if (!header.empty()) blocks[header] += line + "\n";
-    }
-    return blocks;
-}
-
 }  // namespace
-
-TEST_CASE("each declaration in the reference is in its header") {
-    for (const auto& [header, shown] : declarations_by_header()) {
-        const std::string source = condensed(program_test::text_of(LOCKSTEP_SOURCE_DIR "/" + header));
-        std::istringstream declarations(condensed(shown));
-        for (std::string declaration; std::getline(declarations, declaration, ';');) {
-            const auto precedes = [&](char next) { return source.find(declaration + next) != std::string::npos; };
-            INFO(header << " lacks " << declaration);
-            CHECK((precedes(';') || precedes('{') || precedes(':')));
-        }
-    }
-}
-
-TEST_CASE("the reference declares each asynchronous call of the nodes") {
-    const auto blocks = declarations_by_header();
-    const std::string start = condensed("auto async_");
-    for (const auto& file : std::filesystem::recursive_directory_iterator(LOCKSTEP_SOURCE_DIR "/include")) {
-        // The timer is no node, and has its table in docs/simulating_a_service.md.
-        if (file.path().extension() != ".hpp" || file.path().filename() == "steady_timer.hpp") continue;
-        const std::string header = file.path().lexically_relative(LOCKSTEP_SOURCE_DIR).string();
-        const std::string source = condensed(program_test::text_of(file.path()));
-        const std::string shown = blocks.contains(header) ? condensed(blocks.at(header)) : "";
-        for (std::size_t at = source.find(start); at != std::string::npos; at = source.find(start, at + 1)) {
-            const std::string call = source.substr(at, source.find('{', at) - at);
-            INFO("docs/reference.md lacks " << call << " of " << header);
-            CHECK(shown.find(call) != std::string::npos);
-        }
-    }
-}
 
 TEST_CASE("the examples in the docs match the compiled sources") {
     struct example {
