@@ -28,7 +28,7 @@ jobs:
   plan:
     runs-on: ubuntu-24.04
     outputs:
-      stages: ${{ steps.list.outputs.stages || '["format python page headers tidy", "everyday long bench", "asan", "tsan"]' }}
+      stages: ${{ steps.list.outputs.stages || '["format python page headers tidy", "everyday site long bench", "asan", "tsan"]' }}
     steps:
       - uses: actions/checkout@v5
         with:
