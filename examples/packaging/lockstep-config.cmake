@@ -1,4 +1,4 @@
-# find_package(lockstep) reads this file. docs/reference.md lists the targets.
+# find_package(lockstep) reads this file. docs/installing.md lists the targets.
 
 include(CMakeFindDependencyMacro)
 find_dependency(Threads)

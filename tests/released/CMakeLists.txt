@@ -1,6 +1,6 @@
 # Tests compatibility with releases: their stored data, their binaries, and users' programs written against them. These
 # files are in LOCKSTEP_RELEASED_DIR (default: ../shared/released), and in that path with "-library" appended. Other
-# tests take old sources from the git history. A test that lacks its input is left out by name (docs/testing.md).
+# tests take old sources from the git history. A test that lacks its input is left out by name (docs/internals/testing.md).
 
 add_dependencies(test_released lockstep_main)
 target_compile_definitions(test_released PRIVATE
