@@ -131,6 +131,7 @@ names reachable_areas(const std::string& area) {
 }  // namespace
 
 std::string area_of(std::string_view path) {
+    if (path.starts_with("sim/commands/history/")) return "sim";  // a parser that users' programs link too
     if (path.starts_with("sim/commands/") || path == "sim/main.cpp") return "commands";
     if (path.starts_with("sim/service/") || path == "sim/check_service.hpp" || path == "sim/src.hpp")
         return "sim/service";
