@@ -180,7 +180,8 @@ public:
     /// Call after the entry was made durable, and its local record written to the journal.
     void recorded(entry_id entry) {
         drifted_.erase(entry);
-        unseen_.erase(entry);
+        // Version 0.5 proposed a file before it was durable, so only a read shows that a doubted one has survived.
+        if (const known_record record = local_.find(entry); !record || !record->doubted) unseen_.erase(entry);
     }
     /// Call when the disk holds the committed state of the entry. See local_tree::share().
     void share(entry_id entry, const folder::tree& committed) {
