@@ -228,7 +228,7 @@ TEST_CASE("an edit does not count as synced if another program's failed sync has
     for (int n = 1; n <= 20; ++n) {
         const std::string name = "n" + std::to_string(n);
         const auto read =
-            parse_scenario("scenario 1\nat 0s edit 1 " + name + " write " + name + " 60 synced held 1s\n");
+            parse_scenario("scenario 1\nat 0s edit 1 " + name + " write " + name + " 20000 synced held 1s\n");
         REQUIRE(read.wrong.empty());
         d.user->start(read.what.edits);
         d.w.run_until(d.w.now() + 1500ms);

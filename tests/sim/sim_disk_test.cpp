@@ -129,12 +129,14 @@ TEST_CASE("a failed sync is final: a later one that succeeds does not bring its 
         REQUIRE(f.disk.sync_directory(f.root));
         REQUIRE(f.disk.write_at(file, 0, as_bytes("new")));
         REQUIRE(f.disk.sync_failing(file).error() == errc::io_error);
-        REQUIRE(f.disk.write_at(file, 3, as_bytes("+")));
+        // A write to the same page would store the dropped bytes again.
+        REQUIRE(f.disk.write_at(file, memory_page_bytes, as_bytes("+")));
         REQUIRE(f.disk.sync(file, false));
         f.lose_power();
-        const auto left = content_of(f.disk, "/a");
-        REQUIRE((left == "new+" || left == "old+"));
-        lost = lost || left == "old+";
+        const std::string left = content_of(f.disk, "/a");
+        REQUIRE(left.ends_with('+'));
+        REQUIRE((left.starts_with("new") || left.starts_with("old")));
+        lost = lost || left.starts_with("old");
     }
     CHECK(lost);
 }

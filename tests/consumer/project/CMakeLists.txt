@@ -62,6 +62,7 @@ foreach(library lockstep sim)
     endforeach()
 endforeach()
 get_target_property(former lockstep::lockstep HEADER_SET_former)
+list(FILTER former INCLUDE REGEX "\\.hpp$")   # a body is included by its header
 list(TRANSFORM former REPLACE "^.*/(lockstep/.*)$" "#include <\\1>\n")
 string(JOIN "" lines "${lines}" ${former})
 

@@ -175,7 +175,7 @@ TEST_CASE("a history with a small limit owes its newest versions") {
 }
 
 TEST_CASE("a step of the clock ages versions only at a start, and only by its size") {
-    const duration step = GENERATE(duration(29 * 24h), duration(31 * 24h));
+    const duration step = GENERATE(duration(9 * 24h), duration(11 * 24h));
     recording_node n;
     const folder::entry old = n.write('a', "first");
     n.log_base = old.content_version;
@@ -183,7 +183,7 @@ TEST_CASE("a step of the clock ages versions only at a start, and only by its si
     n.box.step_clock(step.count());
     CHECK(n.owes(old));
     n.owed.started(sole_node);
-    CHECK(n.owes(old) == (step < 30 * 24h));
+    CHECK(n.owes(old) == (step < n.tuned.node.history.age));
 }
 
 TEST_CASE("no state file may keep a purged version, unless another content has its bytes") {
