@@ -250,11 +250,13 @@ TEST_CASE("row 19: a symlink swapped into a path does not let a node read or wri
     // Repeatedly swap node 1's directory with a symlink that leaves the root, while a peer adds files to it.
     fs::create_directory_symlink(trap, nodes.outside() / "link");
     child planter([&] {
-        for (int i = 0; i < 400; ++i) {
-            if (!exchange(nodes.dir(1) / "d", nodes.outside() / "link")) return false;
-            pause(milliseconds(i % 7));
+        // The name is empty for a moment while the node replaces a link by a directory.
+        int swapped = 0;
+        for (int tries = 0; swapped < 400 && tries < 2000; ++tries) {
+            if (exchange(nodes.dir(1) / "d", nodes.outside() / "link")) ++swapped;
+            pause(milliseconds(tries % 7));
         }
-        return true;
+        return swapped == 400;
     });
     int written = 0;
     for (int i = 0; i < 200; ++i) {
@@ -270,6 +272,8 @@ TEST_CASE("row 19: a symlink swapped into a path does not let a node read or wri
     }
     CHECK(written > 0);
     CHECK(planter.wait());
+    // The directory that comes back last may lack files that arrived meanwhile. The node holds them, as after a restore.
+    if (nodes.barrier(1).code != 0) CHECK(nodes.restore_removals(1).code == 0);
     nodes.settle();
     CHECK(text_of(trap / "sub" / "secret") == "untouched");
     for (const auto& item : fs::directory_iterator(trap / "sub")) CHECK(item.path().filename() == "secret");

@@ -168,6 +168,9 @@ public:
     program_test::outcome barrier(int id, const std::string& time = program_test::barrier_timeout) const {
         return program_test::run_barrier(host_, admin_[index(id)], time);
     }
+    program_test::outcome restore_removals(int id) const {
+        return program_test::run(host_, {"restore-removals", "--admin", admin_[index(id)]});
+    }
     std::string status(int id) const {
         return program_test::run(host_, {"status", "--admin", admin_[index(id)], "--json"}).out;
     }
