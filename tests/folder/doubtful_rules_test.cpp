@@ -14,6 +14,17 @@ TEST_CASE("a rule that does not mean what it seems to is named with its line") {
     }
 }
 
+TEST_CASE("a line in Syncthing's syntax is named as such") {
+    for (const std::string line :
+         {"(?d).DS_Store", "(?i)*.jpg", "!(?i)keep", "(?d)(?i)thumbs.db", "#include more", "// a # b", "*.{o,a}"}) {
+        INFO(line);
+        const auto warnings = doubtful_rules(line);
+        REQUIRE(warnings.size() == 1);
+        CHECK(warnings.front().find("Syncthing") != std::string::npos);
+    }
+    CHECK(doubtful_rules("# include the logs\n#includes\n{{name}}/\na,{b}\n(old)*\n").empty());
+}
+
 TEST_CASE("usual rules raise no doubt") {
     CHECK(doubtful_rules("# a # b\n\n \t\n  # note\n/build/\n!keep.o\n\\#*#\n.#*\n.~lock.*#\n~$*\n[a-c]?\nmy file  \n"
                          "space\\ \nback\\\\slash\ncl\u00E9\n\u65E5\u672C\n**/a/**")

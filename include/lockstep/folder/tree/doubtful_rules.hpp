@@ -39,8 +39,20 @@ inline bool has_needless_backslash(std::string_view pattern) {
     return false;
 }
 
+/// The lines of a `.stignore` that mean something else to git.
+inline std::string_view doubt_of_syncthing_syntax(std::string_view line) {
+    if (line.starts_with("(?d)")) return "(?d) is Syncthing's syntax, and counts as a part of the name. Leave it out";
+    if (line.starts_with("(?i)"))
+        return "(?i) is Syncthing's syntax, and counts as a part of the name. Write *.[Jj][Pp][Gg] for (?i)*.jpg";
+    if (line.starts_with("//")) return "a comment begins with #, and not with // as in Syncthing";
+    if (line.find('}', line.find(',', line.find('{'))) != line.npos)
+        return "{a,b} is Syncthing's syntax, and counts as a part of the name. Give each choice a line of its own";
+    return {};
+}
+
 inline std::string_view doubt_of_pattern(std::string_view line) {
     if (line.starts_with('!')) line.remove_prefix(1);
+    if (const std::string_view doubt = doubt_of_syncthing_syntax(line); !doubt.empty()) return doubt;
     const std::string_view pattern = line.substr(0, line.find_last_not_of(' ') + 1);
     for (const std::string_view blank : {" ", "\t", "\xC2\xA0"})
         if (pattern.starts_with(blank) || pattern.ends_with(blank))
@@ -55,6 +67,13 @@ inline std::string_view doubt_of_pattern(std::string_view line) {
     return doubt_of_encoding(pattern);
 }
 
+inline std::string_view doubt_of_line(std::string_view line) {
+    if (line.starts_with("#include "))
+        return "#include is Syncthing's syntax, and counts as a comment. Copy the rules of that file into this one";
+    const auto first = line.find_first_not_of(" \t");
+    return first == line.npos || line[first] == '#' ? std::string_view() : doubt_of_pattern(line);
+}
+
 }  // namespace detail
 
 inline constexpr std::size_t doubtful_rules_max = 20;
@@ -66,9 +85,7 @@ inline std::vector<std::string> doubtful_rules(std::string_view text) {
         std::string_view line = text.substr(0, text.find('\n'));
         text.remove_prefix(std::min(text.size(), line.size() + 1));
         if (line.ends_with('\r')) line.remove_suffix(1);
-        const auto first = line.find_first_not_of(" \t");
-        if (first == line.npos || line[first] == '#') continue;
-        if (const std::string_view doubt = detail::doubt_of_pattern(line); !doubt.empty())
+        if (const std::string_view doubt = detail::doubt_of_line(line); !doubt.empty())
             warnings.push_back(std::string(ignore_file_name) + ": line " + std::to_string(number) + ", `" +
                                std::string(line.substr(0, 100)) + "`, may match nothing: " + std::string(doubt));
     }
