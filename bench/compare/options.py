@@ -133,7 +133,7 @@ def _parser() -> _Parser:
     add("--latency", _path, BUILD / "bench/replication_latency", "the benchmark with Lockstep's nodes for commits")
     add("--baseline", _path, None, "another build of the program, as one more side for files")
     add("--svg", _path, None, "also write a plot to this file")
-    add("--headline-svg", _path, None, "also write a plot of only the README's figures to this file")
+    add("--headline-svg", _path, None, "also write a plot of only the headline figures to this file")
     parser.add_argument("--goals", action="store_true", help="also print the project's goals, and which are met")
     return parser
 

@@ -69,7 +69,7 @@ class Measure(Enum):
 COMMITS = (Measure.COMMIT, Measure.RATE, Measure.TAIL, Measure.BATCH_RATE, Measure.BATCH_TAIL)
 SAVES = (Measure.SAVE, Measure.BESIDE)
 SMALL_FILES = (Measure.SMALL, Measure.OVERWRITE, *SAVES)
-# The two tables of the README, and the sides that users run. No measure has two of these sides.
+# The two tables of peers in docs/performance.md, and the sides that users run. No measure has two of these sides.
 HEADLINES = ((*COMMITS, Measure.READ_RATE), (Measure.SMALL, *SAVES, Measure.LARGE, Measure.TREE))
 HEADLINE_SIDES = (CLUSTER, GATHERER, KEYS)
 

@@ -1,4 +1,4 @@
-"""The results as Markdown: tables of all figures, of the tails of small files, and of the README's headline figures."""
+"""The results as Markdown: tables of all figures, of the tails of small files, and those for docs/performance.md."""
 
 from collections.abc import Iterator, Sequence
 
