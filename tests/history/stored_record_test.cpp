@@ -48,7 +48,7 @@ TEST_CASE("a gap leads from any tree to any other, and back") {
     }
 }
 
-TEST_CASE("a record names the winner of a conflict, and a path hears of moves above it") {
+TEST_CASE("a record names the winner and the base of a conflict, and a path hears of moves above it") {
     folder::test::history log;
     folder::test::origin one(1), two(2);
     log.add(one.open());
@@ -60,8 +60,11 @@ TEST_CASE("a record names the winner of a conflict, and a path hears of moves ab
 
     const auto lost = changes_by(log, two.write(log.committed, seen, "other"));
     REQUIRE(lost.size() == 1);
-    CHECK((lost[0] ==
-           change{change::kind::created, "d/a.conflict-n2-6.txt", "", "d/a.txt", folder::entry_type::file, 5}));
+    CHECK((lost[0] == change{.what = change::kind::created,
+                             .path = "d/a.conflict-n2-6.txt",
+                             .conflict_of = "d/a.txt",
+                             .size = 5,
+                             .base = edit_base{seen.id, seen.content_version}}));
 
     const auto moved = changes_by(log, one.move(log.committed, log.at("d"), "e"), "d/a.txt");
     REQUIRE(moved.size() == 1);

@@ -11,6 +11,13 @@
 
 namespace lockstep::history {
 
+/// The version of a file that the author of an edit had before it.
+struct edit_base {
+    entry_id entry{};
+    log_index version{};  ///< a content version
+    friend bool operator==(const edit_base&, const edit_base&) = default;
+};
+
 struct change {
     enum class kind : std::uint8_t { created, changed, attributes, moved, removed };
 
@@ -22,6 +29,7 @@ struct change {
     std::uint64_t size = 0;
     bool on_disk = true;  ///< false only from reader::follow(): this node cannot write the path until a person helps
     std::string owner{};  ///< "user:group", if an existing path has got another one
+    std::optional<edit_base> base{};  ///< for a new conflict copy, if it is an edit of an existing file
     friend bool operator==(const change&, const change&) = default;
 };
 

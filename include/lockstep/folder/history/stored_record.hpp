@@ -37,6 +37,7 @@ struct edit {
     std::optional<placed_entry> before{};
     std::optional<placed_entry> after{};
     std::string conflict_of{};
+    std::optional<edit_base> base{};  ///< see change::base
     friend bool operator==(const edit&, const edit&) = default;
 };
 

@@ -11,15 +11,17 @@
 namespace lockstep::history {
 namespace detail {
 
-/// Version 2 adds metadata and sticky bits. A record is written in the lowest version that holds it.
+/// Version 2 adds metadata and sticky bits, and version 3 the base of a conflict copy. A record is written in the lowest
+/// version that holds it.
 inline std::uint8_t version_of(const stored_record& r) {
+    if (std::ranges::any_of(r.edits, [](const edit& e) { return e.base.has_value(); })) return 3;
     const auto is_extended = [](const edit& e) {
         return (e.before && folder::is_extended(e.before->entry)) || (e.after && folder::is_extended(e.after->entry));
     };
     return std::ranges::any_of(r.edits, is_extended) ? 2 : 1;
 }
 
-enum edit_sides : std::uint8_t { has_before = 1, has_after = 2 };
+enum edit_sides : std::uint8_t { has_before = 1, has_after = 2, has_base = 4 };
 
 inline void append_entry_id(byte_buffer& to, entry_id id) {
     for (const std::uint64_t n : {id.session.node.value, id.session.number, id.sequence}) append_le(to, n);
@@ -81,10 +83,11 @@ inline placed_entry read_placed(byte_reader& from, std::uint8_t version) {
 inline edit read_edit(byte_reader& from, std::uint8_t version) {
     edit e;
     const unsigned sides = from.number<std::uint8_t>();
-    if (sides == 0 || sides > (has_before | has_after)) from.fail();
+    if ((sides & (has_before | has_after)) == 0 || sides > (has_before | has_after | has_base)) from.fail();
     if ((sides & has_before) != 0) e.before = read_placed(from, version);
     if ((sides & has_after) != 0) e.after = read_placed(from, version);
     e.conflict_of = from.text();
+    if ((sides & has_base) != 0) e.base = edit_base{read_entry_id(from), log_index(from.number<std::uint64_t>())};
     return e;
 }
 
@@ -114,11 +117,14 @@ LOCKSTEP_DECL byte_buffer encode(const stored_record& r) {
                                   r.node.value, r.gap_from.value_or(log_index{}).value, r.tree_bytes, r.tree_entries})
         append_le(to, n);
     for (const edit& e : r.edits) {
-        append_le(to,
-                  static_cast<std::uint8_t>((e.before ? detail::has_before : 0) | (e.after ? detail::has_after : 0)));
+        append_le(to, static_cast<std::uint8_t>((e.before ? detail::has_before : 0) |
+                                                (e.after ? detail::has_after : 0) | (e.base ? detail::has_base : 0)));
         if (e.before) detail::append_placed(to, *e.before, version);
         if (e.after) detail::append_placed(to, *e.after, version);
         append_text(to, e.conflict_of);
+        if (!e.base) continue;
+        detail::append_entry_id(to, e.base->entry);
+        append_le(to, e.base->version.value);
     }
     return to;
 }

@@ -70,7 +70,9 @@ inline std::vector<change> changes_of(const edit& e) {
         if (now.metadata->owner && old.metadata->owner != now.metadata->owner)
             changes.back().owner = folder::owner_text(*now.metadata->owner);
     }
-    if (!changes.empty()) changes.front().conflict_of = e.conflict_of;
+    if (changes.empty()) return changes;
+    changes.front().conflict_of = e.conflict_of;
+    changes.front().base = e.base;
     return changes;
 }
 
@@ -90,8 +92,12 @@ LOCKSTEP_DECL std::vector<edit> edits_of(const folder::command& command, const f
         edit e{.after = detail::placed_in(now, now.find(id))};
         if (const folder::entry* old = detail::find_in(former, id))
             e.before = placed_entry{*old, detail::former_path(*old, former, now)};
-        if (e.after && id == outcome.entry && outcome.kind == folder::outcome_kind::conflict_copy)
+        if (e.after && id == outcome.entry && outcome.kind == folder::outcome_kind::conflict_copy) {
             e.conflict_of = detail::winner_of(*e.after, command, now);
+            // Torn or damaged bytes are proposed without a base.
+            if (command.what == folder::operation::write && command.content_base != log_index{})
+                e.base = edit_base{command.entry, command.content_base};
+        }
         if (e.before || e.after) edits.push_back(std::move(e));
     }
     return edits;
