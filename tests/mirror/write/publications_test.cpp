@@ -125,6 +125,34 @@ TEST_CASE("removals from the old release wait until its link has switched, and n
     CHECK(r.next() == r.committed);
 }
 
+TEST_CASE("the release that this disk shows stays whole, however many switches the node has missed") {
+    released r;
+    r.have(r.put(1, directory, "one"));
+    r.have(r.put(2, file, "page", id(1)));
+    r.put(3, link_type, "current");
+    r.point(id(3), log_index(1), "one");
+    r.have(*r.committed.find(id(3)));
+    (void)r.next();
+
+    r.point(id(3), log_index(10), "two");
+    for (const std::uint64_t n : {2u, 1u}) {
+        r.committed.erase(id(n));
+        r.behind.add(id(n), log_index(13 - n));
+    }
+    r.put(4, directory, "three", root_entry, 20);
+    r.put(5, file, "page", id(4), 21);
+    r.behind.add(id(5), log_index(21));
+    SECTION("the link gets a new target") { r.point(id(3), log_index(30), "three"); }
+    SECTION("the link is removed and made anew") {
+        r.committed.erase(id(3));
+        r.put(6, link_type, "current", root_entry, 30);
+        r.point(id(6), log_index(30), "three");
+    }
+    const folder::tree next = r.next();
+    CHECK(next.resolve("one/page") == id(2));
+    CHECK(next.find(next.resolve("current").value())->hash == sha256(as_bytes("one")));
+}
+
 TEST_CASE("a link is resolved through other links, and resolving a loop terminates") {
     released r;
     for (const std::uint64_t n : {1u, 2u}) r.put(n, link_type, "link" + std::to_string(n));

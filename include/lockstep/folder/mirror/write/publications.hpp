@@ -41,14 +41,14 @@ public:
     /// Call when the command at `index` has changed an entry.
     void add(entry_id id, log_index index) {
         const folder::entry* const e = committed_.find(id);
-        if (e && (is_link(*e) || (is_renamed_directory(*e) && e->placement_version == index))) waiting_[id] = {index};
+        if (e && (is_link(*e) || (is_renamed_directory(*e) && e->placement_version == index))) wait(id, index);
     }
     /// Like add(), after a start or an installed snapshot, when the order of the changes is unknown.
     void add_unordered(entry_id id, log_index index) {
         const folder::entry* const e = committed_.find(id);
         if (!e || !(is_link(*e) || is_renamed_directory(*e)) || !is_change(*e)) return;
         const bool replaces = local_.child(e->where.parent, e->where.name).has_value();
-        if (replaces || waiting_.size() < new_names_max) waiting_[id] = {index};
+        if (replaces || waiting_.size() < new_names_max) wait(id, index);
     }
     bool empty() const noexcept { return waiting_.empty(); }
     bool contains(entry_id id) const { return waiting_.contains(id); }
@@ -89,6 +89,11 @@ private:
         std::optional<std::vector<entry_id>> carried{};  ///< the entries from the old release, once needed
     };
 
+    void wait(entry_id id, log_index index) {
+        first_switch_ = waiting_.empty() ? index : std::min(first_switch_, index);
+        waiting_[id] = {index};
+    }
+
     static bool is_link(const folder::entry& e) { return e.type == folder::entry_type::symlink; }
     static bool is_renamed_directory(const folder::entry& e) {
         return e.type == folder::entry_type::directory && e.placement_version > e.content_version;
@@ -96,6 +101,11 @@ private:
     bool is_change(const folder::entry& wanted) const {
         const known_record here = local_.find(wanted.id);
         return !here || here->where != wanted.where || here->hash != wanted.hash;
+    }
+
+    /// After `rm current; ln -s v2 current`, the new link is another entry than the one on this disk.
+    bool is_removed_link(entry_id on_disk) const {
+        return !committed_.find(on_disk) && local_.find(on_disk)->type == folder::entry_type::symlink;
     }
 
     /// Whether the entry is at its committed path already, but in a directory that another one is going to replace.
@@ -147,8 +157,8 @@ private:
             return waits || rename_aside(next, wanted->where, p);
         }
         if (waits) delay_link(next, *wanted);
-        if (there != id || arrival_of(id) != arrival::expected) return waits;
-        for (entry_id shown : shown_by(local_, *local_.find(id))) keep_whole(shown, p);
+        if (!there || (*there != id && !is_removed_link(*there)) || arrival_of(id) != arrival::expected) return waits;
+        for (entry_id shown : shown_by(local_, *local_.find(*there))) keep_whole(shown, p);
         return true;
     }
 
@@ -186,10 +196,12 @@ private:
         if (has_moved && !next.is_directory(here->where.parent)) return;
         if (has_moved && next.child(here->where.parent, here->where.name)) return;
         const auto there = local_.child(wanted.where.parent, wanted.where.name);
-        if (!here && there) return;  // the link replaces another entry
+        const bool follows_link = there && is_removed_link(*there);
+        if (!here && there && !follows_link) return;  // the link replaces another kind of entry
         delayed_.insert(wanted.id);
         next.erase(wanted.id);
         if (here) next.put(as_it_is(wanted, *here));
+        if (follows_link) put_back(next, *there);
     }
 
     /// Changes `next` so that the incomplete directory `wanted` stays at its old path, or gets a temporary name if it
@@ -265,14 +277,12 @@ private:
     /// Delays removals below `top`, the old release, since readers use it until `p` takes effect. Exception: if `p`
     /// waits for unwritable files, the disk may be full, and the removals may free the space that is needed.
     void keep_whole(entry_id top, const publication& p) {
-        if (p.awaits != arrival::after_repair) whole_.try_emplace(top, p.index);
+        if (p.awaits != arrival::after_repair) whole_.insert(top);
     }
 
     void delay_removals(folder::tree& next) {
         if (whole_.empty()) return;
-        const log_index first =
-            std::ranges::min_element(whole_, {}, [](const auto& top) { return top.second; })->second;
-        behind_.for_each_from(first, [&](entry_id id) {
+        behind_.for_each_from(first_switch_, [&](entry_id id) {
             if (!next.find(id) && !delayed_.contains(id) && is_in_old_release(id)) put_back(next, id);
         });
         whole_.clear();
@@ -325,7 +335,10 @@ private:
     const local_tree& local_;
     const backlog& behind_;
     const link_targets& targets_;
-    std::map<entry_id, log_index> whole_;  ///< top of each old release -> log index from which its removals wait
+    std::set<entry_id> whole_;  ///< the top of each old release
+    /// Removals from an old release wait from this index on. A node that has missed several switches still shows the
+    /// release that the first of them has replaced, so later publications do not advance it.
+    log_index first_switch_;
     std::map<entry_id, publication> waiting_;
     std::set<entry_id> delayed_;
     std::set<entry_id> held_;  ///< carried entries that stay in their old release; their publication waits for them
