@@ -35,6 +35,7 @@
 #include <lockstep/folder/mirror/edits/impl/directory_moves.ipp>
 #include <lockstep/folder/mirror/edits/impl/edit_tracker.ipp>
 #include <lockstep/folder/mirror/edits/impl/journal_notes.ipp>
+#include <lockstep/folder/mirror/edits/impl/lost_edits.ipp>
 #include <lockstep/folder/mirror/edits/impl/missing_entries.ipp>
 #include <lockstep/folder/mirror/edits/impl/moved_entries.ipp>
 #include <lockstep/folder/mirror/edits/impl/tracker_invariants.ipp>

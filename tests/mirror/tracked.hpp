@@ -43,7 +43,7 @@ struct tracked {
         return f;
     }
     void appears(const std::string& path, std::uint64_t inode, const std::string& text) {
-        tracker.find(about(kind::appeared, path, on_disk(inode), text), generation);
+        tracker.find(about(kind::appeared, path, on_disk(inode), text), generation, log.committed);
     }
     void makes(const std::string& path, std::uint64_t inode) {
         tracker.find(about(kind::appeared, path, on_disk(inode, file_type::directory, 0755)), generation);
@@ -52,7 +52,7 @@ struct tracked {
         auto f = about(kind::changed, path, on_disk(inode), text);
         f.entry = tracker.local().resolve(path).value();
         f.disk.ctime_ns = tracker.local().find(f.entry)->disk.ctime_ns + later_ns;
-        tracker.find(f, generation);
+        tracker.find(f, generation, log.committed);
     }
     void vanishes(const std::string& path, bool grace_over = true) {
         sync::finding f;

@@ -59,6 +59,9 @@ namespace lockstep {
     X(start_with_snapshot_ahead_of_log)                                                                                \
     /* folder */                                                                                                       \
     X(edit_kept_beside)                                                                                                \
+    X(conflict_copy_amended)                                                                                           \
+    X(conflict_copy_withdrawn)                                                                                         \
+    X(removed_file_returned_unchanged)                                                                                 \
     X(edit_beat_removal)                                                                                               \
     X(removal_refused)                                                                                                 \
     X(move_refused_entry_moved_on)                                                                                     \

@@ -105,10 +105,7 @@ public:
         known.id = edit.entry;
         known.content_version = now && now->hash == known.hash ? now->content_version : edit.index;
         if (!now) return;
-        known.where = now->where;
-        known.placement_version = now->placement_version;
-        file->item.path = committed_.path_of(edit.entry).value_or(file->item.path);
-        file->item.parent_modes = folder::detail::modes_above(committed_, now->where.parent, file->item.path);
+        follow(file->item, *now);
         // If the committed entry (say, a new conflict copy) has no file on this disk yet, move the displaced file
         // there. The program's further writes then go to a visible file.
         if (now->type != known.type || tracker_.local().find(edit.entry) || files_.is_returning(edit.entry)) return;
@@ -283,6 +280,15 @@ private:
         return true;
     }
 
+    /// Lets further edits of the displaced file go to the place that `entry` has in the cluster.
+    void follow(sync::displaced_item& item, const folder::entry& entry) const {
+        item.expected.id = entry.id;
+        item.expected.where = entry.where;
+        item.expected.placement_version = entry.placement_version;
+        item.path = committed_.path_of(entry.id).value_or(item.path);
+        item.parent_modes = folder::detail::modes_above(committed_, entry.where.parent, item.path);
+    }
+
     /// Proposes the edit of a displaced file. Returns false if an earlier command for its entry is still pending; the
     /// caller must retry later.
     bool propose(sync::displaced_file& file, sync::finding found) {
@@ -290,7 +296,13 @@ private:
         file.changing = 0;
         // After a power failure (`doubted`), the apparent edit may be corruption. Clear its base version, so that it
         // becomes a conflict copy instead of replacing the committed content.
-        if (file.item.expected.doubted) file.item.expected.content_version = {};
+        if (file.item.expected.doubted) {
+            file.item.expected.content_version = {};
+        } else if (const folder::entry* const copy = sync::detail::own_conflict_copy(
+                       committed_, tracker_.session().node, file.item.expected, found.hash)) {
+            follow(file.item, *copy);
+            file.item.expected.content_version = copy->content_version;
+        }
         sync::local_record read = file.item.expected;
         read.hash = found.hash;
         read.size = found.size;

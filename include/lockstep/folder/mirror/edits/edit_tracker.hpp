@@ -7,6 +7,7 @@
 #include <lockstep/folder/mirror/edits/delayed_moves.hpp>
 #include <lockstep/folder/mirror/edits/edit_syncs.hpp>
 #include <lockstep/folder/mirror/edits/gone_versions.hpp>
+#include <lockstep/folder/mirror/edits/lost_edits.hpp>
 #include <lockstep/folder/mirror/edits/opened_directories.hpp>
 #include <lockstep/folder/mirror/edits/torn_files.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
@@ -55,6 +56,11 @@ struct undecided {
     std::uint64_t scanned_in = 0;  ///< for an edit of a known file: as in its finding
     /// For an edit of a displaced file (see displaced_item): the file's name in staging. Otherwise empty.
     std::string staged;
+    /// For a command that brings a save to this node's conflict copy: the file that was saved. Otherwise root_entry.
+    entry_id saved_file;
+
+    /// The entry that is busy until the command is decided.
+    entry_id subject() const noexcept { return saved_file == root_entry ? command.entry : saved_file; }
 };
 
 /// A file or directory that is missing on this node without evidence that a user removed it. The other nodes keep it.
@@ -117,8 +123,9 @@ public:
 
     /// Call before find(). Remembers a directory with a temporary mode that has left its path.
     LOCKSTEP_DECL void note_replaced_directory(const finding& found, const folder::tree& committed);
-    /// Handles one difference that a scan found between the disk and local().
-    LOCKSTEP_DECL void find(const finding& found, std::uint64_t generation);
+    /// Handles one difference that a scan found between the disk and local(). `committed` shows the conflicts that
+    /// earlier edits of the file have met.
+    LOCKSTEP_DECL void find(const finding& found, std::uint64_t generation, const folder::tree& committed = {});
     /// For the first scan after the journal was lost. If a seemingly new file equals the committed file at its path,
     /// adds it to the local tree without a proposal, and returns true. A proposal would create a new version, with
     /// which other nodes' edits of the current version would conflict.
@@ -186,6 +193,7 @@ public:
     /// Call when the disk holds the committed state of the entry. See local_tree::share().
     void share(entry_id entry, const folder::tree& committed) {
         local_.share(entry, committed);
+        bases_.forget(entry);
         if (committed.find(entry)) closed_modes_.erase(entry);
     }
     /// Call after placed() for a directory whose mode is on the way to `final_mode`. No user gave the mode in between.
@@ -365,8 +373,14 @@ private:
     LOCKSTEP_DECL bool may_close(const finding& found) const;
     LOCKSTEP_DECL void take_mount(const finding& found);
     LOCKSTEP_DECL void scan_between_writes(const finding& found, std::uint64_t generation);
-    LOCKSTEP_DECL void find_new(const finding& found, std::uint64_t generation);
-    LOCKSTEP_DECL void find_changed(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void find_new(const finding& found, std::uint64_t generation, const folder::tree& committed);
+    LOCKSTEP_DECL void find_changed(const finding& found, std::uint64_t generation, const folder::tree& committed = {});
+    LOCKSTEP_DECL void propose_save(folder::command save, const local_record& old, const known_record& moved_here,
+                                    const folder::tree& committed, std::uint64_t generation);
+    LOCKSTEP_DECL void amend_copy(folder::command save, const folder::entry& copy, bool is_undone,
+                                  const folder::tree& committed, std::uint64_t generation);
+    LOCKSTEP_DECL bool find_returned(const finding& found, local_record record, const folder::tree& committed,
+                                     std::uint64_t generation);
     LOCKSTEP_DECL void find_replaced(const finding& found, const local_record& old, std::uint64_t generation);
     LOCKSTEP_DECL void find_moved(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL bool changes_before_move(const finding& found, local_record old,
@@ -399,7 +413,8 @@ private:
     LOCKSTEP_DECL void take_versions(entry_id entry, const folder::tree& committed);
 
     /// Adds the fields that all commands have, assigns the sequence number, and remembers the command.
-    LOCKSTEP_DECL void propose(folder::command command, std::uint64_t generation, std::string staged = {});
+    LOCKSTEP_DECL void propose(folder::command command, std::uint64_t generation, std::string staged = {},
+                               entry_id saved_file = root_entry);
     LOCKSTEP_DECL void note_proposal(const folder::command& command, entry_id entry);
     LOCKSTEP_DECL void note_state(entry_id entry);
     LOCKSTEP_DECL void sync_found(const finding& found, const local_record& record, bool has_new_name);
@@ -512,6 +527,7 @@ private:
     std::map<entry_id, std::uint32_t> closed_modes_;  // of directories with a temporary mode, or whose chmod waits
     gone_versions gone_;
     detail::torn_files torn_;
+    detail::edit_bases bases_;
 
     std::vector<journal_record> notes_;
     edit_syncs syncs_;
@@ -538,6 +554,7 @@ private:
 #include <lockstep/folder/mirror/edits/impl/directory_moves.ipp>
 #include <lockstep/folder/mirror/edits/impl/edit_tracker.ipp>
 #include <lockstep/folder/mirror/edits/impl/journal_notes.ipp>
+#include <lockstep/folder/mirror/edits/impl/lost_edits.ipp>
 #include <lockstep/folder/mirror/edits/impl/missing_entries.ipp>
 #include <lockstep/folder/mirror/edits/impl/moved_entries.ipp>
 #include <lockstep/folder/mirror/edits/impl/tracker_invariants.ipp>

@@ -570,7 +570,7 @@ private:
             large_.overtake(found.path);
             return context_.rights_log.recognised(found);
         }
-        tracker_.find(found, generation);
+        tracker_.find(found, generation, committed_);
     }
 
     /// Whether the finding gives an unchanged file a new stat result, so that postponed writes are worth retrying. A

@@ -76,7 +76,8 @@ public:
     /// The entry cannot leave the backlog while such saves go on, but no barrier needs to wait for it.
     void proposed(const sync::undecided& proposal) {
         const folder::command& edit = proposal.command;
-        if (edit.what != folder::operation::write || !proposal.staged.empty()) return;
+        if (edit.what != folder::operation::write || !proposal.staged.empty() || proposal.saved_file != root_entry)
+            return;
         const folder::entry* const now = committed_.find(edit.entry);
         if (now && now->content_version == edit.content_base && now->where == edit.where && now->mode == edit.mode &&
             now->metadata == edit.metadata)

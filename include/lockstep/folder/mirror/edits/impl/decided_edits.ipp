@@ -22,8 +22,7 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
     proposal_bytes_ -= proposal.bytes;
     const bool makes_new = command.what == operation::create || command.what == operation::replace;
     const entry_id fresh{command.session, command.sequence};
-    const entry_id subject = command.what == operation::create ? fresh : command.entry;
-    for (entry_id id : {subject, fresh}) {
+    for (entry_id id : {proposal.subject(), fresh}) {
         if (auto owner = by_entry_.find(id); owner != by_entry_.end() && owner->second == command.sequence)
             by_entry_.erase(owner);
         stale_.insert(id);
@@ -37,6 +36,13 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
         else refused_.push_back(proposal.staged);
         return;
     }
+    if (proposal.saved_file != root_entry) {
+        // The file keeps its old base version, so the cluster's version replaces it next.
+        unconfirmed_.insert(proposal.saved_file);
+        if (outcome.kind == kind::invalid) skip_refused(proposal.saved_file);
+        return;
+    }
+    if (outcome.kind != kind::conflict_copy && outcome.kind != kind::refused) bases_.forget(command.entry);
     if (command.what == operation::replace && !local_.find(command.entry) && !committed.find(command.entry))
         unconfirmed_.insert(command.entry);
     if (makes_new) return decided_create(index, command, outcome, committed);
@@ -180,6 +186,7 @@ LOCKSTEP_DECL void edit_tracker::take_versions(entry_id entry, const folder::tre
 
 LOCKSTEP_DECL void edit_tracker::placed(const local_record& record) {
     unseen_.erase(record.id);
+    bases_.forget(record.id);
     const known_record old = local_.find(record.id);
     if (!old || old->disk != record.disk) drifted_.erase(record.id);
     local_record now = record;

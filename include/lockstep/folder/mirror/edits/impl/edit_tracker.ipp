@@ -11,7 +11,7 @@ namespace lockstep::sync {
 
 using folder::operation;
 
-LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t generation) {
+LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t generation, const folder::tree& committed) {
     if (!arriving_.empty() && wait_for_arriving(found, generation)) return;
     if (wait_for_records_above(found, generation)) return;
     using kind = finding::kind;
@@ -42,8 +42,8 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         }
     }
     switch (found.what) {
-        case kind::appeared: return find_new(found, generation);
-        case kind::changed: return find_changed(found, generation);
+        case kind::appeared: return find_new(found, generation, committed);
+        case kind::changed: return find_changed(found, generation, committed);
         case kind::refreshed: return refresh(found, generation);
         case kind::moved: return find_moved(found, generation);
         case kind::vanished: return find_vanished(found, generation);
@@ -198,7 +198,8 @@ LOCKSTEP_DECL void edit_tracker::note_replaced_directory(const finding& found, c
         opened_.replaced(*old, entry->mode);
 }
 
-LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t generation) {
+LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t generation,
+                                          const folder::tree& committed) {
     const auto where = placement_of(found.path);
     if (!where) return scan_when_parent_known(found.path, generation);
     const bool arrived = found.moved_here && found.disk.type == file_type::directory && !is_in_delayed(where->parent);
@@ -210,6 +211,7 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
     }
     if (const auto leaving = delayed_.leaving(*where); leaving && !arrived)
         return scan_when_decided(*leaving, found.path, generation);
+    if (find_returned(found, record_of(found, {}, *where), committed, generation)) return;
     remove_gone_at(*where, generation);
     folder::command command = describe(found, operation::create);
     command.entry = next_id();
@@ -262,7 +264,8 @@ LOCKSTEP_DECL edit_tracker::flaw edit_tracker::flaw_of(const finding& found, con
     return maybe_damage || is_damage(found, old) ? flaw::damaged : flaw::none;
 }
 
-LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_t generation) {
+LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_t generation,
+                                              const folder::tree& committed) {
     const local_record old = *local_.find(found.entry);
     if (old.type != entry_type_of(found.disk.type)) return find_replaced(found, old, generation);
     const bool leaves_parent = delayed_.contains(old.id) && delayed_.place(old.id).parent != old.where.parent;
@@ -296,8 +299,8 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     forget_doubts(record);
     record.mode = command.mode;
     record.mtime_ns = command.mtime_ns;
-    detail::add_metadata(command, record, old, found.metadata,
-                         was_moved_over ? local_.find_inode(found.disk, old.where.parent) : std::nullopt);
+    const known_record moved_here = was_moved_over ? local_.find_inode(found.disk, old.where.parent) : std::nullopt;
+    detail::add_metadata(command, record, old, found.metadata, moved_here);
     if (found.content_changed) {
         record.hash = found.hash;
         record.size = found.size;
@@ -309,7 +312,9 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     const bool may_be_new = found.content_changed && (!old.stamps_trusted || old.disk.birth_ns == 0);
     sync_found(found, record, may_be_new || !same_inode(old.disk, found.disk));
     scan_once_trusted(found, generation);
-    propose(std::move(command), generation);
+    if (found.content_changed && why == flaw::none)
+        propose_save(std::move(command), old, moved_here, committed, generation);
+    else propose(std::move(command), generation);
     undecided_.rbegin()->second.scanned_in = found.scanned_in;
 }
 
@@ -448,7 +453,8 @@ LOCKSTEP_DECL void edit_tracker::scan_ended() {
         if (!blocked_.contains(entry)) stale_.insert(entry);
 }
 
-LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t generation, std::string staged) {
+LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t generation, std::string staged,
+                                         entry_id saved_file) {
     command.session = session_;
     command.sequence = next_sequence_++;
     if (command.path.empty()) command.path = local_.path_of(command.where).value_or(command.where.name);
@@ -461,16 +467,16 @@ LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t 
     const folder::entry* const gone = gone_.find(command.entry);
     if (gone && gone->where == command.where && gone->content_version == command.content_base)
         command.placement_base = gone->placement_version;
-    if (staged.empty()) note_proposal(command, command.entry);
-    if (command.what == operation::replace) note_proposal(command, {session_, command.sequence});
     undecided proposal;
     proposal.command = command;
+    proposal.saved_file = saved_file;
+    if (staged.empty()) note_proposal(command, proposal.subject());
+    if (command.what == operation::replace) note_proposal(command, {session_, command.sequence});
     if (command.chunked) proposal.manifest = sha256(command.content.view());
     proposal.command.content = {};
     proposal.generation = generation;
     proposal.staged = std::move(staged);
-    const entry_id subject = command.what == operation::create ? entry_id{session_, command.sequence} : command.entry;
-    by_entry_[subject] = command.sequence;
+    by_entry_[proposal.subject()] = command.sequence;
     if (command.what == operation::replace) by_entry_[entry_id{session_, command.sequence}] = command.sequence;
     proposal.bytes = command.content.size();
     proposal_bytes_ += proposal.bytes;
@@ -567,6 +573,7 @@ LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     missing_.erase(entry);
     made_up_.erase(entry);
     closed_modes_.erase(entry);
+    bases_.forget(entry);
     if (delayed_.erase(entry) && !by_entry_.contains(entry)) release_scans(entry);
 }
 

@@ -96,6 +96,7 @@ LOCKSTEP_DECL void edit_tracker::remove_leaf(entry_id entry, std::string path, s
     command.content_base = version_seen(old);
     sync_names_in(old.where.parent);
     drop(entry);
+    if (old.type != folder::entry_type::directory) bases_.removed(old, command.path);
     propose(std::move(command), generation);
 }
 

@@ -32,7 +32,7 @@ LOCKSTEP_DECL void edit_tracker::check_undecided() const {
             if (owner->second == command.sequence) ++newest;
         };
         const bool creates = command.what == folder::operation::create;
-        if (!creates) check_busy(command.entry);
+        if (!creates) check_busy(proposal.subject());
         if (creates || command.what == folder::operation::replace) check_busy({session_, sequence});
     }
     LOCKSTEP_ASSERT(by_entry_.size() == newest);

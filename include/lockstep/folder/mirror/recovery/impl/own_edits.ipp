@@ -136,6 +136,8 @@ private:
             record.where.parent = other->second;
         const folder::entry* const now = committed_.find(edit.entry);
         if (!now) return without_entry(edit, std::move(record));
+        // The cluster has refused a save for the file's conflict copy, so this disk has the only copy.
+        if (edit.what == operation::write && changes_.without_effect.contains(command_of(edit))) return std::nullopt;
         const bool is_as_made = makes_new(edit) && now->placement_version == now->content_version;
         if (is_as_made || ((makes_new(edit) || edit.what == operation::move) && now->where == record.where))
             record.placement_version = now->placement_version;

@@ -1,0 +1,107 @@
+// Saves that follow an edit which has lost against another node's, before the cluster's version is on the disk.
+#include <tests/catch.hpp>
+#include <tests/mirror/tracked.hpp>
+
+#include <set>
+#include <string>
+
+using namespace lockstep;
+
+namespace {
+
+/// This node has the file `plan` with the text "base". Another node has edited it since.
+struct outdated_file : sync_test::tracked {
+    outdated_file() {
+        appears("plan", 10, "base");
+        decide();
+        edit_elsewhere("plan", "theirs");
+    }
+
+    void edit_elsewhere(const std::string& path, const std::string& text) {
+        log.add(other.write(log.committed, log.at(path), text));
+    }
+    void save(const std::string& text) {
+        changes("plan", 10, text);
+        decide();
+    }
+    std::string name_of_copy() const {
+        std::string name;
+        log.committed.for_each([&](const folder::entry& e) {
+            if (e.where.name != "plan") name = e.where.name;
+        });
+        return name;
+    }
+    /// Whether the cluster has one file with each of the texts, and no other.
+    bool has_only(std::initializer_list<std::string_view> texts) const {
+        std::multiset<content_hash> found, wanted;
+        log.committed.for_each([&](const folder::entry& e) { found.insert(e.hash); });
+        for (const std::string_view text : texts) wanted.insert(sha256(as_bytes(text)));
+        return found == wanted && log.at("plan").hash == sha256(as_bytes("theirs"));
+    }
+};
+
+}  // namespace
+
+TEST_CASE("later saves replace the node's own conflict copy") {
+    outdated_file t;
+    t.save("first");
+    SECTION("in the same run") {}
+    SECTION("after a restart") {
+        const sync::local_tree records = t.tracker.local();
+        folder::command open;
+        open.session = {t.mine.node, 2};
+        t.log.add(open);
+        t.tracker = sync::edit_tracker();
+        t.tracker.start(open.session, records);
+    }
+    t.save("second");
+    t.changes("plan", 10, "last");
+    CHECK(t.tracker.is_busy(t.log.at("plan").id));
+    t.decide();
+    CHECK(t.has_only({"theirs", "last"}));
+    CHECK_FALSE(t.tracker.is_busy(t.log.at("plan").id));
+}
+
+TEST_CASE("a conflict copy that somebody has changed is not replaced") {
+    outdated_file t;
+    t.save("first");
+    SECTION("before the save") {
+        t.edit_elsewhere(t.name_of_copy(), "merged");
+        t.save("last");
+    }
+    SECTION("while the save is on its way") {
+        t.changes("plan", 10, "last");
+        t.edit_elsewhere(t.name_of_copy(), "merged");
+        t.decide();
+    }
+    CHECK(t.has_only({"theirs", "merged", "last"}));
+}
+
+TEST_CASE("a file that is back at its base leaves no conflict copy") {
+    outdated_file t;
+    t.save("first");
+    t.save("second");
+    t.save("base");
+    CHECK(t.has_only({"theirs"}));
+    t.save("again");
+    CHECK(t.has_only({"theirs", "again"}));
+}
+
+TEST_CASE("a removed file that returns as it was makes no conflict copy") {
+    outdated_file t;
+    while (t.proposed().empty()) t.vanishes("plan");
+    t.appears("plan", 11, "base");
+    CHECK(t.proposed().size() == 1);
+    t.decide();
+    SECTION("with its old bytes") {
+        t.appears("plan", 11, "base");
+        t.decide();
+        CHECK(t.has_only({"theirs"}));
+        CHECK(t.local("plan").id == t.log.at("plan").id);
+    }
+    SECTION("but it does with new ones") {
+        t.appears("plan", 11, "new");
+        t.decide();
+        CHECK(t.has_only({"theirs", "new"}));
+    }
+}
