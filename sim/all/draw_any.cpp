@@ -5,6 +5,7 @@
 #include <sim/all/history_work.hpp>
 #include <sim/all/interruptions.hpp>
 #include <sim/all/narrow_windows.hpp>
+#include <sim/all/offline_saves.hpp>
 #include <sim/all/offline_work.hpp>
 #include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_budgets.hpp>
@@ -94,6 +95,11 @@ public:
 
     void deployments() {
         s_ = draw_deployments(world_.seed());
+        has_all_faults_ = true;
+    }
+
+    void offline_saves() {
+        s_ = draw_offline_saves(world_.seed());
         has_all_faults_ = true;
     }
 
@@ -421,9 +427,9 @@ private:
         add_fault(s_, 3s, fault_kind::restore_host, any_node(), age).by = random.one_in(2);
     }
 
-    /// Leaves out the runs that compare the disks at fixed times.
+    /// Leaves out the runs that compare the disks at fixed times, or count conflict copies.
     void inspect() {
-        if (s_.workload == workload_kind::folder && s_.tuned.arrive_within == 0s)
+        if (s_.workload == workload_kind::folder && s_.tuned.arrive_within == 0s && !s_.tuned.single_copies)
             s_.tuned.inspects = world_.fork("inspects").one_in(2);
     }
 
@@ -537,6 +543,7 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 60 == 17) return &themed_run::edits_at_rest;
     if (seed % 60 == 41) return &themed_run::edits_beside_burst;
     if (seed % 60 == 53) return &themed_run::deployments;
+    if (seed % 60 == 33) return &themed_run::offline_saves;
     if (seed % 120 == 117) return &themed_run::flawed_machine;
     if (seed % 20 == 5) return &themed_run::offline_work;
     if (seed % 12 == 10) return &themed_run::history_work;

@@ -91,6 +91,7 @@ namespace lockstep::sim {
     X(removals)                                                                                                        \
     X(running_node_wins)                                                                                               \
     X(same_machine)                                                                                                    \
+    X(single_copies)                                                                                                   \
     X(snapshot_members)                                                                                                \
     X(sound_majority)                                                                                                  \
     X(spare_budget)                                                                                                    \
@@ -108,6 +109,7 @@ namespace lockstep::sim {
     X(visible_files)                                                                                                   \
     X(vote_durability)                                                                                                 \
     X(watched_machine)                                                                                                 \
+    X(whole_releases)                                                                                                  \
     X(write_order)
 
 enum class checker_id : std::uint8_t {

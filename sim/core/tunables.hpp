@@ -97,7 +97,8 @@ struct tunables {
     server_tunables servers;
     duration close_time_max{};     ///< see disk_options::close_ns_max
     duration arrive_within{};      ///< the limit of folder/checkers/prompt_arrival.hpp; 0: none
-    bool arrive_in_order = false;  ///< enables folder/checkers/write_order.hpp
+    bool arrive_in_order = false;  ///< enables folder/checkers/write_order.hpp and whole_releases.hpp
+    bool single_copies = false;    ///< enables folder/checkers/single_copies.hpp
     /// For a service: the odds that an answer becomes outcome_unknown while the faults last; 0: never.
     std::uint64_t lost_answers_one_in = 0;
 };
@@ -352,6 +353,7 @@ void for_each_tunable(T& t, F f) {
     time("call-time", t.runtime.call_time, duration::zero(), milliseconds(10));
     number("slow-lane", t.runtime.slow_lane, 0, lane_count + side_lane_count);
     flag("arrive-in-order", t.arrive_in_order);
+    flag("single-copies", t.single_copies);
     time("arrive-within", t.arrive_within, duration::zero(), seconds(60));
     number("lost-answers", t.lost_answers_one_in, 0, 1000);
     flag("host-keys", t.hosts.has_keys);

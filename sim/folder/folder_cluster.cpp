@@ -18,9 +18,11 @@
 #include <sim/folder/checkers/prompt_arrival.hpp>
 #include <sim/folder/checkers/provenance.hpp>
 #include <sim/folder/checkers/purged_files.hpp>
+#include <sim/folder/checkers/single_copies.hpp>
 #include <sim/folder/checkers/stored_contents.hpp>
 #include <sim/folder/checkers/timely_edits.hpp>
 #include <sim/folder/checkers/trees_equal.hpp>
+#include <sim/folder/checkers/whole_releases.hpp>
 #include <sim/folder/checkers/write_order.hpp>
 #include <sim/folder/files_trace.hpp>
 #include <sim/folder/folder_liveness.hpp>
@@ -73,6 +75,7 @@ public:
             if (has_files(m->id()) && what.tuned.servers.any()) rights_.watch(m->id(), m->disk(), parts);
             if (has_files(m->id()) && what.tuned.arrive_within != duration::zero()) arrivals_.watch(m->id(), m->disk());
             if (has_files(m->id()) && what.tuned.arrive_in_order) order_.watch(m->id(), m->disk());
+            if (has_files(m->id())) releases_.watch(m->id(), m->disk());
             watch_losses(*m);
             if (what.tuned.inspects) inspector_.watch(*m);
             owed_.watch(*m);
@@ -141,6 +144,8 @@ public:
         if (what.tuned.commit_within != duration::zero()) add_checker(timely_);
         if (what.tuned.arrive_within != duration::zero()) add_checker(arrivals_);
         if (what.tuned.arrive_in_order) add_checker(order_);
+        if (what.tuned.arrive_in_order) add_checker(releases_);
+        if (what.tuned.single_copies) add_checker(conflicts_);
         add_onlooker(contents_);
         add_checker(rollbacks_);
         add_checker(copies_);
@@ -508,6 +513,8 @@ private:
         rights_.applied(on, index, tree);
         purged_.applied(index, command);
         if (what_.tuned.arrive_in_order) order_.applied(index, command, tree);
+        if (what_.tuned.arrive_in_order) releases_.applied(command, tree);
+        if (what_.tuned.single_copies) conflicts_.applied(index, tree);
         if (may_have_old_files(command.session.node)) {
             locks_.edited_without_lock(index, command, history_);
             if (command.type == folder::entry_type::directory) history_.gave_mode(command.mode);
@@ -635,6 +642,8 @@ private:
                          [this](std::uint64_t key) { return folders_.is_committed(key); }};
     prompt_arrival arrivals_{w_, root_path, what_.tuned.arrive_within};
     write_order order_{root_path};
+    whole_releases releases_{root_path};
+    single_copies conflicts_;
     administrator admin_{site_, *faults_, what_};
     rollback_guard rollbacks_{site_, faults_->atlas(), restores_};
     started_copies copies_{site_, network_};

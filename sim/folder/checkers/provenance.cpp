@@ -273,6 +273,30 @@ void provenance::barrier_passed(node_id id, time_point asked) {
     nodes_.at(id)->faults.barrier_passed();
 }
 
+/// Whether a user's save of a file explains this command for the node's own conflict copy of it. Uses up that call.
+bool provenance::amends_copy(const folder::command& command, const folder::tree& before, const folder::tree& after) {
+    const auto saved = saved_as_.find(command.entry);
+    if (saved == saved_as_.end() || command.entry.session.node != command.session.node) return false;
+    const auto& [file, path] = saved->second;
+    edit_credits& credits = nodes_.at(command.session.node)->credits;
+    if (command.what == folder::operation::remove) {
+        if (credits.find(command.path, aspect::departure, static_cast<std::uint64_t>(file_type::regular))) return false;
+        for (const std::uint64_t earlier : contents_[file])
+            if (const auto back = credits.find(path, aspect::content, earlier)) {
+                credits.spend(*back, path);
+                return true;
+            }
+        return false;
+    }
+    folder::command save = command;
+    save.path = path;
+    audit books(credits, save, before, after, has_old_formats_);
+    if (command.what != folder::operation::write || !books.unfounded_change().empty()) return false;
+    if (!books.unfounded_metadata().empty()) return false;
+    books.spend({});
+    return true;
+}
+
 void provenance::applied(log_index index, const folder::command& command, const folder::tree& after) {
     if (index <= judged_) return;
     judged_ = index;
@@ -307,6 +331,9 @@ void provenance::applied(log_index index, const folder::command& command, const 
     }
     if (command.what == folder::operation::remove && destroyed_.erase(command.path) != 0) return;
     const bool is_new_path = paths_.insert(command.path).second;
+    if (after.find({command.session, command.sequence}) && command.what == folder::operation::write)
+        saved_as_[{command.session, command.sequence}] = {command.entry, command.path};
+    if (amends_copy(command, before, after)) return;
     audit books(nodes_.at(id)->credits, command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) {
         if (!nodes_.at(id)->faults.overlap() || !books.is_harmless(is_new_path)) fail(change, command.path);

@@ -2,6 +2,7 @@
 // once. So a node without users proposes nothing, whatever happens to it.
 // - Bytes that a power failure has torn may only become a conflict copy or a new file. After a clean stop, that does
 //   not hold for the mixed pages of two versions.
+// - A save that follows a lost one may replace the conflict copy. One that restores an earlier version may remove it.
 // - A command that changes nothing needs a call too, but does not use it up.
 // - After two overlapping faults, a node may make a conflict copy, or repeat a command without effect. A directory or an
 //   uncommitted file may return.
@@ -24,6 +25,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace lockstep::sim {
 
@@ -64,6 +66,8 @@ public:
 private:
     struct watched_node;
 
+    bool amends_copy(const folder::command& command, const folder::tree& before, const folder::tree& after);
+
     world& world_;
     std::string root_;
     bool has_old_formats_ = false;
@@ -75,6 +79,8 @@ private:
     std::map<entry_id, folder::entry> directories_;         ///< the last state of each, also after its removal
     std::map<entry_id, std::set<std::uint64_t>> contents_;  ///< all that each entry has had
     std::map<entry_id, std::string> temporary_names_;       ///< the last one of each entry that was moved from one
+    /// For each conflict copy that a write has made: the entry that it was meant for, and that file's path.
+    std::map<entry_id, std::pair<entry_id, std::string>> saved_as_;
 };
 
 }  // namespace lockstep::sim
