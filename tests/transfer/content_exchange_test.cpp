@@ -670,3 +670,56 @@ TEST_CASE("a full disk and a silent peer cause no busy loop") {
     CHECK(w.pass(60s));
     CHECK(t.times == 1);
 }
+
+// --- withdrawing and relaying ---
+
+TEST_CASE("a peer stops fetching a content that will not be proposed") {
+    exchange_world w(2);
+    const made_content c = make_content(1, 100);
+    told t;
+    w[1].exchange->send_ahead(c.refs());
+    const auto ticket = w[1].exchange->prepare(c.manifest, t.once());
+    REQUIRE(w.pass(1s));
+    REQUIRE(w[2].exchange->bytes_missing() > 0);
+    const bool is_away = GENERATE(false, true);
+    if (is_away) w.cut(1, 2);
+    w[1].exchange->withdraw_ahead();
+    w[1].exchange->stop_preparing(ticket);
+    if (is_away) w.connect(1, 2);
+    REQUIRE(w.settle());
+    CHECK(w[2].exchange->bytes_missing() == 0);
+    CHECK(t.times == 0);
+}
+
+TEST_CASE("a withdrawal leaves the fetch alone that another file or a proposal needs") {
+    exchange_world w(2);
+    const made_content c = make_content(1, 10);
+    told withdrawn;
+    told needed;
+    const auto ticket = w[1].exchange->prepare(c.manifest, withdrawn.once());
+    SECTION("another file") { w[1].exchange->prepare(c.manifest, needed.once()); }
+    SECTION("a proposal") { w[2].exchange->hint(c.manifest, node_id(1), needed.once()); }
+    w[1].exchange->stop_preparing(ticket);
+    w[1].exchange->withdraw_ahead();
+    REQUIRE(w.settle());
+    CHECK(w[2].exchange->bytes_missing() > 0);
+    REQUIRE(w[1].put(c.all()));
+    REQUIRE(w.pass(2s));
+    CHECK(needed.times == 1);
+    CHECK(withdrawn.times == 0);
+}
+
+TEST_CASE("a node passes on the chunks of a partial download for a short time") {
+    exchange_world w(3);
+    const made_content c = make_content(1, 10);
+    REQUIRE(w[1].put(c.all()));
+    w.cut(1, 3);
+    w[2].exchange->gather(
+        c.refs(), node_id(1), [](const auto&) {}, /*may_be_relayed=*/true);
+    const bool is_late = GENERATE(false, true);
+    REQUIRE(w.pass(is_late ? 11s : 1s));
+    told t;
+    w[3].exchange->ensure(c.refs(), node_id(1), t.once());
+    REQUIRE(w.settle());
+    CHECK(t.times == (is_late ? 0 : 1));
+}

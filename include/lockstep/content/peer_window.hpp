@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 
 namespace lockstep::content {
 
@@ -33,6 +34,18 @@ public:
     /// The size for the next query. The first one is small, because it measures the latency.
     std::uint64_t query_bytes() const noexcept {
         return requested_ == 0 ? query_bytes_min : std::max(query_bytes_min, bytes_ / 4);
+    }
+
+    /// Bytes a second. Empty unless the recent answers had `bytes_min`, and kept the link busy for long enough to tell.
+    std::optional<std::uint64_t> rate(std::uint64_t bytes_min) const noexcept {
+        if (recent_bytes_ < bytes_min || recent_time_ < rate_time_min) return std::nullopt;
+        return recent_bytes_ * 1'000'000 / microseconds(recent_time_);
+    }
+    /// Call if the link may have changed. The window starts again from its initial size.
+    void forget_rate() noexcept {
+        bytes_ = initial_bytes;
+        recent_bytes_ = 0;
+        recent_time_ = {};
     }
 
     /// The transport's measurement; 0 if it has none. It limits the latency, which may include a connection's setup.
@@ -68,6 +81,7 @@ private:
     static constexpr unsigned recent_answers = 8;  ///< the rate is an average over about this many
     /// On a short link, the window must also bridge the pauses of both nodes.
     static constexpr duration latency_min = std::chrono::milliseconds(50);
+    static constexpr duration rate_time_min = 2 * latency_min;
     /// What the latency may add to the round trip, for reading and sending a chunk.
     static constexpr duration serving_max = std::chrono::milliseconds(500);
 

@@ -64,6 +64,8 @@ public:
     /// A peer sends chunks ahead; with `first`, in order from that number on. False if they belong into packs.
     virtual bool take_ahead(node_id peer, const file_label& file, std::optional<std::uint64_t> first,
                             std::span<const chunk_ref> chunks) = 0;
+    /// The peer will not propose the file whose chunks it has sent ahead.
+    virtual void withdraw_ahead(node_id /*peer*/, const file_label& /*file*/) {}
     /// `done` gets the chunks that belong into packs, once the others are durable in files. It may run inside the call.
     virtual void receive(std::uint64_t ticket, const content_hash& manifest, std::vector<chunk_ref> chunks,
                          node_id source, unique_function<void(std::vector<chunk_ref>)> done) = 0;

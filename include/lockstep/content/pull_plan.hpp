@@ -11,11 +11,13 @@
 #include <lockstep/content/hash_each.hpp>
 #include <lockstep/content/peer_window.hpp>
 #include <lockstep/content/pull_options.hpp>
+#include <lockstep/content/relay_wait.hpp>
 
 #include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 #include <utility>
@@ -62,6 +64,10 @@ public:
         wanted.order = next_order_++;
         reopen(wanted);
         bytes_ += chunk.bytes;
+    }
+    /// Call after want() if the other members fetch the chunk too. A slow source then need not send it to each of them.
+    void let_relay(const content_hash& hash) {
+        if (const auto at = wanted_.find(hash); at != wanted_.end()) at->second.may_be_relayed = true;
     }
     /// Undoes one want(). When the reference count reaches 0, the chunk is forgotten.
     void release(const content_hash& hash) {
@@ -117,6 +123,11 @@ public:
         at->second.window.set_round_trip(round_trip);
         progressed(at->second, arriving_at);
     }
+    /// Tells who this node is, and who leads, if anybody. The choice of a relay depends on that.
+    void set_members(node_id self, node_id leader) noexcept {
+        self_ = self;
+        leader_ = leader;
+    }
     std::vector<node_id> peers() const {
         std::vector<node_id> nodes;
         for (const auto& [node, p] : peers_) nodes.push_back(node);
@@ -143,11 +154,14 @@ public:
                 wanted.asked = 0;
                 open_[wanted.waits_in].erase(wanted.order);
                 arrived.push_back(wanted.chunk);
+                if (from != wanted.source && peers_.contains(wanted.source))
+                    peers_.at(wanted.source).relayed.passed_on(wanted.chunk.bytes, now);
             } else if (wanted.asked == id) {
                 mark_absent(wanted, from, now);
                 reopen(wanted);
             }
         }
+        busy_at_ = now;
         const auto sender = peers_.find(from);
         if (sender == peers_.end()) return arrived;
         peer_state& peer = sender->second;
@@ -165,17 +179,20 @@ public:
     /// Of each kind, the chunks that have been wanted longest come first.
     std::vector<pull_query> take_queries(time_point now) {
         expire(now);
+        choose_relays(now);
         std::map<node_id, pull_query> filling;
         std::vector<pull_query> out;
         retry_at_ = never;
         std::array next{open_[urgent].begin(), open_[ordinary].begin()};
+        std::array<std::size_t, 2> passed_over{};
         while (has_room(filling)) {
             const queue in_turn = next[turn_] != open_[turn_].end() ? turn_ : other_than(turn_);
             auto& at = next[in_turn];
             if (at == open_[in_turn].end()) break;
             item& wanted = wanted_.at(at->second);
-            const node_id to = choose(wanted, filling, now);
+            const node_id to = choose(wanted, filling, passed_over[in_turn] < relay_wait::polled_chunks, now);
             if (to == no_node) {
+                if (wanted.may_be_relayed) ++passed_over[in_turn];
                 ++at;
                 continue;
             }
@@ -220,11 +237,13 @@ public:
     }
 
 private:
+    using relay_wait = detail::relay_wait;
     enum class progress : std::uint8_t { open, asked, arrived };
     enum queue : std::uint8_t { urgent, ordinary };
     struct absence {
         time_point until{};  ///< when the peer can be asked again
         unsigned times = 0;  ///< how often the peer lacked the chunk
+        time_point at{};     ///< when it last did
     };
     struct item {
         chunk_ref chunk;
@@ -235,6 +254,8 @@ private:
         queue waits_in = ordinary;
         std::uint64_t asked = 0;               ///< id of the query that requests the chunk; 0 if none
         std::map<node_id, absence> absent_at;  ///< peers that lacked the chunk
+        bool may_be_relayed = false;
+        time_point relayed_since = never;
     };
     struct peer_state {
         std::set<std::uint64_t> queries;
@@ -243,6 +264,7 @@ private:
         time_point answered_at{};
         bool is_silent = false;             ///< a query has expired since its last answer
         std::uint64_t newest_answered = 0;  ///< id of a query
+        relay_wait relayed;                 ///< for the chunks whose source this peer is
     };
     struct sent_query {
         node_id to;
@@ -255,6 +277,8 @@ private:
     static constexpr int timeout_max = 64;
     /// How many queries that were given up are remembered, for the sake of late answers.
     static constexpr std::size_t given_up_max = 256;
+    /// After a rest of this length, the measurements of the links no longer count.
+    static constexpr duration rates_kept_for = std::chrono::seconds(10);
     using filling_queries = std::map<node_id, pull_query>;
 
     static queue other_than(queue one) noexcept { return one == urgent ? ordinary : urgent; }
@@ -267,6 +291,7 @@ private:
     void mark_absent(item& wanted, node_id from, time_point now) {
         constexpr unsigned doublings_max = 3;
         absence& a = wanted.absent_at[from];
+        a.at = now;
         a.until = now + options_.ask_again_after * (1 << std::min(a.times++, doublings_max));
     }
 
@@ -292,12 +317,58 @@ private:
         return begun || (peer.queries.size() < options_.queries_per_peer && peer.window.has_room());
     }
 
-    /// Chooses the peer to ask: `wanted.source` if it is available, else the peer with the fewest unanswered queries.
-    /// A silent peer is asked only if the others lack the chunk: its disk may hang.
-    node_id choose(item& wanted, const filling_queries& filling, time_point now) {
+    std::optional<std::uint64_t> rate_of(node_id peer) const {
+        return peers_.at(peer).window.rate(options_.query_bytes_max / 32);
+    }
+
+    /// All members come to the same choice: the leader, which needs each content first, or else the lowest id.
+    node_id relay_for(node_id source) const {
+        const auto may_relay = [&](node_id node) {
+            return node != source && (node == self_ || (peers_.contains(node) && !peers_.at(node).is_silent));
+        };
+        if (leader_ != no_node && may_relay(leader_)) return leader_;
+        for (const auto& [node, peer] : peers_)
+            if (node < self_ && may_relay(node)) return node;
+        return self_;
+    }
+
+    /// A relay must be clearly faster than the source. It is not if this node's own link is the slow one.
+    void choose_relays(time_point now) {
+        const bool has_rested = queries_.empty() && now - busy_at_ >= rates_kept_for;
+        for (auto& [node, peer] : peers_) {
+            if (has_rested || peer.relayed.is_outdated()) peer.window.forget_rate();
+            const std::uint64_t rate = rate_of(node).value_or(relay_wait::slow_rate);
+            const node_id relay = rate < relay_wait::slow_rate ? relay_for(node) : self_;
+            if (relay != self_ && rate_of(relay).value_or(UINT64_MAX) / 2 > rate) peer.relayed.use(relay, rate, now);
+            else peer.relayed.end();
+        }
+    }
+
+    /// The peer that takes the place of the chunk's source for now, or `no_node`.
+    node_id relay_of(item& wanted, time_point now) {
+        const auto source = wanted.may_be_relayed ? peers_.find(wanted.source) : peers_.end();
+        if (source == peers_.end() || wanted.absent_at.contains(wanted.source)) return no_node;
+        const relay_wait& wait = source->second.relayed;
+        // A lone short content is not worth the wait.
+        const bool is_worth_it = wanted.relayed_since != never || bytes_ > options_.query_bytes_max / 4;
+        if (wait.relay() == no_node || !is_worth_it) return no_node;
+        wanted.relayed_since = std::min(wanted.relayed_since, now);
+        const time_point until = wait.waits_until(wanted.relayed_since, now);
+        if (until <= now) return no_node;
+        retry_at_ = std::min(retry_at_, until);
+        return wait.relay();
+    }
+
+    /// Chooses the peer to ask: `wanted.source` or its relay if it is available, else the peer with the fewest
+    /// unanswered queries. A silent peer is asked only if the others lack the chunk: its disk may hang.
+    node_id choose(item& wanted, const filling_queries& filling, bool is_polled, time_point now) {
+        const node_id relay = relay_of(wanted, now);
+        const node_id preferred = relay == no_node ? wanted.source : relay;
         const auto may_ask_at = [&](node_id node) {
+            if (node == wanted.source && node != preferred) return never;
             const auto absent = wanted.absent_at.find(node);
-            return absent == wanted.absent_at.end() ? now : absent->second.until;
+            if (absent == wanted.absent_at.end()) return now;
+            return node == relay && is_polled ? absent->second.at + relay_wait::poll_interval : absent->second.until;
         };
         const bool avoids_silent = std::ranges::any_of(
             peers_, [&](const auto& other) { return !other.second.is_silent && may_ask_at(other.first) <= now; });
@@ -308,7 +379,7 @@ private:
                 continue;
             }
             if ((p.is_silent && avoids_silent) || !room_at(node, filling)) continue;
-            if (node == wanted.source) return node;
+            if (node == preferred) return node;
             if (best == no_node || p.queries.size() < peers_.at(best).queries.size()) best = node;
         }
         return best;
@@ -382,6 +453,9 @@ private:
     std::uint64_t next_query_ = 1;
     std::uint64_t bytes_ = 0;
     time_point retry_at_ = never;
+    time_point busy_at_{};  ///< when the last answer came
+    node_id self_;
+    node_id leader_;
 };
 
 }  // namespace lockstep::content

@@ -20,7 +20,8 @@ public:
     honest_answers(world& w, node_id node, disk_chunks& chunks) : world_(w), node_(node), chunks_(chunks) {}
 
     void heard(node_id from, const envelope_body& what) {
-        if (const auto* q = std::get_if<prepare_query>(&what)) prepares_[{from, q->id}].push_back(q->manifest);
+        if (const auto* q = std::get_if<prepare_query>(&what); q && !q->is_withdrawal())
+            prepares_[{from, q->id}].push_back(q->manifest);
         if (const auto* q = std::get_if<chunk_query>(&what))
             for (const content::chunk_ref& chunk : q->chunks) asked_.insert(chunk.hash);
     }

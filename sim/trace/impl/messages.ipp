@@ -113,6 +113,7 @@ struct message_speaker {
         return of("chunk answer", std::to_string(m.chunks.size()) + " chunks");
     }
     std::string operator()(const prepare_query& m) {
+        if (m.is_withdrawal()) return of("prepare query", "withdrawn");
         return of("prepare query", "manifest of " + std::to_string(m.manifest.size()) + " bytes");
     }
     std::string operator()(const prepare_answer& m) { return of("prepare answer", "number " + std::to_string(m.id)); }

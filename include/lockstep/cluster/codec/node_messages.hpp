@@ -156,10 +156,13 @@ struct prepare_query {
     static constexpr std::uint64_t ahead_in_order = std::uint64_t{1} << 63;
 
     std::uint64_t id = 0;
+    /// Empty to withdraw the query with this id, or with the id `ahead` all that were sent ahead for `file`. Earlier
+    /// releases ignore such a query.
     shared_bytes manifest;
     content::file_label file{};  ///< only once the log format is raised
 
     bool is_ahead() const noexcept { return id == ahead || id >= ahead_in_order; }
+    bool is_withdrawal() const noexcept { return manifest.empty(); }
     friend bool operator==(const prepare_query&, const prepare_query&) = default;
 };
 struct prepare_answer {

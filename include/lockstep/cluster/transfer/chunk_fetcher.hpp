@@ -43,7 +43,7 @@ public:
                   content::pull_options pulls)
         : member_(member), rt_(rt), store_(store), reader_(reader), writer_(writer), plan_(pulls),
           short_bytes_max_(pulls.query_bytes_max), last_(rt.random() >> 1) {
-        static_assert(detail::offers_peers<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member>);
     }
 
     /// Calls `done` once the manifest and every chunk that it lists are durable here. `source` probably has them, and
@@ -90,6 +90,13 @@ public:
     /// Lets the chunks of this fetch draw on the store's reserve.
     void let_draw(id ticket) {
         if (const auto at = wishes_.find(ticket); at != wishes_.end()) at->second.may_draw = true;
+    }
+    /// Call if the other members fetch the same chunks now; see pull_plan::let_relay().
+    void let_relay(id ticket) {
+        const auto at = wishes_.find(ticket);
+        if (at == wishes_.end()) return;
+        at->second.may_be_relayed = true;
+        for (const auto& [hash, bytes] : at->second.awaited) plan_.let_relay(hash);
     }
     /// Lets the fetch of a committed content end without its data, if that would go into a draft or no reachable peer
     /// has it. A user may have destroyed it.
@@ -171,6 +178,7 @@ public:
         let_pass(excused_);
         const bool is_idle = plan_.chunks() == 0 && plan_.deadline() == never;
         if (is_idle || rests()) return;
+        plan_.set_members(member_.id(), member_.leader());
         for (const node_id peer : plan_.peers())
             plan_.measured(peer, member_.links().round_trip(peer), member_.links().arriving_at(peer, channel::bulk));
         for (auto& query : plan_.take_queries(rt_.now()))
@@ -217,6 +225,7 @@ private:
         std::map<content_hash, std::uint32_t> awaited;  ///< with their sizes
         std::uint64_t awaited_bytes = 0;
         bool may_draw = false;
+        bool may_be_relayed = false;
         bool may_be_gone = false;
         unique_function<void()> done;
     };
@@ -249,6 +258,7 @@ private:
             if (store_.has(ref.hash) || !w.awaited.try_emplace(ref.hash, ref.bytes).second) continue;
             w.awaited_bytes += ref.bytes;
             plan_.want(ref, w.source, is_urgent(w));
+            if (w.may_be_relayed) plan_.let_relay(ref.hash);
             awaiting_[ref.hash].insert(ticket);
         }
         if (w.awaited.empty()) return advance(ticket);

@@ -4,6 +4,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/cluster/codec/node_messages.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
+#include <lockstep/cluster/transfer/passing_chunks.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/content/pull_plan.hpp>
@@ -21,16 +22,20 @@ using gathered_handler = unique_function<void(std::optional<std::vector<shared_b
 template <class Member, runtime Runtime, class Reader>
 class chunk_gatherer {
 public:
-    chunk_gatherer(Member& member, Runtime& rt, Reader& reader, content::pull_options pulls)
-        : member_(member), rt_(rt), reader_(reader), plan_(pulls) {
-        static_assert(detail::offers_peers<Member>);
+    chunk_gatherer(Member& member, Runtime& rt, Reader& reader, detail::passing_chunks& passing,
+                   content::pull_options pulls)
+        : member_(member), rt_(rt), reader_(reader), passing_(passing), plan_(pulls) {
+        static_assert(detail::offers_core<Member> && detail::offers_peers<Member>);
     }
 
     /// Waits while no peer is reachable. `done` never runs inside the call. Callers limit the bytes that they request.
-    void gather(std::uint64_t ticket, std::vector<content::chunk_ref> chunks, node_id source, gathered_handler done) {
+    /// `may_be_relayed`: the other members fetch the same chunks now; see pull_plan::let_relay().
+    void gather(std::uint64_t ticket, std::vector<content::chunk_ref> chunks, node_id source, gathered_handler done,
+                bool may_be_relayed) {
         request& r = requests_[ticket];
         r.chunks = std::move(chunks);
         r.source = source;
+        r.may_be_relayed = may_be_relayed;
         r.done = std::move(done);
         std::vector<content_hash> near;
         for (const content::chunk_ref& chunk : r.chunks)
@@ -73,6 +78,7 @@ public:
             if (!r.missing.empty() && is_absent(*r.missing.begin())) hopeless.push_back(ticket);
         for (const std::uint64_t ticket : hopeless) end(ticket);
         if (!may_ask) return;
+        plan_.set_members(member_.id(), member_.leader());
         for (const node_id peer : plan_.peers())
             plan_.measured(peer, member_.links().round_trip(peer), member_.links().arriving_at(peer, channel::bulk));
         for (auto& query : plan_.take_queries(rt_.now()))
@@ -90,14 +96,18 @@ private:
     struct request {
         std::vector<content::chunk_ref> chunks;
         node_id source;
+        bool may_be_relayed = false;
         content::chunks_by_hash bytes;   ///< empty for a chunk that has not arrived
         std::set<content_hash> missing;  ///< the chunks that peers are asked for
         gathered_handler done;
     };
 
     void ask_peers(request& r) {
-        for (const content::chunk_ref& chunk : r.chunks)
-            if (r.bytes.at(chunk.hash).empty() && r.missing.insert(chunk.hash).second) plan_.want(chunk, r.source);
+        for (const content::chunk_ref& chunk : r.chunks) {
+            if (!r.bytes.at(chunk.hash).empty() || !r.missing.insert(chunk.hash).second) continue;
+            plan_.want(chunk, r.source);
+            if (r.may_be_relayed) plan_.let_relay(chunk.hash);
+        }
         member_.turn_soon();
     }
 
@@ -112,6 +122,7 @@ private:
             for (auto& [ticket, r] : requests_) {
                 if (r.missing.erase(chunk.hash) == 0) continue;
                 r.bytes.at(chunk.hash) = named.at(chunk.hash);
+                if (r.may_be_relayed) passing_.add(chunk.hash, named.at(chunk.hash), rt_.now());
                 if (r.missing.empty()) complete.push_back(ticket);
             }
         }
@@ -136,6 +147,7 @@ private:
     Member& member_;
     Runtime& rt_;
     Reader& reader_;
+    detail::passing_chunks& passing_;
     content::pull_plan plan_;
     std::map<std::uint64_t, request> requests_;
     lifetime alive_;

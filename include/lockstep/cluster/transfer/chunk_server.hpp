@@ -5,6 +5,7 @@
 #include <lockstep/cluster/codec/node_messages.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/transfer/fresh_chunks.hpp>
+#include <lockstep/cluster/transfer/passing_chunks.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 
@@ -22,7 +23,8 @@ namespace lockstep {
 template <class Member, class Reader>
 class chunk_server {
 public:
-    chunk_server(Member& member, Reader& reader) : member_(member), reader_(reader) {
+    chunk_server(Member& member, Reader& reader, const detail::passing_chunks& passing)
+        : member_(member), reader_(reader), passing_(passing) {
         static_assert(detail::offers_peers<Member>);
     }
 
@@ -33,7 +35,8 @@ public:
         std::vector<content_hash> here;
         std::vector<std::size_t> places;
         for (std::size_t i = 0; i < q.chunks.size(); ++i) {
-            if (!reader_.may_read(q.chunks[i].hash)) continue;
+            begun.chunks[i] = passing_.find(q.chunks[i].hash);
+            if (!begun.chunks[i].empty() || !reader_.may_read(q.chunks[i].hash)) continue;
             begun.chunks[i] = fresh_.find(q.chunks[i].hash);
             if (!begun.chunks[i].empty()) continue;
             here.push_back(q.chunks[i].hash);
@@ -77,6 +80,7 @@ private:
 
     Member& member_;
     Reader& reader_;
+    const detail::passing_chunks& passing_;
     detail::fresh_chunks fresh_;
     std::map<node_id, std::size_t> serving_;               ///< number of answers being read or queued, per peer
     std::map<node_id, std::deque<chunk_answer>> answers_;  ///< answers queued until the bulk channel has room

@@ -42,11 +42,11 @@ public:
 
     content_exchange(Member& member, Runtime& rt, FileSystem& fs, Store& store, exchange_callbacks callbacks,
                      content::pull_options pulls = {})
-        : member_(member), store_(store), damaged_(std::move(callbacks.damaged)),
+        : member_(member), rt_(rt), store_(store), damaged_(std::move(callbacks.damaged)),
           reader_(rt, fs, store, [this] { damaged(); }),
           writer_(rt, store, {std::move(callbacks.failed), std::move(callbacks.room), [this] { member_.turn_soon(); }}),
           fetcher_(member, rt, store, reader_, writer_, pulls), preparer_(member, rt, fetcher_),
-          server_(member, reader_), gatherer_(member, rt, reader_, pulls) {
+          server_(member, reader_, passing_), gatherer_(member, rt, reader_, passing_, pulls) {
         static_assert(detail::offers_peers<Member>);
     }
     content_exchange(const content_exchange&) = delete;
@@ -129,9 +129,10 @@ public:
     }
     void excuse(id ticket, log_position at = {}) { fetcher_.excuse(ticket, at); }
     /// See chunk_gatherer.
-    id gather(std::vector<content::chunk_ref> chunks, node_id source, gathered_handler done) {
+    id gather(std::vector<content::chunk_ref> chunks, node_id source, gathered_handler done,
+              bool may_be_relayed = false) {
         const id ticket = next_id();
-        gatherer_.gather(ticket, std::move(chunks), source, std::move(done));
+        gatherer_.gather(ticket, std::move(chunks), source, std::move(done), may_be_relayed);
         return ticket;
     }
     id next_id() noexcept { return fetcher_.next_id(); }
@@ -161,11 +162,15 @@ public:
     }
     detail::fresh_chunks& fresh() noexcept { return server_.fresh(); }
     void stop_preparing(id ticket) { preparer_.stop_preparing(ticket); }
+    void withdraw_ahead(const content::file_label& file = {}) { preparer_.withdraw_ahead(label_to_send(file)); }
     void hint(const shared_bytes& manifest, node_id from, unique_function<void()> arrived = {}) {
         preparer_.hint(manifest, from, std::move(arrived));
     }
     void applied(const shared_bytes& manifest) { preparer_.applied(manifest); }
-    void forget_unconfirmed_requests() { preparer_.forget_unconfirmed_requests(); }
+    void forget_unconfirmed_requests() {
+        preparer_.forget_unconfirmed_requests();
+        passing_.clear();
+    }
     std::size_t preparing() const noexcept { return preparer_.preparing(); }
 
     /// Call when a garbage collection begins. Adds the manifests and chunks of transfers in progress, which must be
@@ -212,10 +217,12 @@ public:
         if (writer_.is_full()) preparer_.forget_stale_requests();
         preparer_.turn();
         writer_.turn();
+        passing_.turn(rt_.now());
     }
     /// The time at which turn() must be called next.
     time_point deadline() const {
-        return std::min({fetcher_.deadline(), gatherer_.deadline(), preparer_.deadline(), writer_.deadline()});
+        return std::min(
+            {fetcher_.deadline(), gatherer_.deadline(), preparer_.deadline(), writer_.deadline(), passing_.deadline()});
     }
 
     /// Whether no chunk waits for this disk, and no peer for an answer.
@@ -234,12 +241,14 @@ private:
     }
 
     Member& member_;
+    Runtime& rt_;
     Store& store_;
     unique_function<void()> damaged_;
     reader reader_;
     writer writer_;
     fetcher fetcher_;
     content_preparer<Member, Runtime, fetcher> preparer_;
+    detail::passing_chunks passing_;
     chunk_server<Member, reader> server_;
     gatherer gatherer_;
     bool is_reserve_open_ = false;

@@ -15,11 +15,13 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <iterator>
 #include <map>
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -63,10 +65,17 @@ public:
         }
     }
 
-    /// Call if the content will not be proposed. Peers are not told: garbage collection removes the chunks there.
-    void stop_preparing(id ticket) { preparations_.erase(ticket); }
+    /// Call if the content will not be proposed. Peers stop fetching it. They keep the chunks that they have until a
+    /// garbage collection, so a renamed file or a similar version need not travel again.
+    void stop_preparing(id ticket) {
+        if (preparations_.erase(ticket) != 0) withdraw({ticket, {}});
+    }
+    /// Like stop_preparing(), for the chunks of send_ahead(). Without a label, that includes the chunks of other files.
+    /// Their prepare() asks for them again.
+    void withdraw_ahead(const content::file_label& file) { withdraw({prepare_query::ahead, {}, file}); }
 
     void handle(node_id from, const prepare_query& q) {
+        if (q.is_withdrawal()) return stop_fetching_for(from, q);
         const auto list = content::decode_manifest(q.manifest.view());
         if (!list) return;
         if (q.is_ahead()) return fetch_ahead(from, q, list->refs);
@@ -104,6 +113,8 @@ public:
     }
 
     void reachable(node_id peer) {
+        for (const auto& [query, until] : withdrawals_)
+            if (rt_.now() < until) member_.send(peer, query, channel_of(query));
         for (const auto& [ticket, p] : preparations_)
             if (!p.ready.contains(peer)) member_.send(peer, prepare_query{ticket, p.manifest, p.file});
     }
@@ -146,6 +157,7 @@ private:
     static constexpr std::size_t pins_max = 1 << 16;
     /// With this many fetches for peers, what they send ahead is left to their prepare().
     static constexpr std::size_t fetches_ahead_max = 1024;
+    static constexpr std::size_t withdrawals_max = 1024;
     static constexpr duration ask_again_after = std::chrono::seconds(1);
     /// Bytes of queries that are repeated to one peer after each `ask_again_after`; at least one query is.
     static constexpr std::size_t repeated_bytes_max = 1 << 10;
@@ -163,6 +175,11 @@ private:
         time_point until;
         std::set<id> questions;  ///< ids of the peer's unanswered queries
         unique_function<void()> arrived;
+        std::optional<std::string> ahead_of;  ///< for chunks that were sent ahead: the path in their label
+    };
+    struct withdrawal {
+        prepare_query query;
+        time_point until;  ///< by then, peers have stopped fetching anyway
     };
     struct preparation {
         shared_bytes manifest;
@@ -172,6 +189,34 @@ private:
         time_point began;
         time_point renew_at;
     };
+
+    /// A withdrawal must not overtake the query that it withdraws.
+    static channel channel_of(const prepare_query& q) noexcept {
+        return q.is_ahead() ? channel::bulk : channel::control;
+    }
+
+    void withdraw(prepare_query query) {
+        for (const node_id peer : member_.members().data_peers()) member_.send(peer, query, channel_of(query));
+        while (!withdrawals_.empty() &&
+               (withdrawals_.size() == withdrawals_max || withdrawals_.front().until <= rt_.now()))
+            withdrawals_.pop_front();
+        withdrawals_.push_back({std::move(query), rt_.now() + fetched_for});
+    }
+
+    /// A fetch goes on while another query or a proposal waits for it: two files may have the same content.
+    void stop_fetching_for(node_id peer, const prepare_query& q) {
+        if (auto* const files = fetcher_.files(); files && q.is_ahead()) files->withdraw_ahead(peer, q.file);
+        for (auto at = for_peers_.lower_bound({peer, {}}); at != for_peers_.end() && at->first.first == peer;) {
+            peer_wish& wish = at->second;
+            const bool is_withdrawn = q.is_ahead() ? wish.ahead_of == q.file.path : wish.questions.erase(q.id) != 0;
+            if (is_withdrawn && wish.questions.empty() && !wish.arrived) {
+                fetcher_.cancel(wish.ticket);
+                at = for_peers_.erase(at);
+            } else {
+                ++at;
+            }
+        }
+    }
 
     void fetch_for(node_id peer, const shared_bytes& manifest, std::optional<id> question,
                    const std::string& path = {}) {
@@ -191,6 +236,7 @@ private:
         if (for_peers_.size() >= fetches_ahead_max || !ahead_.add(peer, chunks, rt_.now(), q.file.path)) return;
         const auto key = std::pair(peer, sha256(content::encode_piece(chunks)));
         fetch(key, chunks, std::nullopt, [this, key] { for_peers_.erase(key); });
+        if (const auto waits = for_peers_.find(key); waits != for_peers_.end()) waits->second.ahead_of = q.file.path;
     }
     /// Starts or prolongs a fetch for a peer. `done` must remove it from for_peers_.
     template <class What>
@@ -202,6 +248,7 @@ private:
         if (forget_peers_at_ == never) forget_peers_at_ = at->second.until;
         if (!is_new) return;
         const id ticket = fetcher_.ensure(what, key.first, std::move(done));
+        fetcher_.let_relay(ticket);
         if (const auto waits = for_peers_.find(key); waits != for_peers_.end()) waits->second.ticket = ticket;
     }
 
@@ -256,6 +303,7 @@ private:
     std::map<id, preparation> preparations_;
     std::map<content_hash, time_point> pins_;  ///< manifests fetched for peers, and until when they must be kept
     std::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< contents being fetched at a peer's request
+    std::deque<withdrawal> withdrawals_;  ///< for peers that were not connected; the oldest comes first
     chunks_ahead ahead_;
     time_point forget_peers_at_ = never;
     time_point ask_again_at_ = never;

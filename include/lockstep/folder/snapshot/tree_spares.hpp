@@ -139,7 +139,9 @@ private:
     }
     std::uint64_t gather(spares::chunk_list chunks, node_id source,
                          unique_function<void(std::optional<std::vector<shared_bytes>>)> done) override {
-        return keeper_.exchange().gather(std::move(chunks), source, std::move(done));
+        // Only a content that has just been announced or committed has a source.
+        return keeper_.exchange().gather(std::move(chunks), source, std::move(done),
+                                         /*may_be_relayed=*/source != no_node);
     }
     void cancel_gather(std::uint64_t ticket) override { keeper_.exchange().cancel(ticket); }
     std::uint64_t new_ticket() override { return keeper_.exchange().next_id(); }

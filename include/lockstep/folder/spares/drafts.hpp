@@ -34,6 +34,14 @@ public:
         if (!d || d->chunks.size() != first || first > announced_chunks_max) return;
         d->chunks.insert(d->chunks.end(), chunks.begin(), chunks.end());
         d->wanted_at = context_.now();
+        d->is_withdrawn = false;
+    }
+    /// Stops fetching the announced chunks. The draft stays for a while, since the file may only have grown.
+    void withdrawn(node_id peer, const std::string& path) {
+        draft* const d = find_announced(peer, path);
+        if (!d) return;
+        d->is_withdrawn = true;
+        stop_gathering(*d);
     }
 
     /// Begins or continues the draft of a content. It grows until unwant(), and take_outcomes() tells its end.
@@ -68,7 +76,7 @@ public:
     std::uint64_t bytes_missing() const {
         std::uint64_t bytes = 0;
         for (const auto& [number, d] : drafts_) {
-            if (d.manifest.empty()) bytes += size_of(std::span(d.chunks).subspan(d.written));
+            if (d.is_fetched_ahead()) bytes += size_of(std::span(d.chunks).subspan(d.written));
             else if (d.is_wanted) bytes += d.label.size - std::min(d.label.size, d.bytes);
         }
         return bytes;
@@ -106,7 +114,7 @@ public:
     void turn() {
         std::size_t growing = 0;
         for (auto& [number, d] : drafts_) {
-            const bool has_work = d.manifest.empty() ? d.written < d.chunks.size() : d.is_wanted;
+            const bool has_work = d.is_fetched_ahead() ? d.written < d.chunks.size() : d.is_wanted;
             if (!has_work || d.paused_until > context_.now()) continue;
             if (++growing > growing_max) break;
             if (!d.resumes) gather(d);
@@ -151,6 +159,9 @@ private:
         bool is_writing = false;
         bool resumes = false;  ///< the file may have more chunks from an earlier run
         bool has_room = false;
+        bool is_withdrawn = false;  ///< the peer will not propose the announced chunks
+
+        bool is_fetched_ahead() const noexcept { return manifest.empty() && !is_withdrawn; }
     };
 
     static place part_of(const content::file_label& file, const std::string& volume) {

@@ -142,6 +142,7 @@ public:
         node_.turn_soon();
         return !inventory_.is_loaded() || arrivals_.take_ahead(peer, file, first, chunks);
     }
+    void withdraw_ahead(node_id peer, const content::file_label& file) override { drafts_.withdrawn(peer, file.path); }
     void receive(std::uint64_t ticket, const content_hash& manifest, chunk_list chunks, node_id source,
                  unique_function<void(chunk_list)> done) override {
         arrivals_.add(ticket, {manifest, std::move(chunks), source, std::move(done)});
