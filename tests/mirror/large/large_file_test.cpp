@@ -82,14 +82,17 @@ struct no_exchange {
     void store(std::vector<content::named_chunk>, task done, unique_function<bool()>) { rt.post(std::move(done)); }
     void send_ahead(std::span<const content::chunk_ref>, std::optional<std::uint64_t>, const content::file_label&) {}
     std::uint64_t prepare(const shared_bytes&, task done, const content::file_label&) {
-        rt.post(std::move(done));
+        if (!is_stalled) rt.post(std::move(done));
         return 1;
     }
     std::optional<std::uint64_t> free_bytes() const { return std::nullopt; }
-    void stop_preparing(std::uint64_t) {}
+    void stop_preparing(std::uint64_t) { ++withdrawn; }
+    void withdraw_ahead(const content::file_label&) {}
     lockstep::detail::fresh_chunks& fresh() { return kept; }
     sim::sim_runtime& rt;
     lockstep::detail::fresh_chunks kept{};
+    bool is_stalled = false;  ///< no content gets prepared
+    int withdrawn = 0;
 };
 
 struct unused {};
@@ -251,6 +254,41 @@ TEST_CASE("the checksums of many short files do not displace that of a long one"
     CHECK(recent.checksum_of(name(0)).has_value());
     CHECK_FALSE(recent.checksum_of(name(1)).has_value());
     CHECK(recent.checksum_of(name(2)).has_value());
+}
+
+TEST_CASE("an upload ends soon if its bytes are no longer needed, and only then") {
+    reading_world w(8 << 10);
+    w.exchange.is_stalled = true;
+    w.begin_read("f");
+    w.wait(3s);
+    const auto ignore = [&](const std::string& rule) { w.reader.withhold({.file = {.rules = sync::rules_of(rule)}}); };
+    int withdrawals = 1;
+    SECTION("removed") { w.remove("f"); }
+    SECTION("rewritten in place") { w.write("f", std::string(9 << 10, 'x')); }
+    SECTION("overtaken by a small version") { w.reader.overtake("f"); }
+    SECTION("ignored") { ignore("f\n"); }
+    SECTION("still needed") {
+        withdrawals = 0;
+        SECTION("touched") { w.set_mtime("f", 1); }
+        SECTION("appended to") { w.write("f", w.content + "more"); }
+        SECTION("beside an ignored file") { ignore("g\n"); }
+    }
+    w.wait(1500ms);
+    CHECK(w.exchange.withdrawn == withdrawals);
+    CHECK(w.reader.idle() == (withdrawals == 1));
+}
+
+TEST_CASE("a file that is rewritten faster than it travels is sent to its end at last") {
+    reading_world w(8 << 10);
+    w.exchange.is_stalled = true;
+    for (const char filling : {'a', 'b', 'c', 'd'}) {
+        w.begin_read("f");
+        w.wait(3s);
+        w.write("f", std::string(8 << 10, filling));
+        w.wait(10s);
+    }
+    CHECK(w.exchange.withdrawn == 3);
+    CHECK_FALSE(w.reader.idle());
 }
 
 TEST_CASE("a short file is read while long ones have all slots") {

@@ -11,6 +11,8 @@
 #include <lockstep/folder/mirror/large/file_queue.hpp>
 #include <lockstep/folder/mirror/large/large_file.hpp>
 #include <lockstep/folder/mirror/large/large_file_syncs.hpp>
+#include <lockstep/folder/mirror/large/rewritten_file.hpp>
+#include <lockstep/folder/mirror/local/ignore_view.hpp>
 #include <lockstep/folder/mirror/local/options.hpp>
 #include <lockstep/folder/mirror/local/status.hpp>
 #include <lockstep/folder/mirror/local/thin_files.hpp>
@@ -97,6 +99,11 @@ public:
         const auto at = readings_.find({{}, path});
         if (at != readings_.end() && !at->second.again) at->second.again = generation;
     }
+    /// Call when the ignore rules have changed. The new files that they match are not sent on, but scanned again.
+    void withhold(const sync::ignore_view& rules) {
+        for (auto& [k, r] : readings_)
+            r.is_ignored = k.first.empty() && !r.known && rules.matches(k.second, /*is_directory=*/false);
+    }
     /// Call when there may be room for proposals again.
     void resume() { start_waiting(); }
 
@@ -106,10 +113,7 @@ public:
         std::vector<key> lost;
         for (const auto& [k, r] : readings_)
             if (r.transfer_id != 0 && has_lost(r)) lost.push_back(k);
-        for (const key& k : lost) {
-            context_.exchange.stop_preparing(readings_.at(k).transfer_id);
-            read_once_more(k);
-        }
+        for (const key& k : lost) read_once_more(k);
     }
 
     /// Whether an edit of this entry is being read. No other node has the edit yet, so its file must not be replaced.
@@ -165,6 +169,7 @@ public:
 
 private:
     using key = std::pair<std::string, std::string>;  ///< (name in staging or "", path)
+    using chunk_samples = std::vector<sync::detail::chunk_sample>;
 
     struct reading {
         entry_id entry;  ///< id of the edited file; root_entry if the file is new or in staging
@@ -176,6 +181,7 @@ private:
         std::optional<std::uint64_t> again;
         bool again_grace_over = false;
         bool is_overtaken = false;
+        bool is_ignored = false;  ///< by rules that came during the read
         /// Stat result from the latest repeated read(); it may be of a new file at the same path.
         file_status again_disk;
         std::optional<sync::local_record> known;
@@ -193,6 +199,7 @@ private:
         std::size_t storing = 0;      ///< number of pieces being stored
         std::size_t hashing = 0;      ///< number of pieces being hashed
         bool has_head_start = false;  ///< see large_file_syncs
+        bool has_sent_ahead = false;
         std::uint64_t done_bytes = 0;
         bool is_lent = false;  ///< the file counts as this node's copy of the chunks that the packs lack
         bool sending = false;  ///< the file is read, and counts in sending_
@@ -278,7 +285,7 @@ private:
         reading& r = readings_.at(k);
         r.cutting = false;
         r.cut = cut.done;
-        if (cut.changed) return give_up(k, sync::finding::kind::changing);
+        if (cut.changed || r.is_ignored) return give_up(k, sync::finding::kind::changing);
         if (cut.error) return cut.error == errc::halted ? void() : give_up(k, sync::finding::kind::unreadable);
         r.done_bytes = r.cutter->bytes_read();
         if (r.cut) {
@@ -309,6 +316,7 @@ private:
         // The last piece is announced by prepare(). An open file may well change before it is read to its end.
         auto ahead = r.cut || r.is_open ? std::vector<content::chunk_ref>() : new_among(cut.chunks);
         r.in_order = r.in_order && !r.cut && first + ahead.size() == r.chunks.size();
+        r.has_sent_ahead = r.has_sent_ahead || !ahead.empty();
         if (!ahead.empty()) context_.exchange.fresh().add(cut.chunks);
         if (!cut.chunks.empty()) {
             ++r.storing;
@@ -442,8 +450,12 @@ private:
     void prepare(const key& k, sync::finding found) {
         const shared_bytes manifest = found.content;
         const content::file_label file{k.second, found.size};
-        readings_.at(k).transfer_id = context_.exchange.prepare(
-            manifest, alive_.guard([this, k, read = std::move(found)]() mutable { finish(k, std::move(read)); }), file);
+        auto prepared = [this, k, read = std::move(found)]() mutable {
+            abandoned_.erase(k);
+            if (readings_.at(k).is_ignored) give_up(k, sync::finding::kind::changing);
+            else finish(k, std::move(read));
+        };
+        readings_.at(k).transfer_id = context_.exchange.prepare(manifest, alive_.guard(std::move(prepared)), file);
         check_prepared(k, readings_.at(k).number);
     }
 
@@ -462,22 +474,36 @@ private:
     }
 
     void give_up_if_removed(const key& k) {
-        check_exists(k, [this, k](const reading& r, bool there) {
+        check_exists(k, {}, [this, k](const reading& r, bool there) {
             if (!there && !r.cutting && r.transfer_id == 0) give_up(k, sync::finding::kind::changing);
         });
     }
 
     /// Checks periodically that the file still exists while other nodes fetch its chunks, and cancels the transfer if
-    /// not. If the file is too large for their disks, removing it is how a user ends the wait.
+    /// not. That spares a slow link. And if the file is too large for their disks, removing it ends the wait.
     void check_prepared(const key& k, std::uint64_t number) {
-        context_.rt.schedule(context_.now() + prepared_checks, alive_.guard([this, k, number] {
-            if (!still(k, number)) return;
-            check_exists(k, [this, k](const reading& r, bool there) {
-                if (there) return check_prepared(k, r.number);
-                context_.exchange.stop_preparing(r.transfer_id);
+        const bool is_close = is_watched_closely(k);
+        const duration pause = is_close ? close_checks : prepared_checks;
+        context_.rt.schedule(context_.now() + pause, alive_.guard([this, k, number, is_close] {
+            const reading* const r = still(k, number);
+            if (!r) return;
+            if (r->is_overtaken || r->is_ignored) return give_up(k, sync::finding::kind::changing);
+            auto samples = is_close ? sync::detail::samples_of(r->chunks) : chunk_samples();
+            check_exists(k, std::move(samples), [this, k, number](const reading&, bool there) {
+                if (there) return check_prepared(k, number);
+                if (abandoned_.size() == abandoned_paths_max) abandoned_.clear();
+                ++abandoned_[k];
                 give_up(k, sync::finding::kind::changing);
             });
         }));
+    }
+
+    /// Whether the transfer is checked often, and also ends if the file is rewritten in place. That must not happen again
+    /// and again: a file that is rewritten faster than it travels would never arrive.
+    bool is_watched_closely(const key& k) const {
+        const bool has_leader = !context_.node.has_leader || context_.node.has_leader();
+        const bool is_overdue = abandoned_.contains(k) && abandoned_.at(k) >= abandoned_in_a_row_max;
+        return k.first.empty() && has_leader && !is_overdue && sending_ <= closely_watched_max;
     }
 
     /// Without a leader, a read may wait for other nodes for hours. It then gives way to a later save of its file. A power
@@ -488,18 +514,20 @@ private:
             if (!r) return;
             const bool is_outdated = r->transfer_id != 0 && !sync::same_state(r->again_disk, r->disk);
             if (!is_outdated || context_.node.has_leader()) return give_way_without_leader(k, number);
-            context_.exchange.stop_preparing(r->transfer_id);
             give_up(k, sync::finding::kind::changing);
         }));
     }
 
-    /// Checks whether the file still exists, and passes the answer to `then`. Skips the call if the read has ended.
-    void check_exists(const key& k, unique_function<void(const reading&, bool there)> then) {
+    /// Checks whether the file still exists with most of the `samples`, and passes the answer to `then`. Skips the call if
+    /// the read has ended.
+    void check_exists(const key& k, chunk_samples samples, unique_function<void(const reading&, bool there)> then) {
         const reading& waits = readings_.at(k);
         offload(
             context_.rt, lane::reads,
-            [&fs = context_.fs, root = context_.root, k, disk = waits.disk, volume = waits.volume] {
-                return sync::still_there(fs, root, k.second, k.first, disk, volume);
+            [&fs = context_.fs, root = context_.root, k, disk = waits.disk, volume = waits.volume,
+             samples = std::move(samples)] {
+                return sync::still_there(fs, root, k.second, k.first, disk, volume) &&
+                       !sync::detail::is_rewritten(fs, root, k.second, disk, samples);
             },
             alive_.guard([this, k, number = waits.number, then = std::move(then)](bool there) mutable {
                 if (const reading* const r = still(k, number)) then(*r, there);
@@ -537,11 +565,14 @@ private:
     }
 
     void give_up(const key& k, sync::finding::kind why) {
-        sync::finding found = readings_.at(k).cutter->take_unfinished();
+        const reading& r = readings_.at(k);
+        if (r.has_sent_ahead) context_.exchange.withdraw_ahead({k.second, r.disk.size});
+        if (r.transfer_id != 0) context_.exchange.stop_preparing(r.transfer_id);
+        sync::finding found = r.cutter->take_unfinished();
         found.path = k.second;  // take_found() may have been called before, and has left an empty finding
         found.what = why;
-        if (readings_.at(k).transfer_id != 0) found.changing = 0;  // the read has succeeded
-        found.size = readings_.at(k).cutter->bytes_read();
+        if (r.transfer_id != 0) found.changing = 0;  // the read has succeeded
+        found.size = r.cutter->bytes_read();
         finish(k, std::move(found));
     }
 
@@ -552,6 +583,7 @@ private:
     std::map<key, reading> readings_;
     sync::detail::file_queue<key> queue_;
     std::map<entry_id, std::size_t> read_entries_;  ///< number of files being read, by entry
+    std::map<key, unsigned> abandoned_;             ///< transfers of each file that have ended early in a row
     std::uint64_t last_reading_ = 0;
     std::size_t sending_ = 0;  ///< files that are read, and wait for the chunk store or for peers
     std::uint64_t sending_bytes_ = 0;
@@ -562,6 +594,10 @@ private:
     static constexpr std::size_t pieces_in_flight_max = 2;  ///< of one file, being stored or hashed
     static constexpr std::size_t descriptors_max = 16;      ///< of files that are read, and wait for peers
     static constexpr duration prepared_checks = std::chrono::seconds(5);
+    static constexpr duration close_checks = std::chrono::seconds(1);
+    static constexpr std::size_t closely_watched_max = 16;
+    static constexpr unsigned abandoned_in_a_row_max = 3;
+    static constexpr std::size_t abandoned_paths_max = 1024;
     static constexpr duration leader_checks = std::chrono::milliseconds(500);
     static constexpr std::uint64_t pieces_worth_a_draft = 4;
     static constexpr std::uint64_t pieces_worth_a_wait = 32;  ///< reading as many takes about as long as the wait

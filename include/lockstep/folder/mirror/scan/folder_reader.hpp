@@ -410,8 +410,10 @@ private:
         // The file may have changed before any of the open barriers began.
         const std::uint64_t oldest = std::min(generation, context_.flushes.oldest().value_or(context_.generation));
         ignore_.withheld(result.renamed);
+        const auto rules_before = ignore_.rules().of_this_disk();
         if (result.rules && !options_.is_reader)
             ignore_.read(std::move(*result.rules), result.was_blind, context_.now(), oldest);
+        if (ignore_.rules().of_this_disk() != rules_before) large_.withhold(ignore_.view());
         // The first rules may ignore paths that were skipped so far.
         if (!had_rules && ignore_.rules().has_rules() && !tracker_.skipped().empty())
             queue_.add(sync::whole_directory(), oldest);
