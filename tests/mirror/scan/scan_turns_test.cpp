@@ -22,9 +22,12 @@ struct crowded_context {
     };
     struct limits {
         std::size_t proposals_max = 64;
+        std::size_t proposal_bytes_max = 128 << 10;
+        std::uint64_t inline_max = 64 << 10;
     };
 
     std::size_t room_for_proposals() const { return room; }
+    std::optional<std::size_t> scarce_bytes() const { return bytes_left; }
     static std::size_t turn_size(std::size_t names) { return names; }
 
     sync::scan_queue scans;
@@ -32,6 +35,7 @@ struct crowded_context {
     event_watcher watcher;
     limits options;
     std::size_t room = 8;
+    std::optional<std::size_t> bytes_left;
     bool scanned_once = true;
 };
 
@@ -51,4 +55,17 @@ TEST_CASE("a scan that keeps requesting itself rests until an edit is decided") 
     CHECK_FALSE(gets_turn());
     ++context.room;
     CHECK(gets_turn());
+}
+
+TEST_CASE("on a slow link, a save overtakes a few files, and a scan reads little more than it may propose") {
+    crowded_context context;
+    context.room = 64;
+    detail::scan_turns turns(context);
+    for (int n = 0; n < 5; ++n) context.scans.add({.path = "tree/" + std::to_string(n)}, 1);
+    context.scans.add({.path = "notes/a"}, 1);
+    const bool is_slow = GENERATE(false, true);
+    if (is_slow) context.bytes_left = 40'000;
+    const auto turn = turns.next().value();
+    CHECK(turn.scans.targets.front().path == (is_slow ? "notes/a" : "tree/0"));
+    CHECK((turn.bytes_max < context.options.proposal_bytes_max) == is_slow);
 }

@@ -19,7 +19,9 @@
 #include <lockstep/folder/mirror/local/staging_sweeper.hpp>
 #include <lockstep/folder/mirror/scan/scan_queue.hpp>
 
+#include <algorithm>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -93,6 +95,13 @@ struct mirror_context {
         const std::size_t undecided = tracker.proposals().size();
         if (undecided >= options.proposals_max || tracker.proposal_bytes() >= options.proposal_bytes_max) return 0;
         return options.proposals_max - undecided;
+    }
+
+    /// The bytes that may still be proposed, if the undecided edits take at least half of their limit.
+    std::optional<std::size_t> scarce_bytes() const {
+        const std::uint64_t used = std::min<std::uint64_t>(tracker.proposal_bytes(), options.proposal_bytes_max);
+        if (2 * used < options.proposal_bytes_max) return std::nullopt;
+        return options.proposal_bytes_max - static_cast<std::size_t>(used);
     }
 
     void scan_after(duration wait, sync::scan_target target, std::uint64_t scan_generation) {

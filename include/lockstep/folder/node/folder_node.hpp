@@ -477,6 +477,7 @@ private:
             case command_standing::opened: return session_opened();
             case command_standing::decided:
                 locks_.decided(command, outcome.kind);
+                limit_edits();
                 if (has_mirror()) mirror_->decided(index, command, outcome);
                 return;
             case command_standing::foreign:
@@ -527,6 +528,11 @@ private:
         feed_->look_at(mirror_->tracker().local(), mirror_->tracker().made_up_names(), options_.id);
     }
 
+    void limit_edits() {
+        mirror_options_.proposal_bytes_max =
+            std::min({options_.proposal_bytes_max, session_.edit_bytes_max(), locks_.edit_bytes_max()});
+    }
+
     void turn() {
         find_changes();
         if (feed_) feed_->queue().answer_readers();
@@ -540,7 +546,7 @@ private:
         guard_.turn(now);
         if (recovery_.is_due(now)) begin_recovery();
         locks_.turn();
-        mirror_options_.proposal_bytes_max = std::min(options_.proposal_bytes_max, locks_.edit_bytes_max());
+        limit_edits();
         reporter_.watch_contact();
         if (directory_ && kind() == member_kind::reader) aside_room_.turn(root_location());
         if (!member_.core()) return barriers_.expire();

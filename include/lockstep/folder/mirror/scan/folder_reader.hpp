@@ -206,9 +206,7 @@ public:
         request.targets = std::move(batch.targets);
         request.inline_max = inline_max();
         request.names_max = turn->names_max;
-        constexpr std::size_t scan_bytes_min = 32 << 10;
-        request.bytes_max = std::clamp<std::size_t>(options_.proposal_bytes_max - tracker_.proposal_bytes(),
-                                                    scan_bytes_min, request.bytes_max);
+        request.bytes_max = turn->bytes_max;
         request.may_be_older = batch.generation > context_.current_until;
         request.first_pass = !context_.scanned_once;
         request.guesses_renames = context_.scanned_once && context_.watcher.counters().polling;
@@ -398,6 +396,7 @@ private:
         tracker_.scan_ended();
         std::erase_if(emptied_, [this](entry_id id) { return tracker_.held().contains(id); });
         links_.forget_unqueued(queue_);
+        turns_.scanned();
         context_.reports.held(tracker_);
         context_.reports.coarse(result.coarse_volumes);
         return {.learned = learned, .targets = std::move(targets)};

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -22,6 +23,7 @@ public:
     struct turn {
         sync::scan_queue::batch scans;
         std::size_t names_max = 0;  ///< to read
+        std::size_t bytes_max = 0;  ///< to read
     };
 
     explicit scan_turns(Context& context) : context_(context) {}
@@ -35,19 +37,21 @@ public:
         if (std::exchange(latest_room_, room) != room || has_room) fruitless_turns_ = 0;
         const bool is_due = !std::exchange(has_overtaken_, false) || !has_room;
         if (is_due && fruitless_turns_ < fruitless_turns_max && allows_overtaking()) {
-            auto scans = context_.scans.take_overtaking(std::min(room, reserve),
+            auto scans = context_.scans.take_overtaking(std::min({room, reserve, files_that_fit()}),
                                                         [this](const auto& target) { return may_overtake(target); });
             has_overtaken_ = !scans.targets.empty();
             sometimes(probe::scan_overtook, has_overtaken_);
             if (has_overtaken_) {
                 ++fruitless_turns_;
-                return turn{std::move(scans), names_min};
+                return turn{std::move(scans), names_min, bytes_to_read()};
             }
         }
         if (!has_room) return std::nullopt;
         const std::size_t names = std::clamp(room - reserve, names_min, context_.turn_size(names_max));
-        return turn{context_.scans.take(names), names};
+        return turn{context_.scans.take(names), names, bytes_to_read()};
     }
+    /// Call when the findings of a scan have been proposed.
+    void scanned() { was_scarce_ = context_.scarce_bytes().has_value(); }
 
 private:
     static constexpr std::size_t names_max = 512;
@@ -56,6 +60,21 @@ private:
     /// A scan may request itself again until an older one has run, and that one may wait for room as long as the node
     /// has no majority.
     static constexpr unsigned fruitless_turns_max = 256;
+    static constexpr std::size_t bytes_min = 32 << 10;
+    static constexpr std::size_t bytes_max = 24 << 20;
+
+    /// On a slow link, a few files are already a long line.
+    std::size_t files_that_fit() const {
+        if (!was_scarce_ && !context_.scarce_bytes()) return SIZE_MAX;
+        return 1 + bytes_to_read() / std::max<std::size_t>(context_.options.inline_max, 1);
+    }
+
+    /// Edits beyond the limit would be read in vain. But many scans read only unchanged files, and must stay large.
+    std::size_t bytes_to_read() const {
+        const std::size_t fitting =
+            context_.scarce_bytes().value_or(was_scarce_ ? context_.options.proposal_bytes_max / 2 : bytes_max);
+        return std::clamp(fitting, bytes_min, bytes_max);
+    }
 
     /// Only events show which files have left their names. And new ignore rules hold for all later changes.
     bool allows_overtaking() const {
@@ -72,6 +91,7 @@ private:
 
     Context& context_;
     bool has_overtaken_ = false;  ///< the latest turn
+    bool was_scarce_ = false;     ///< the latest scan has left little room for further bytes
     std::size_t latest_room_ = 0;
     unsigned fruitless_turns_ = 0;  ///< since an edit was last proposed or decided
 };

@@ -12,6 +12,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/codec/command.hpp>
 #include <lockstep/folder/node/parts/commit_timer.hpp>
+#include <lockstep/folder/node/parts/proposal_window.hpp>
 #include <lockstep/folder/tree/apply.hpp>
 #include <lockstep/folder/tree/tree.hpp>
 
@@ -59,6 +60,8 @@ public:
     /// Whether this node is a reader or a witness, and has caught up. Its number is only its own: it proposes nothing.
     bool is_ready_without_session() const { return id_.number != 0 && member_.kind() != member_kind::data; }
     const duration_histogram& commit_durations() const noexcept { return timer_.durations(); }
+    /// The limit on the bytes of this node's undecided edits.
+    std::size_t edit_bytes_max() const { return window_.bytes_max(rt_.now()); }
 
     /// Format 6 needs no raised configuration. Each member must read what the log already has, even one that is away.
     std::uint8_t usable_format() const {
@@ -140,6 +143,7 @@ public:
             return command_standing::undecided;
         outbox_.decided(command.sequence, rt_.now());
         timer_.decided(command.sequence, rt_.now());
+        window_.decided(command.sequence, rt_.now());
         return command_standing::decided;
     }
 
@@ -149,6 +153,7 @@ public:
         if (id_.number == 0 || newest.number < id_.number) return command_standing::foreign;
         if (newest.number > id_.number) return command_standing::superseded;
         outbox_.decided_up_to(newest.last, rt_.now());
+        window_.decided(newest.last, rt_.now());
         return command_standing::decided;
     }
 
@@ -174,6 +179,7 @@ private:
         if (folder::detail::is_extended(command)) format_in_log_ = revival_log_format;
         if (options_.stamps) command.stamp_ms = fs_.clock_ns() / 1'000'000;
         if (!folder::is_about_lock(command.what)) timer_.proposed(command.sequence, rt_.now());
+        if (!command.content.empty()) window_.proposed(command.sequence, command.content.size(), rt_.now());
         if (!outbox_.add(command.sequence, encode_command(command), rt_.now())) return;
         rt_.post(alive_.guard([this] { propose(outbox_.take_leaving()); }));
     }
@@ -230,6 +236,7 @@ private:
     std::uint8_t format_in_log_ = first_log_format;
     outbox outbox_;
     commit_timer timer_;
+    detail::proposal_window window_;
     lifetime alive_;
 };
 
