@@ -185,4 +185,83 @@ TEST_CASE("both ends give up connections that have fallen silent") {
     CHECK(n.rt.run_until([&] { return n.a.reaches(2, channel::bulk) && n.a.reaches(2, channel::urgent); }));
 }
 
+TEST_CASE("connections at rest stay open with few pings, also if only one end rests") {
+    nodes n(GENERATE("node2:1", ""));
+    const bool both_rest = GENERATE(true, false);
+    n.a.link->set_resting(two, true);
+    n.b.link->set_resting(one, both_rest);
+    const std::uint64_t before = n.a.link->counters().bytes_sent;
+    n.rt.advance(100s);
+    const std::uint64_t pings_and_pongs = (n.a.link->counters().bytes_sent - before) / (framing::header_bytes + 8);
+    if (both_rest) CHECK(pings_and_pongs <= 60);
+    n.a.link->set_resting(two, false);
+    n.rt.advance(10s);
+    CHECK(n.a.lost.size() + n.b.lost.size() == 0);
+    CHECK(n.a.interruptions + n.b.interruptions == 0);
+}
+
+TEST_CASE("a peer that loses power at rest is noticed on all channels, and sooner once the rest has ended") {
+    nodes n;
+    n.a.link->set_resting(two, true);
+    n.b.link->set_resting(one, true);
+    n.rt.advance(30s);
+    n.net.stall(true);
+    const bool rests = GENERATE(true, false);
+    n.a.link->set_resting(two, rests);
+    n.rt.advance(rests ? 9s : 5s);
+    for (const channel on : {channel::control, channel::bulk, channel::urgent}) CHECK_FALSE(n.a.reaches(2, on));
+}
+
+TEST_CASE("a peer that is away is dialled rarely at rest, and at once afterwards") {
+    nodes n;
+    n.b.link->stop();
+    n.rt.advance(2s);
+    n.a.link->set_resting(two, true);
+    const std::size_t before = n.net.connects;
+    n.rt.advance(100s);
+    const std::size_t at_rest = n.net.connects;
+    CHECK(at_rest - before <= 11);
+    n.a.link->set_resting(two, false);
+    n.rt.advance(1ms);
+    CHECK(n.net.connects == at_rest + 1);
+}
+
+TEST_CASE("a transport that has started without an address can listen later") {
+    nodes n("");
+    REQUIRE(n.b.link->listen("node2:1"));
+    n.rt.advance(2s);
+    CHECK(n.a.link->reached_at(two) == "node2:1");
+}
+
+TEST_CASE("an upload limit holds for all channels together, and ends no connection") {
+    nodes n("node2:1", GENERATE(true, false) ? newest_log_format : first_log_format);
+    const std::uint64_t rate = GENERATE(8192u, 200'000u);
+    n.a.link->limit_upload(rate);
+    (void)n.a.link->send(two, channel::bulk, of_size(1));  // an older peer is dialled for the first frame
+    n.rt.advance(1s);
+    for (const channel on : {channel::control, channel::bulk}) REQUIRE(n.a.link->send(two, on, of_size(7 << 20)));
+    const transport_counters before = n.a.link->counters();
+    n.rt.advance(20s);
+    const transport_counters after = n.a.link->counters();
+    CHECK(after.bytes_sent - before.bytes_sent <= 20 * rate);
+    CHECK(after.bytes_sent - before.bytes_sent >= 16 * rate);
+    CHECK(after.bulk_bytes_sent - before.bulk_bytes_sent <= 7 * rate);
+    CHECK(n.a.lost.size() + n.b.lost.size() == 0);
+    CHECK(n.a.interruptions + n.b.interruptions == 0);
+}
+
+TEST_CASE("under an upload limit, an urgent frame does not wait, and an entry goes before a content") {
+    nodes n;
+    n.a.link->limit_upload(100'000);
+    REQUIRE(n.a.link->send(two, channel::bulk, of_size(1 << 20)));
+    n.rt.advance(1s);
+    REQUIRE(n.a.link->send(two, channel::control, of_size(60'000)));
+    REQUIRE(n.a.link->send(two, channel::urgent, of_size(5)));
+    n.rt.run_until_idle();
+    CHECK(n.b.frames.size() == 1);
+    n.rt.advance(1s);
+    CHECK(n.b.frames.size() == 2);
+    CHECK(n.b.bulk.empty());
+}
+
 }  // namespace two_way_test

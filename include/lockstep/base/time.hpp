@@ -28,4 +28,10 @@ constexpr time_point deadline_after(time_point now, duration timeout) noexcept {
     return timeout >= never - std::max(now, time_point{}) ? never : now + timeout;
 }
 
+/// The first whole multiple of `interval` after `time`. Periodic timers that use it wake their process together.
+constexpr time_point next_multiple(time_point time, duration interval) noexcept {
+    const duration past = time.time_since_epoch() % interval;
+    return time - past + (past < duration::zero() ? duration::zero() : interval);
+}
+
 }  // namespace lockstep

@@ -168,6 +168,30 @@ concept measures_room = transport<T> && requires(T& t, node_id to, channel on) {
     { t.room(to, on) } -> std::same_as<std::optional<std::size_t>>;
 };
 
+/// A transport that is quieter towards a peer while its user expects no traffic: it pings and dials less often. It still
+/// notices within seconds that the peer is gone, and delays no frame.
+template <class T>
+concept rests_links = measures_links<T> && requires(T& t, node_id peer, bool rests) {
+    {t.set_resting(peer, rests)};
+};
+
+/// Heartbeats and pings alone take most of this rate, in bytes a second.
+inline constexpr std::uint64_t upload_limit_min = 8 << 10;
+
+/// A transport that can limit the bytes that it sends to all peers together. Frames on `urgent` do not wait for that
+/// limit, and those on `control` go before those on `bulk`. limit_upload() is called before start().
+template <class T>
+concept limits_upload = transport<T> && requires(T& t, std::uint64_t bytes_per_second) {
+    {t.limit_upload(bytes_per_second)};
+};
+
+/// A transport that can begin to listen after it has started without an address.
+template <class T>
+concept listens_later = transport<T> && requires(T& t, const std::string& address) {
+    { t.try_listen(address) } -> std::same_as<result<>>;  // before start(): the error that listening would give
+    { t.listen(address) } -> std::same_as<result<>>;
+};
+
 /// A transport whose peers can change. With any other, the members of a cluster are fixed.
 ///
 /// set_peers() replaces the list, and closes the connections of peers that left it or whose key changed. If it is

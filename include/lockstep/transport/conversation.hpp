@@ -17,6 +17,9 @@ namespace lockstep::framing {
 
 /// Between two nodes that read `two_way_log_format`, both ends send data and pings. Otherwise only the dialler does.
 ///
+/// At rest, a connection is pinged only after a silence. Each ping is answered, so the peer need not know of the rest.
+/// The urgent connection is the one that notices soon if the peer is gone.
+///
 /// The link that owns the connection passes its events on, and keeps the conversation alive during each such call.
 template <class Runtime, class Stream>
 class conversation {
@@ -29,6 +32,7 @@ public:
           ping_at_(ends.is_two_way ? now() : now() + h.options.ping_interval) {
         if (ends.is_two_way) connection_->set_payload_max(h.frame_bytes_max(ends.peer.node));
         if (!sends()) ping_at_ = never;
+        rests_ = ends.is_two_way && h.resting.contains(ends.peer.node);
         set_timer();
     }
 
@@ -67,6 +71,22 @@ public:
         return answered_ping_at_ > other_run_seen_at_;
     }
 
+    void set_resting(bool rests) {
+        if (!ends_.is_two_way || rests == rests_) return;
+        if (!rests) excused_until_ = std::min(now(), quiet_until()) - hub_.options.ping_interval;
+        rests_ = rests;
+        set_timer();
+    }
+
+    /// Ends the connection unless the peer answers soon. Does nothing unless it rests.
+    void doubt() {
+        if (!rests_) return;
+        answer_by_ = std::min(answer_by_, now() + hub_.options.ping_interval + 2 * round_trip());
+        ping_owed_ = true;
+        write_queued();
+        set_timer();
+    }
+
     /// Drops the queue. The owner closes the connection.
     void end() {
         timer_.stop();
@@ -85,6 +105,7 @@ public:
 
     void received() {
         heard_at_ = now();
+        answer_by_ = never;
         if (connection_->is_within_frame()) continued_at_ = heard_at_;
     }
 
@@ -100,6 +121,7 @@ public:
     }
 
     void written(std::size_t bytes) {
+        if (!ends_.is_two_way && connection_->writing()) heard_at_ = now();  // a piece under an upload limit is small
         // An older peer only answers pings, which wait behind the data. So a large write counts as a sign of life: with
         // a dead peer, the socket buffers would soon be full.
         if (!ends_.is_two_way && bytes >= progress_bytes) heard_at_ = now();
@@ -112,6 +134,10 @@ public:
 private:
     static constexpr std::size_t progress_bytes = 64 * 1024;
     static constexpr std::size_t stamp_bytes = 8;
+    // At rest, in ping intervals:
+    static constexpr int urgent_quiet_pings = 2;  ///< the silence before a ping on the urgent connection
+    static constexpr int other_quiet_pings = 24;  ///< on the others, which routers must not forget
+    static constexpr int sample_pings = 10;       ///< between two samples of the round trip
 
     time_point now() const { return hub_.runtime.now(); }
 
@@ -122,13 +148,24 @@ private:
         if (pong_owed_) b.add(frame_type::pong, *std::exchange(pong_owed_, std::nullopt));
         if (std::exchange(ping_owed_, false)) b.add(frame_type::ping, stamp());
         probe_if_due(b);
+        const bool may_wait = !queue_.empty() && ends_.on != channel::urgent;
         while (!queue_.empty() && b.bytes() < hub_.options.write_bytes) {
             if (window_) window_->add_written(queue_.front().size(), now());
             b.add(frame_type::data, queue_.pop());
             ++hub_.counters.frames_sent;
             probe_if_due(b);
         }
-        if (!b.empty()) connection_->write(std::move(b));
+        if (!b.empty()) write(std::move(b), may_wait);
+    }
+
+    void write(batch b, bool may_wait) {
+        upload_pacer<Runtime>& pacer = hub_.pacer;
+        if (pacer.is_limited() && may_wait)
+            return connection_->write(std::move(b), [&pacer, on = ends_.on](std::size_t bytes, auto write_piece) {
+                pacer.request(on, bytes, std::move(write_piece));
+            });
+        if (pacer.is_limited()) pacer.add_unpaced(b.bytes());
+        connection_->write(std::move(b));
     }
 
     void probe_if_due(batch& b) {
@@ -170,16 +207,34 @@ private:
         return true;
     }
 
-    time_point given_up_at() const { return heard_at_ + hub_.options.silence_max + 2 * round_trip(); }
+    /// When a silence at rest calls for a ping. The acceptor waits longer, so that one ping serves both ends.
+    time_point quiet_until() const {
+        const int pings = ends_.on == channel::urgent ? urgent_quiet_pings : other_quiet_pings;
+        const duration interval = hub_.options.ping_interval;
+        return next_multiple(heard_at_ + (ends_.is_dialled ? pings : pings + 1) * interval, interval);
+    }
+    time_point ping_due_at() const {
+        if (!rests_) return ping_at_;
+        const time_point due = std::max(ping_at_, quiet_until());
+        if (ends_.on != channel::urgent) return due;
+        return std::min(due, ping_at_ + sample_pings * hub_.options.ping_interval);
+    }
+    /// A ping at rest has as long for its answer as any other.
+    time_point given_up_at() const {
+        const time_point silent_since =
+            rests_ ? quiet_until() - hub_.options.ping_interval : std::max(heard_at_, excused_until_);
+        return std::min(answer_by_, silent_since + hub_.options.silence_max + 2 * round_trip());
+    }
 
     void set_timer() {
-        timer_.set(std::min(ping_at_, given_up_at()), [this] { keep_alive(); });
+        timer_.set(std::min(ping_due_at(), given_up_at()), [this] { keep_alive(); });
     }
 
     void keep_alive() {
         if (given_up_at() <= now()) return std::exchange(silent_, {})();  // which may destroy this object
-        if (ping_at_ <= now()) {
-            ping_at_ = now() + hub_.options.ping_interval;
+        if (ping_due_at() <= now()) {
+            const duration interval = hub_.options.ping_interval;
+            ping_at_ = rests_ ? next_multiple(now(), interval) : now() + interval;
             // Without stamps, only one ping at a time can be matched with its pong.
             if (!unanswered_since_) ping_owed_ = true;
             if (!unanswered_since_ && !ends_.is_two_way) unanswered_since_ = now();
@@ -199,6 +254,9 @@ private:
     time_point heard_at_;
     time_point continued_at_{};  ///< when bytes last continued a frame
     time_point ping_at_;
+    bool rests_ = false;
+    time_point excused_until_{};    ///< the silence of the last rest does not count
+    time_point answer_by_ = never;  ///< see doubt()
     bool ping_owed_ = false;
     std::optional<shared_bytes> pong_owed_;
     std::optional<time_point> unanswered_since_;

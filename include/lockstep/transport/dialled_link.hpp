@@ -65,6 +65,12 @@ public:
         set_timer(hub_->runtime.now(), [](dialled_link& l) { l.dial(); });
     }
 
+    /// Call when a rest has ended, during which the next attempt may have been put off.
+    void end_rest() {
+        if (!is_spare_) dial_now();
+        else if (state_ == state::waiting && wanted_) dial_later();
+    }
+
     /// Takes the peer's entry in the hub's new list. If the connection does not fit it, dials again at once.
     void peer_changed(const peer_address& peer) {
         addresses_ = address_choice(peer, hub_->peers);
@@ -124,9 +130,11 @@ private:
         else give_up("this cluster has keys, and this program was built without encryption");
     }
 
-    void dial_later() {
-        set_timer(hub_->runtime.now() + hub_->options.back_off_max + 4 * control_->round_trip(),
-                  [](dialled_link& l) { l.dial(); });
+    void dial_later() { dial_after(hub_->options.back_off_max + 4 * control_->round_trip()); }
+    void dial_after(duration wait) {
+        time_point at = hub_->runtime.now() + wait;
+        if (hub_->resting.contains(peer_.node)) at = next_multiple(at, rest_back_offs * hub_->options.back_off_max);
+        set_timer(at, [](dialled_link& l) { l.dial(); });
     }
     duration round_trip() const { return talk_ ? talk_->round_trip() : duration::zero(); }
 
@@ -290,7 +298,7 @@ private:
         const auto most = static_cast<std::uint64_t>(back_off_.count());
         const auto wait = duration(static_cast<duration::rep>(most / 2 + hub_->runtime.random() % (most / 2 + 1)));
         back_off_ = std::min(back_off_ * 2, hub_->options.back_off_max);
-        set_timer(hub_->runtime.now() + wait, [](dialled_link& l) { l.dial(); });
+        dial_after(wait);
     }
 
     void drop_connection() {
@@ -300,6 +308,8 @@ private:
 
     /// A peer that stops can end one TLS handshake. This many failures in a row are reported.
     static constexpr std::size_t handshakes_failed_max = 3;
+    /// At rest, attempts are this many of the longest back-offs apart.
+    static constexpr int rest_back_offs = 10;
 
     std::shared_ptr<hub<Runtime>> hub_;
     ByteStreams& streams_;

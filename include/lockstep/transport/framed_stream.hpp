@@ -61,13 +61,18 @@ public:
         else return received_;
     }
 
+    /// Is asked before each piece of a batch, with the bytes that are left. It answers, now or later, how many may go.
+    using pacer = unique_function<void(std::size_t, unique_function<void(std::size_t)>)>;
+
     /// Precondition: not writing(), and the batch is not empty.
-    void write(batch b) {
+    void write(batch b, pacer pace = {}) {
         LOCKSTEP_ASSERT(!writing_ && !b.empty());
         if (closed()) return;
+        outgoing_bytes_ = b.bytes();
         for (auto& part : b.take()) outgoing_.push_back(std::move(part));
+        pace_ = std::move(pace);
         writing_ = true;
-        write_some();
+        write_next();
     }
 
     void close() {
@@ -78,23 +83,31 @@ private:
     /// Long frames are written in pieces of this size, so that progress is visible on slow links.
     static constexpr std::size_t piece_bytes = 256 * 1024;
 
-    void write_some() {
+    void write_next() {
+        if (!pace_) return write_some(piece_bytes);
+        pace_(std::min(outgoing_bytes_, piece_bytes), [weak = this->weak_from_this()](std::size_t allowed) {
+            if (const auto self = weak.lock(); self && !self->closed()) self->write_some(allowed);
+        });
+    }
+
+    void write_some(std::size_t bytes_max) {
         std::vector<shared_bytes> piece;
         std::size_t bytes = 0;
-        while (!outgoing_.empty() && bytes < piece_bytes) {
+        while (!outgoing_.empty() && bytes < bytes_max) {
             shared_bytes& next = outgoing_.front();
-            const std::size_t part = std::min(next.size(), piece_bytes - bytes);
+            const std::size_t part = std::min(next.size(), bytes_max - bytes);
             piece.push_back(next.slice(0, part));
             bytes += part;
             if (part < next.size()) next = next.slice(part, next.size() - part);
             else outgoing_.pop_front();
         }
+        outgoing_bytes_ -= bytes;
         stream_->write(std::move(piece), [weak = this->weak_from_this(), bytes](error_code error) {
             const auto self = weak.lock();
             if (!self || self->closed()) return;
             if (error) return self->fail(error);
             self->writing_ = !self->outgoing_.empty();
-            if (self->writing_) self->write_some();
+            if (self->writing_) self->write_next();
             self->callbacks_.written(bytes);
         });
     }
@@ -129,6 +142,8 @@ private:
     frame_reader reader_;
     callbacks callbacks_;
     std::deque<shared_bytes> outgoing_;  ///< the rest of the batch, after the piece that is being written
+    std::size_t outgoing_bytes_ = 0;
+    pacer pace_;  ///< of the batch
     bool writing_ = false;
     bool received_ = false;
 };

@@ -5,6 +5,7 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/transport/handshake.hpp>
 #include <lockstep/transport/options.hpp>
+#include <lockstep/transport/upload_pacer.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -35,10 +36,11 @@ enum class rival : std::uint8_t {
 /// the transport is called.
 template <class Runtime>
 struct hub {
-    hub(Runtime& rt, stream_transport_options o) : runtime(rt), options(o) {}
+    hub(Runtime& rt, stream_transport_options o) : runtime(rt), options(o), pacer(rt) {}
 
     Runtime& runtime;
     const stream_transport_options options;
+    upload_pacer<Runtime> pacer;
     hello self;
     peer_list peers;
     transport_callbacks callbacks;
@@ -55,6 +57,7 @@ struct hub {
     std::map<node_id, disk_id> disks;
     /// The peers for which a bulk frame was refused, and `drained` is owed.
     std::set<node_id> refused;
+    std::set<node_id> resting;  ///< as in `rests_links`
     bool stopped = false;
 
     link_ends ends(const hello& peer, channel on, bool is_dialled) const {

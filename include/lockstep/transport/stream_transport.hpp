@@ -14,6 +14,8 @@
 #include <lockstep/transport/options.hpp>
 
 #include <algorithm>
+#include <array>
+#include <cstdint>
 #include <deque>
 #include <iterator>
 #include <map>
@@ -25,7 +27,7 @@
 
 namespace lockstep {
 
-/// Models `transport`, `measures_links` and `changes_peers`, and over `secure_streams` also `carries_joins`
+/// Models `transport` and all its refinements, but `carries_joins` only over `secure_streams`
 /// (docs/concepts/transport.md). Wire format: docs/internals/formats/frames.md.
 ///
 /// Threads: all calls and callbacks run on the event loop. Lifetime: `rt` and `streams` must outlive the transport. It
@@ -51,9 +53,7 @@ public:
         LOCKSTEP_ASSERT(!acceptor_ && self.node != no_node);
         auto accepts = std::make_shared<acceptor>(hub_);
         if (!listen.empty()) {
-            LOCKSTEP_TRY(streams_.listen(listen, [accepts, h = hub_](std::shared_ptr<stream> s) {
-                if (!h->stopped) accepts->accept(std::move(s));
-            }));
+            LOCKSTEP_TRY(listen_for(accepts, listen));
         }
         if (!peers_set_) hub_->peers.peers = std::move(peers);
         hub_->self = self;
@@ -102,6 +102,22 @@ public:
         LOCKSTEP_TRY(streams_.listen(address, [](std::shared_ptr<stream>) {}));
         streams_.stop_listening();
         return {};
+    }
+
+    /// Precondition: started and not stopped, and not listening yet.
+    result<> listen(const std::string& address) { return listen_for(acceptor_, address); }
+
+    /// Precondition: the rate is not 0.
+    void limit_upload(std::uint64_t bytes_per_second) { hub_->pacer.set_rate(bytes_per_second); }
+
+    void set_resting(node_id peer, bool rests) {
+        if (hub_->stopped || !links_.contains({peer, channel::control}) || hub_->resting.contains(peer) == rests)
+            return;
+        if (rests) hub_->resting.insert(peer);
+        else hub_->resting.erase(peer);
+        for (conversation* const talk : conversations_with(peer)) talk->set_resting(rests);
+        if (rests) return;
+        for (const channel on : channels) links_.at({peer, on})->end_rest();
     }
 
     /// Sets the cluster id for later handshakes. Existing connections stay open.
@@ -172,6 +188,7 @@ public:
         joins_.clear();
         if (!acceptor_ || hub_->stopped) return;
         hub_->stopped = true;
+        hub_->pacer.stop();
         streams_.stop_listening();
         for (const auto& [to, l] : links_) l->stop();
         acceptor_->stop();
@@ -186,10 +203,26 @@ private:
     using conversation = framing::conversation<Runtime, stream>;
     using way = std::pair<node_id, channel>;
 
+    static constexpr std::array channels{channel::control, channel::bulk, channel::urgent};
+
+    result<> listen_for(const std::shared_ptr<acceptor>& accepts, const std::string& address) {
+        return streams_.listen(address, [accepts, h = hub_](std::shared_ptr<stream> s) {
+            if (!h->stopped) accepts->accept(std::move(s));
+        });
+    }
+
     conversation* find(node_id peer, channel on, bool is_dialled) const {
         const auto l = links_.find({peer, on});
         if (l == links_.end()) return nullptr;  // nothing is sent to a guest
         return is_dialled ? l->second->talk() : acceptor_->find(peer, on);
+    }
+
+    std::vector<conversation*> conversations_with(node_id peer) const {
+        std::vector<conversation*> all;
+        for (const channel on : channels)
+            for (const bool is_dialled : {true, false})
+                if (conversation* const talk = find(peer, on, is_dialled)) all.push_back(talk);
+        return all;
     }
 
     /// The connection that carries frames to the peer now, or null.
@@ -236,6 +269,8 @@ private:
     }
 
     void broke(const framing::link_ends& ends) {
+        // At rest, the peer's other connections would take half a minute to notice that it is gone.
+        for (conversation* const talk : conversations_with(ends.peer.node)) talk->doubt();
         const bool was_route = ends.is_dialled || (ends.is_two_way && links_.contains({ends.peer.node, ends.on}) &&
                                                    !find(ends.peer.node, ends.on, /*is_dialled=*/true));
         if (was_route || ends.on != channel::control) tell_lost(ends.peer.node, ends.on);
@@ -262,6 +297,7 @@ private:
             if (peer) at->second->peer_changed(*peer);
             else at->second->stop();
             if (!peer) hub_->refused.erase(at->first.first);
+            if (!peer) hub_->resting.erase(at->first.first);
             at = peer ? std::next(at) : links_.erase(at);
         }
     }

@@ -197,7 +197,10 @@ LOCKSTEP_DECL void asio_runtime::arm() {
     if (stopped_ || timers_.empty()) return;
     // Wait for distant times in steps of an hour, to avoid an overflow in the timer.
     const time_point at = std::min(timers_.begin()->first.first, now() + std::chrono::hours(1));
-    if (armed_for_ <= at) return;
+    // A timer of the kernel that is a little early stays, since each change is a system call. One that is much too early
+    // would wake an idle process for nothing.
+    constexpr duration early_max = std::chrono::milliseconds(50);
+    if (armed_for_ <= at && at - armed_for_ <= early_max) return;
     armed_for_ = at;
     // A time that has passed needs no timer of the kernel.
     if (at <= now()) return boost::asio::post(context_, [this] { dispatch([this] { fire(); }); });

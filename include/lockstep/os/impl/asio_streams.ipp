@@ -67,17 +67,18 @@ LOCKSTEP_DECL void tune_socket(int socket, duration unacknowledged_max) noexcept
     const auto set = [socket](int level, int name, int value) {
         ::setsockopt(socket, level, name, &value, sizeof value);
     };
+    constexpr int idle_seconds = 30;  // longer than a link at rest is silent, so that it needs no probes of the kernel
     set(IPPROTO_TCP, TCP_NODELAY, 1);
     set(SOL_SOCKET, SO_KEEPALIVE, 1);
     set(IPPROTO_TCP, TCP_KEEPINTVL, 5);
     set(IPPROTO_TCP, TCP_KEEPCNT, 3);
 #ifdef __APPLE__
     const auto limit = std::chrono::ceil<std::chrono::seconds>(unacknowledged_max);
-    set(IPPROTO_TCP, TCP_KEEPALIVE, 10);
+    set(IPPROTO_TCP, TCP_KEEPALIVE, idle_seconds);
     set(IPPROTO_TCP, TCP_RXT_CONNDROPTIME, static_cast<int>(limit.count()));
 #else
     const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(unacknowledged_max);
-    set(IPPROTO_TCP, TCP_KEEPIDLE, 10);
+    set(IPPROTO_TCP, TCP_KEEPIDLE, idle_seconds);
     set(IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(limit.count()));
 #endif
     ::fcntl(socket, F_SETFD, FD_CLOEXEC);
