@@ -119,6 +119,7 @@ TEST_CASE("a wrong option fails the start of a shared folder by its name, and cr
         {"peers: ", [](node_options& o) { o.peers.assign(2, std::exchange(o.founders, {}).back()); }},
         {"peers: ", [](node_options& o) { o.peers.swap(o.founders); }},
         {"join: ", [](node_options& o) { o.join = "an invitation"; }},
+        {"upload_limit: ", [](node_options& o) { o.upload_limit = 100; }},
         {"inline_max: ", [](node_options& o) { o.inline_max = 1 << 20; }},
         {"cuts: ", [](node_options& o) { o.cuts.min = 0; }},
         {"proposals_max: ", [](node_options& o) { o.proposals_max = 0; }},

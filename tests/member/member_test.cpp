@@ -45,8 +45,8 @@ struct member_test_policies {
 
 /// A minimal node that records the callbacks of its member.
 struct plain_node {
-    plain_node(hanging_runtime& loop, network& net, os::posix_file_system& fs, std::uint64_t id, std::uint64_t members)
-        : rt(loop), streams(net), part(options_of(id, members), loop, fs, streams, observer, callbacks()) {}
+    plain_node(hanging_runtime& loop, network& net, os::posix_file_system& fs, const member_options& options)
+        : rt(loop), streams(net), part(options, loop, fs, streams, observer, callbacks()) {}
 
     static member_options options_of(std::uint64_t id, std::uint64_t members) {
         member_options o;
@@ -78,7 +78,7 @@ struct plain_node {
         from.peer_up = [this](node_id peer) { up.push_back(peer); };
         from.leader_elected = [] {};
         from.proposals_lost = [] {};
-        from.turn = [] {};
+        from.turn = [this] { ++turns; };
         from.failed = [this] { part.stop(); };
         return from;
     }
@@ -100,6 +100,7 @@ struct plain_node {
     network::node streams;
     bool begun = false;
     std::uint64_t digest = 0;
+    int turns = 0;
     std::vector<std::string> applied;
     std::vector<node_id> up;
     std::map<node_id, std::string> messages;
@@ -108,9 +109,11 @@ struct plain_node {
 };
 
 struct cluster {
-    explicit cluster(std::uint64_t size) {
+    explicit cluster(std::uint64_t size, duration rest_after = {}) {
         for (std::uint64_t id = 1; id <= size; ++id) {
-            nodes.push_back(std::make_unique<plain_node>(rt, net, fs, id, size));
+            member_options options = plain_node::options_of(id, size);
+            options.rest_after = rest_after;
+            nodes.push_back(std::make_unique<plain_node>(rt, net, fs, options));
             nodes.back()->start();
         }
         REQUIRE(rt.run_until([&] { return leader() != nullptr; }));
@@ -130,6 +133,32 @@ struct cluster {
     network net{rt};
     os::posix_file_system fs;
     std::vector<std::unique_ptr<plain_node>> nodes;
+};
+
+/// Three voters and a learner, after a long rest.
+struct resting_cluster : cluster {
+    resting_cluster() : cluster(4, 10s) {
+        std::optional<change_result> outcome;
+        head.part.changes().change({member_change::what::demote, learner.part.id()}, 1min,
+                                   [&](change_result r) { outcome = std::move(r); });
+        REQUIRE(rt.run_until([&] { return outcome.has_value(); }));
+        REQUIRE(outcome->outcome == change_result::what::done);
+        pass(30s);
+    }
+    /// Each node asks the others for their progress once a second, as those of a folder do.
+    void pass(duration time) {
+        for (duration passed{}; passed < time; passed += 100ms) {
+            for (const auto& n : nodes)
+                for (const node_id peer : n->part.members().peers())
+                    if (passed % 1s == 0s && !n->part.links().rests(peer)) n->part.send(peer, synced_query{});
+            rt.advance(100ms);
+        }
+    }
+    bool reaches_learner() const { return head.part.links().reachable().contains(learner.part.id()); }
+
+    plain_node& head = *leader();
+    plain_node& learner = *nodes[head.part.id().value % 4];
+    plain_node& follower = *nodes[(head.part.id().value + 1) % 4];
 };
 
 }  // namespace
@@ -214,4 +243,50 @@ TEST_CASE("a member whose disk hangs stops leading, and leads again only after t
         c.rt.advance(2s);
     }
     CHECK(hung.part.is_leader());
+}
+
+TEST_CASE("a learner at rest gets few heartbeats, keeps its leader, and counts as reachable") {
+    resting_cluster c;
+    const transport_counters before = c.learner.part.links().transport().counters();
+    const std::uint64_t to_follower = c.follower.part.links().transport().counters().frames_received;
+    const int turns = c.learner.turns;
+    for (int i = 0; i < 600; ++i) {
+        c.pass(100ms);
+        REQUIRE(c.learner.part.leader() == c.head.part.id());
+        for (const auto& n : c.nodes) REQUIRE(n->part.links().reachable().size() == 4);
+    }
+    const transport_counters after = c.learner.part.links().transport().counters();
+    CHECK(after.frames_received - before.frames_received <= 31);
+    CHECK(after.connects == before.connects);
+    CHECK(c.learner.turns - turns <= 61);
+    CHECK(c.follower.part.links().transport().counters().frames_received - to_follower >= 599);
+}
+
+TEST_CASE("a command ends a rest, and waits for no timer") {
+    resting_cluster c;
+    (GENERATE(true, false) ? c.learner : c.follower).propose("edit");
+    c.rt.advance(10ms);
+    for (const auto& n : c.nodes) {
+        CHECK(n->applied.size() == 1);
+        CHECK_FALSE(n->part.is_at_rest());
+    }
+}
+
+TEST_CASE("a leader notices a learner that falls silent at rest, and sooner once it needs it") {
+    resting_cluster c;
+    const bool is_needed = GENERATE(true, false);
+    c.net.strand();
+    c.net.stall(true);
+    if (is_needed) c.head.propose("edit");
+    CHECK(c.reaches_learner());
+    c.rt.advance(is_needed ? 1200ms : 3200ms);
+    CHECK_FALSE(c.reaches_learner());
+}
+
+TEST_CASE("the voters replace a leader that ends at rest within an election time-out") {
+    resting_cluster c;
+    c.head.part.stop();
+    c.rt.advance(1100ms);
+    CHECK(c.learner.part.leader() != no_node);
+    CHECK(c.learner.part.leader() != c.head.part.id());
 }

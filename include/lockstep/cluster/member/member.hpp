@@ -82,7 +82,7 @@ public:
     start_result try_listen() { return links_.try_listen(); }
 
     static bool is_address(std::string_view text) { return is_member_address<typename P::byte_streams>(text); }
-    bool listens() const noexcept { return !options_.listen.empty(); }
+    bool listens() const noexcept { return links_.listens(); }
 
     // --- the parts ---------------------------------------------------------------------------------------------------
 
@@ -185,8 +185,10 @@ public:
     /// Returns false if the message was dropped.
     bool send(node_id to, const envelope_body& message, channel on = channel::control) {
         if (!may_send(id(), kind(), membership_.kind_of(to), message, current_term())) return false;
-        return !life_.stopped() && !records_.is_retired() && !disk_.bars_sending(message) &&
-               links_.send(to, message, on);
+        if (life_.stopped() || records_.is_retired() || disk_.bars_sending(message)) return false;
+        const bool is_sent = links_.send(to, message, on);
+        end_rest_if_stirred();
+        return is_sent;
     }
     /// Whether the leader says that the witness takes the place of a data voter.
     bool relies_on_witness() const {
@@ -254,16 +256,29 @@ public:
     /// Schedules the `turn` callback for the next round of the event loop. Repeated requests are merged.
     void turn_soon() {
         if (std::exchange(turn_posted_, true)) return;
+        hurry_tick();
         rt_.post(alive_.guard([this] {
             turn_posted_ = false;
             turn();
         }));
     }
 
+    /// Whether this node has had no work for `rest_after`, and has exchanged only routine messages.
+    bool is_at_rest() const { return links_.is_at_rest(); }
+    /// Ends the rest of this node. Call for work that depends on timely turns, and may send no message.
+    void stir() {
+        links_.stir();
+        end_rest_if_stirred();
+    }
+    /// The next turn comes within this time.
+    duration turn_interval() const noexcept { return ticks_slowly_ ? rest_turn_interval : options_.turn_interval; }
+
     /// Calls `changed` after each turn, and whenever the leader, the members, a connection or a divergence may have changed.
     void watch(unique_function<void()> changed) { changed_ = std::move(changed); }
 
 private:
+    static constexpr duration rest_turn_interval = std::chrono::seconds(1);
+
     // --- starting ----------------------------------------------------------------------------------------------------
 
     /// Starts to talk to the other members, and completes the start.
@@ -288,6 +303,9 @@ private:
         if (auto why = open_membership(membership_, options_, records_.identity(), recovery_, means); why.code)
             return why;
         const roster& known = membership_.known();
+        if (lists_learner(known.newest(), id()))
+            if (std::string why = links_.do_without_absent_address(); !why.empty())
+                observe(report::level::info, std::move(why));
         if (records_.is_configured() || known.has_founders()) links_.follow(known);
         // After a crash, the snapshot may be ahead of the file, or the file ahead of the key's purpose.
         if (known.is_keyed() && !files.is_keyed()) records_.write(known.committed());
@@ -323,10 +341,12 @@ private:
             alive_.guard([this](node_id from, channel, const shared_bytes& frame) { received(from, frame); });
         callbacks.connected = alive_.guard([this](const hello& peer) {
             links_.take_hello(peer.node);  // an earlier one is outdated
+            wake(peer.node);
             if (!membership_.is_guest(peer.node)) connected(peer);
             else if (replica_) links_.keep_hello(peer);
         });
         callbacks.disconnected = alive_.guard([this](node_id peer) {
+            wake(peer);
             if (callbacks_.peer_down) callbacks_.peer_down(peer);
             step(raft::input::peer_unreachable{peer});
             tell_change();
@@ -335,6 +355,7 @@ private:
             if (callbacks_.peer_drained) callbacks_.peer_drained(peer);
         });
         callbacks.interrupted = alive_.guard([this](node_id peer) {
+            wake(peer);
             if (callbacks_.peer_interrupted) callbacks_.peer_interrupted(peer);
         });
         callbacks.problem =
@@ -373,6 +394,7 @@ private:
         callbacks.numbered = true;
         callbacks.applies_later = callbacks_.applies_later;
         callbacks.send = [this](raft::message&& m) {
+            if (!links_.try_beat(m, core()->configuration().value)) return;
             const std::pair way(m.to, is_urgent(m) ? channel::urgent : channel::control);
             send(way.first, envelope_body(std::move(m)), way.second);
         };
@@ -469,6 +491,8 @@ private:
 
     void on(const raft::role_changed&) {}
     void on(const raft::leader_changed& e) {
+        links_.wake_all();
+        end_rest_if_stirred();
         tell_change();
         if (e.leader == no_node) return;
         condition_.tell_leader(e);
@@ -491,7 +515,9 @@ private:
             return;
         }
         if (const std::optional<hello> kept = links_.take_hello(from)) connected(*kept);
-        links_.heard(from);
+        links_.heard(from, *body);
+        end_rest_if_stirred();
+        if (rest_note_in(*body)) return;
         if (auto* m = std::get_if<raft::message>(body)) return received(from, std::move(*m));
         if (auto* query = std::get_if<founding_query>(body)) membership_.handle(from, *query);
         else if (auto* state = std::get_if<founding_state>(body)) membership_.handle(from, *state);
@@ -530,8 +556,7 @@ private:
     void tick() {
         if constexpr (tells_failure<typename P::log_storage>)
             if (replica_ && log_.failure().code) return life_.fail_writing_log(log_.failure());
-        if (replica_)
-            links_.report(core()->configuration().value, [this](raft::input_value&& in) { step(std::move(in)); });
+        if (replica_) look_at_links();
         disk_.look(rt_);
         if (disk_.hangs()) yield_leadership();
         if (is_leader() && reliance_.is_needed(*this, rt_.now()) != core()->relies_on_witness())
@@ -540,7 +565,42 @@ private:
         turn();
         changes_.turn();
         condition_.turn();
-        tick_ = rt_.schedule(rt_.now() + options_.turn_interval, alive_.guard([this] { tick(); }));
+        set_tick(ticks_slowly_ ? next_multiple(rt_.now(), rest_turn_interval) : rt_.now() + options_.turn_interval);
+    }
+
+    void look_at_links() {
+        if (links_.try_listen_again()) {
+            observe(report::level::info, "listening for other nodes on " + options_.listen);
+            links_.follow(membership_.known());
+        }
+        links_.begin_rests(*core());
+        links_.report(core()->configuration().value, [this](raft::input_value&& in) { step(std::move(in)); });
+        // A leader watches over the others, and wakes for its heartbeats anyway.
+        ticks_slowly_ = is_at_rest() && !is_leader() && options_.turn_interval < rest_turn_interval;
+        replica_->set_at_rest(ticks_slowly_);
+    }
+
+    void set_tick(time_point at) {
+        if (tick_ != 0) rt_.cancel(tick_);
+        tick_at_ = at;
+        tick_ = rt_.schedule(at, alive_.guard([this] {
+            tick_ = 0;
+            tick();
+        }));
+    }
+    /// Lets the next tick of a resting node come after the usual interval.
+    void hurry_tick() {
+        if (!ticks_slowly_ || tick_ == 0 || life_.stopped()) return;
+        if (const time_point at = rt_.now() + options_.turn_interval; at < tick_at_) set_tick(at);
+    }
+    void end_rest_if_stirred() {
+        if (!ticks_slowly_ || is_at_rest()) return;
+        hurry_tick();
+        ticks_slowly_ = false;
+    }
+    void wake(node_id peer) {
+        links_.wake(peer);
+        end_rest_if_stirred();
     }
 
     void turn() {
@@ -576,7 +636,9 @@ private:
     member_recovery<member, runtime_type, typename P::log_storage> recovery_;
     member_changes<member, runtime_type> changes_;
 
-    timer_id tick_ = 0;
+    timer_id tick_ = 0;  ///< 0 during a tick
+    time_point tick_at_{};
+    bool ticks_slowly_ = false;
     bool turn_posted_ = false;
     lifetime alive_;
 };

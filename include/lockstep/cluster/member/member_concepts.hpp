@@ -96,6 +96,7 @@ template <class M>
 concept offers_membership = offers_peers<M> && requires(M& m, node_id peer, bool beats) {
     { m.members() } -> std::same_as<const membership&>;
     { m.links().is_connected(peer) } -> std::same_as<bool>;
+    { m.links().rests(peer) } -> std::same_as<bool>;
     { m.links().reachable() } -> std::same_as<std::set<node_id>>;
     { m.links().silence_of(peer) } -> std::same_as<duration>;
     { m.links().why_unreachable(peer, beats) } -> std::same_as<std::string>;

@@ -93,7 +93,9 @@ struct member_options {
     bool reader = false;                    ///< the node joins and starts only as a reader
     /// The node finds its cluster by a list of names. Without `advertise`, its address comes from set_address().
     bool has_names = false;
-    node_id preferred_leader{};  ///< the voter to which this member hands over when it leads
+    node_id preferred_leader{};      ///< the voter to which this member hands over when it leads
+    duration rest_after{};           ///< without work for this long, links and timers rest (link_rests.hpp); 0: never
+    std::uint64_t upload_limit = 0;  ///< bytes a second, to all peers together; 0: none
 };
 
 /// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,
@@ -118,7 +120,7 @@ struct member_callbacks {
     unique_function<void(node_id)> peer_drained;  ///< the peer's send queue has room for bulk messages again
     unique_function<void()> leader_elected;
     unique_function<void()> proposals_lost;  ///< commands that were proposed may have to be proposed again
-    /// Called every `turn_interval` once started. Also called after turn_soon(), even before start().
+    /// Called every member::turn_interval() once started. Also called after turn_soon(), even before start().
     unique_function<void()> turn;
     /// The member failed. The node must stop the member and its own other parts.
     unique_function<void()> failed;
@@ -140,6 +142,11 @@ struct member_callbacks {
     /// Whether the node should not take over as the preferred leader now, although it keeps up. May be empty.
     unique_function<bool()> declines_to_lead;
 };
+
+/// Whether listening has failed because the address is none of this machine's, as in another network.
+inline bool is_absent_address(const error_code& why) {
+    return why == errc::address_unavailable || why == errc::host_not_found;
+}
 
 /// The address at which others can reach the member. Empty if it has none, or listens on all of its machine's.
 inline std::string reachable_address(const member_options& o) {

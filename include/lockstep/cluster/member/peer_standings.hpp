@@ -22,7 +22,7 @@ namespace lockstep {
 template <class Member>
 class peer_standings {
 public:
-    /// A report may be lost, so it is repeated even if nothing has changed.
+    /// A report may be lost, so it is repeated even if nothing has changed. A loss ends a rest, which needs no repetition.
     static constexpr duration repeat_after = std::chrono::seconds(5);
 
     explicit peer_standings(Member& member) : member_(member) {
@@ -62,11 +62,14 @@ public:
     /// Call a few times a second.
     void turn(time_point now) {
         member_standing present = own();
-        const bool is_due = present != told_ || now >= repeat_at_;
+        const bool has_changed = present != told_;
+        const bool is_due = has_changed || now >= repeat_at_;
         told_ = std::move(present);
         if (is_due) repeat_at_ = now + repeat_after;
-        for (const auto& [node, peer] : peers_)
-            if ((is_due || !peer.said) && member_.links().is_connected(node)) tell(node, channel::urgent);
+        for (const auto& [node, peer] : peers_) {
+            const bool is_owed = has_changed || !peer.said || (is_due && !member_.links().rests(node));
+            if (is_owed && member_.links().is_connected(node)) tell(node, channel::urgent);
+        }
     }
 
 private:

@@ -75,6 +75,8 @@ public:
     /// How long each append to the log took to become durable.
     const duration_histogram& sync_durations() const noexcept { return sync_durations_; }
 
+    void set_at_rest(bool is_at_rest) noexcept { is_at_rest_ = is_at_rest; }
+
     void step(raft::input_value&& in) {
         if (stopped_ || !leave_out_repeated(in)) return;
         const time_point now = rt_.now();
@@ -237,8 +239,9 @@ private:
     }
 
     /// Each message of the leader moves a follower's deadline. An earlier timer stays, since waking early is harmless.
+    /// At rest it is moved, since that spares a wake-up.
     void arm(time_point at) {
-        if (at >= armed_ && timer_ != 0) return;
+        if (timer_ != 0 && (at == armed_ || (at > armed_ && !is_at_rest_))) return;
         rt_.cancel(timer_);
         armed_ = at;
         timer_ = rt_.schedule(at, alive_.guard([this] {
@@ -260,6 +263,7 @@ private:
     std::uint64_t next_read_ = 0;
     timer_id timer_ = 0;
     time_point armed_{};
+    bool is_at_rest_ = false;
     bool kicked_ = false;
     bool notices_held_ = false;  // in the last output; they wait for one turn of the loop, or for `pause_`
     notice_pause pause_;

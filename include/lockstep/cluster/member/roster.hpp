@@ -39,6 +39,11 @@ inline bool only_raises_format(const raft::configuration& c) {
            std::ranges::none_of(c.members, has_address);
 }
 
+/// Whether the node is a member with data and without a vote. It needs no address, since it can dial the voters.
+inline bool lists_learner(const raft::configuration& c, node_id node) {
+    return !c.voters.empty() && c.is_of_kind(node, member_kind::data) && !c.is_voter(node);
+}
+
 /// The founders of a node that starts with the option `listed`. Once it has a cluster, its stored state decides.
 inline std::vector<peer_address> founders_at_start(const std::vector<peer_address>& listed,
                                                    const node_identity& identity, const member_files& files) {

@@ -29,6 +29,9 @@ inline std::string check_limits(const node_options& o) {
                std::to_string(newest_log_format);
     if (o.spare_max.value_or(all_spares) != all_spares && o.log_format < shapes_log_format)
         return "spare_max: needs log_format " + std::to_string(shapes_log_format);
+    if (o.upload_limit != 0 && o.upload_limit < upload_limit_min)
+        return "upload_limit: must be 0, or at least " + std::to_string(upload_limit_min);
+    if (o.rest_after < duration::zero()) return "rest_after: must not be negative";
     return check_above_zero({{"piece_bytes", o.piece_bytes > 0},
                              {"open_file_rate", o.open_file_rate > 0},
                              {"resend_after", o.resend_after > duration::zero()},

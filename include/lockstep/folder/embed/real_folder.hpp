@@ -65,7 +65,7 @@ private:
     void keep_asking_peers() {
         if (node_.failure()) return;
         node_.ask_peers();
-        rt_.schedule(rt_.now() + ask_peers_interval, alive_.guard([this] { keep_asking_peers(); }));
+        rt_.schedule(next_multiple(rt_.now(), ask_peers_interval), alive_.guard([this] { keep_asking_peers(); }));
     }
 
     asio_runtime& rt_;

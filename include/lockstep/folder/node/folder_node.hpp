@@ -192,7 +192,9 @@ public:
     /// Call it about once a second, since the durations in the status are measured from these calls.
     void ask_peers() {
         if (!member_.core()) return;
-        reporter_.ask_peers();
+        if (reporter_.ask_peers())
+            for (const node_id peer : member_.members().peers())
+                barriers_.handle(peer, synced_query{peer_disks::progress_query, {}});
         if (reporter_.is_note_due()) reporter_.send_note(status());
     }
 
@@ -386,6 +388,7 @@ private:
         recovery_.snapshot_loaded(committed());
         watcher_callbacks watch;
         watch.hints = alive_.guard([this](const std::vector<hint>& hints) {
+            member_.stir();
             if (has_mirror()) mirror_->hinted(hints);
         });
         watch.problem = alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });
@@ -533,6 +536,14 @@ private:
             std::min({options_.proposal_bytes_max, session_.edit_bytes_max(), locks_.edit_bytes_max()});
     }
 
+    /// Each check wakes three threads. A node at rest writes nothing that harm to its state could lose.
+    void check_state(time_point now) {
+        if (member_.is_at_rest() && now < state_checked_at_ + options_.rest_after) return;
+        state_checked_at_ = now;
+        keeper_.turn(now, replicates() ? &mirror_->tracker().local() : nullptr);
+        guard_.turn(now);
+    }
+
     void turn() {
         find_changes();
         if (feed_) feed_->queue().answer_readers();
@@ -542,8 +553,9 @@ private:
         if (session_.is_due(now)) begin_session();
         recovery_.session_opens(session_.id(), committed());  // a snapshot may hide its first command
         if (session_.is_ready_without_session()) session_opened();
-        keeper_.turn(now, replicates() ? &mirror_->tracker().local() : nullptr);
-        guard_.turn(now);
+        // Locks expire on time, and a repair of `.lockstep` needs a second check.
+        if (!committed().locks().empty() || keeper_.has_found_damage()) member_.stir();
+        check_state(now);
         if (recovery_.is_due(now)) begin_recovery();
         locks_.turn();
         limit_edits();
@@ -588,6 +600,7 @@ private:
     cluster_contact<member_type, runtime_type, file_system_type> contact_{member_, rt_, fs_};
     keeper_type keeper_{rt_, options_.state_check_interval, callbacks_for_keeper()};
     state_guard<member_type, tree_type, runtime_type, file_system_type> guard_{member_, tree_, rt_, fs_, options_};
+    time_point state_checked_at_{};
     std::string harm_;  ///< after stop(): the message if another program has harmed the state directory
     std::unique_ptr<mirror_type> mirror_;
     folder_phase phase_ = folder_phase::starting;

@@ -140,6 +140,13 @@ struct node_options {
     owner_matching owners = owner_matching::off;
     bool xattrs = false;          ///< sends and applies the extended attributes `user.*`
     bool hide_conflicts = false;  ///< the conflict copies of this node's edits begin with a dot
+
+    /// Bytes a second that the node sends to all its peers together: 0 for no limit, or at least `upload_limit_min`.
+    /// Heartbeats go first, then small edits, then large files.
+    std::uint64_t upload_limit = 0;
+    /// After this time without work, the node rests: it sends and wakes as little as it can, and checks its state
+    /// directory only once in this time. With 0 it never rests.
+    duration rest_after = std::chrono::seconds(10);
 };
 
 namespace detail {

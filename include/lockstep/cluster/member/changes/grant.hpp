@@ -13,6 +13,9 @@
 
 namespace lockstep {
 
+/// The refusal of a newcomer that needs an address, and has none. It is a fixed text, by which the newcomer knows it.
+inline constexpr const char* addressless_newcomer_text = "the new node has no valid key and address";
+
 /// A reader that has been silent for longer gives its place to a new one, if the cluster has no other.
 inline constexpr duration reader_silence_max = std::chrono::minutes(10);
 

@@ -144,7 +144,7 @@ inline start_result check_roster(const roster& known, const member_means& means,
     if (known.waits_to_be_added() && !means.can_change_members)
         return {errc::unsupported, "the founders omit this node, and its transport has fixed peers",
                 start_option::peers};
-    if (known.own_kind() == member_kind::reader) return {};
+    if (known.own_kind() == member_kind::reader || lists_learner(known.newest(), known.own().node)) return {};
     if (!means.listens && (!known.peers().empty() || known.waits_to_be_added()))
         return {errc::address_invalid, "a node with peers needs an address to listen on", start_option::listen};
     return {};

@@ -71,7 +71,7 @@ private:
             if (member_.options().has_names)
                 return member_.life().refuse_start(
                     {errc::not_found, member_.options().directory + " vanished during the start"});
-            if (auto why = check_addresses(); why.code) return member_.life().refuse_start(std::move(why));
+            if (auto why = member_.try_listen(); why.code) return member_.life().refuse_start(std::move(why));
             const key_purpose purpose = invitation_ ? key_purpose::joining : key_purpose::founding;
             work([key = streams_.new_key(), purpose](files_type& files) { return files.create(key, purpose); },
                  [this] { enrol(); });
@@ -94,16 +94,15 @@ private:
         return {errc::invalid_argument, "a new node with a list of founders needs an id", start_option::peers};
     }
 
-    bool can_join() const { return member_.options().reader || !member_.links().own_address().empty(); }
+    /// Only the inviter knows whether the invitation is for a learner, which needs none.
+    bool may_lack_address() const { return !member_.options().reader && member_.links().own_address().empty(); }
 
-    start_result check_addresses() {
+    void refuse_for_address() {
         const option_names& names = member_.options().names;
-        if (invitation_ && !can_join())
-            return {errc::invalid_argument,
-                    "a node that joins needs an address that the others can reach. Give " + names.listen +
-                        ", and also " + names.advertise + " if it listens on all addresses",
-                    start_option::join};
-        return member_.try_listen();
+        refuse(errc::invalid_argument, "this node needs an address that the others can reach. Give " + names.listen +
+                                           ", and also " + names.advertise +
+                                           " if it listens on all addresses. Only a node that is invited as a learner "
+                                           "needs none, unless the leader runs version 0.5 or older");
     }
 
     void enrol() {
@@ -114,7 +113,7 @@ private:
                                                   "again. To found a cluster instead, remove " +
                                                       member_.options().directory);
         if (!invitation_) return finish(founder);
-        if (auto why = check_addresses(); why.code) return member_.life().refuse_start(std::move(why));
+        if (auto why = member_.try_listen(); why.code) return member_.life().refuse_start(std::move(why));
         ask([this](const result<join_answer>& answer) {
             if (answer && answer->verdict == join_verdict::admitted)
                 return store(answer->committed, [this] { finish_as_listed(files_->held().members->value); });
@@ -124,7 +123,10 @@ private:
                        : answer.error() == errc::timed_out || answer.error() == errc::connection_lost ||
                              answer.error() == errc::end_of_stream || answer.error() == errc::corrupt;
             const error_code verdict = may_be_listed ? errc::timed_out : errc::permission_denied;
-            auto fail = [this, answer, verdict] { refuse(answer ? verdict : answer.error(), explain(answer)); };
+            auto fail = [this, answer, verdict] {
+                if (answer && answer->text == addressless_newcomer_text && may_lack_address()) refuse_for_address();
+                else refuse(answer ? verdict : answer.error(), explain(answer));
+            };
             if (may_be_listed) return fail();
             work([](files_type& files) { return files.undo(); }, std::move(fail));
         });
@@ -157,7 +159,7 @@ private:
         if (!members || !key) return refuse_state(explain(join_answer{join_verdict::has_cluster}));
         for (const auto& [node, record] : members->value.members)
             if (hash_of(record.key) == invitation_->inviter) return start();
-        if (!can_join()) return start();
+        if (may_lack_address()) return start();
         key_ = streams_.set_key(*key);
         ask([this, start, stored = *members](const result<join_answer>& answer) {
             if (answer && answer->verdict == join_verdict::has_cluster) return refuse_state(explain(answer));

@@ -3,6 +3,7 @@
 
 #include <lockstep/cluster/node/state/enrolment.hpp>
 #include <lockstep/cluster/node/state/identity_store.hpp>
+#include <lockstep/cluster/node/state/member_files.hpp>
 
 #include <functional>
 #include <string>
@@ -40,6 +41,14 @@ public:
     }
 
 private:
+    /// Blocking.
+    static bool was_learner(typename P::file_system& fs, const std::string& state, node_id self) {
+        auto directory = fs.open_directory(state);
+        member_files files;
+        if (!directory || read_member_files(fs, *directory, state, files).code) return false;
+        return files.members && lists_learner(files.members->value, self);
+    }
+
     state_request request(bool enrolled) {
         const std::uint64_t run = rt_.random();  // a separate statement fixes the order of the random() calls
         const disk_id fresh = disk_id::from(run, rt_.random());
@@ -49,7 +58,8 @@ private:
             if (auto why = check_identity<typename P::byte_streams>(options, listed, stored); why.code) return why;
             if (founds_anew(stored, options.found_anew)) return port;  // a snapshot may be enough
             if (auto why = check_log<typename P::log_storage>(fs, options.directory, stored); why.code) return why;
-            return port;
+            const bool needs_no_port = is_absent_address(port.code) && was_learner(fs, options.directory, stored.node);
+            return needs_no_port ? start_result{} : port;
         };
         return {member_.id(), fresh, enrolled, std::move(check), run};
     }

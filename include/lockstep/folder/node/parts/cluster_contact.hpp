@@ -32,6 +32,7 @@ public:
         const bool has_leader = member_.leader() != no_node;
         if (has_slept() || (has_rules && !has_leader)) fall_behind();
         turned_at_ = rt_.now();
+        turn_interval_ = member_.turn_interval();
         turned_at_wall_ns_ = fs_.clock_ns();
         if (is_behind_ && has_leader && rt_.now() >= ask_at_) ask();
         return std::exchange(has_returned_, false);
@@ -44,9 +45,8 @@ private:
     static constexpr duration wall_pause_max = std::chrono::seconds(3);
 
     bool has_slept() const {
-        const duration usual = member_.options().turn_interval;
-        return turned_at_ && (rt_.now() - *turned_at_ > usual + pause_max ||
-                              duration(fs_.clock_ns() - turned_at_wall_ns_) > usual + wall_pause_max);
+        return turned_at_ && (rt_.now() - *turned_at_ > turn_interval_ + pause_max ||
+                              duration(fs_.clock_ns() - turned_at_wall_ns_) > turn_interval_ + wall_pause_max);
     }
 
     void fall_behind() {
@@ -71,6 +71,7 @@ private:
     FileSystem& fs_;
     std::optional<time_point> turned_at_;
     std::int64_t turned_at_wall_ns_ = 0;
+    duration turn_interval_{};  ///< at that turn
     time_point ask_at_{};
     bool is_behind_ = false;
     bool has_returned_ = false;

@@ -82,18 +82,25 @@ public:
     // --- the peers ---------------------------------------------------------------------------------------------------
 
     /// See folder_node::ask_peers(). Precondition: the consensus core runs.
-    void ask_peers() {
+    /// Returns whether this node has a trouble that it must tell unasked, since peers at rest do not ask.
+    [[nodiscard]] bool ask_peers() {
         stand_in_.check();
         peer_disks_.ask(member_.members().known().peers(), member_.log().commit_index(), rt_.now(),
-                        [this](node_id to, const synced_query& query) { member_.send(to, query, channel::urgent); });
-        peer_disks_.answered(condition_.options.id,
-                             {peer_disks::progress_query, condition_.synced_index(), condition_.blocked_by()},
-                             rt_.now());
+                        [this](node_id to, const synced_query& query) { ask(to, query); });
+        const node_id self = condition_.options.id;
+        const synced_report own{peer_disks::progress_query, condition_.synced_index(), condition_.blocked_by()};
+        const bool is_news = own.synced < peer_disks_.synced(self).value_or(log_index{}) ||
+                             own.unwritable != peer_disks_.waiting_for(self);
+        peer_disks_.answered(self, own, rt_.now());
+        return condition_.options.rest_after != duration::zero() && (is_news || member_.leader() == no_node);
     }
     bool is_note_due() const { return board_.is_due(rt_.now()); }
     void send_note(const node_status& own) {
-        if (const auto note = board_.update(own, rt_.now()))
-            for (const node_id peer : member_.members().peers()) member_.send(peer, *note, channel::urgent);
+        const auto note = board_.update(own, rt_.now());
+        if (!note) return;
+        const bool is_repeated = std::exchange(last_note_, *note) == *note;
+        for (const node_id peer : member_.members().peers())
+            if (!is_repeated || !member_.links().rests(peer)) member_.send(peer, *note, channel::urgent);
     }
     /// Both return false for a report of another kind.
     bool takes_note(node_id from, const synced_report& r) { return board_.heard(from, r, rt_.now()); }
@@ -102,6 +109,14 @@ public:
 private:
     /// A node counts as starting until its directory has the edits that it has missed, but no longer than this.
     static constexpr duration first_writes_max = std::chrono::seconds(2);
+
+    /// At rest, the last answer of a peer without troubles holds until that peer tells otherwise.
+    void ask(node_id peer, const synced_query& query) {
+        const log_index synced = peer_disks_.synced(peer).value_or(log_index{});
+        const bool is_well = synced >= member_.log().commit_index() && peer_disks_.waiting_for(peer).empty();
+        if (is_well && member_.links().rests(peer)) peer_disks_.answered(peer, {query.id, synced, {}}, rt_.now());
+        else member_.send(peer, query, channel::urgent);
+    }
 
     const folder::tree& committed() const noexcept { return condition_.tree.committed(); }
 
@@ -114,6 +129,7 @@ private:
     single_disk single_disk_;
     stand_in<Member, Condition> stand_in_{member_, condition_};
     status_board board_{condition_.options.machine_name};
+    synced_report last_note_;
     log_index missed_up_to_;  ///< the applied index when the mirror began
     time_point ready_by_{};
     std::uint64_t commands_ = 0;

@@ -39,6 +39,8 @@ public:
     /// Whether a job may be replacing the state directory's handle of `.lockstep`.
     bool is_repairing() const noexcept { return is_repairing_; }
 
+    bool has_found_damage() const noexcept { return damage_.has_value(); }
+
     /// `local` is null until recovery has finished.
     void turn(time_point now, const sync::local_tree* local) {
         if (check_at_ > now) return;

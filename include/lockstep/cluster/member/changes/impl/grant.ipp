@@ -66,7 +66,8 @@ inline granted_request admit(raft::configuration c, node_id id, node_id replaces
     // the request must name that member, since it would look like a mistake to all others when it came back.
     for (const auto& [node, member] : c.members) {
         const bool is_there = answers(node, progress);
-        if (member.address != request.address || (!is_there && (c.keyed || node == replaces))) continue;
+        if (request.address.empty() || member.address != request.address) continue;
+        if (!is_there && (c.keyed || node == replaces)) continue;
         // A member that has just died counts as answering for an election timeout.
         if (node == replaces) return delay_request(node_text(node) + " to stop using " + request.address);
         return refuse_request(request.address + " is the address of " + node_text(node));
@@ -92,8 +93,9 @@ inline granted_request grant_add(const raft::configuration& c, const change_requ
                                  const progress_map& progress) {
     if (!c.keyed) return refuse_request("this cluster has no keys");
     if (owner_of(c, request.key) != no_node || request.seen != c.highest) return {};
-    if (request.key.empty() || (!has_address(request) && request.role != newcomer_role::reader))
-        return refuse_request("the new node has no valid key and address");
+    const bool only_dials = request.role == newcomer_role::reader ||
+                            (request.role == newcomer_role::learner && request.address.empty() && !request.force);
+    if (request.key.empty() || (!has_address(request) && !only_dials)) return refuse_request(addressless_newcomer_text);
     node_id id = c.highest;
     if (request.force) return admit_successor(c, ++id, request, progress);
     return admit(request.raises_format() ? raised(c) : c, ++id,
@@ -187,8 +189,11 @@ inline granted_request grant_role(const raft::configuration& c, const change_req
         return refuse_request(who + " is a witness, and votes only beside two voters with data");
     if (member.goal == raft::member_goal::gone) return refuse_request(who + " is being removed");
     if (member.replaces != no_node) return refuse_request(who + " is still replacing " + node_text(member.replaces));
-    if (request.kind == change_request::what::promote) return give_vote(c, request.node, progress);
-    return take_vote(c, request.node, raft::member_goal::learner, progress);
+    if (request.kind != change_request::what::promote)
+        return take_vote(c, request.node, raft::member_goal::learner, progress);
+    if (c.keyed && member.goal == raft::member_goal::learner && member.address.empty())
+        return refuse_request(who + " has no address, which a voter needs: first start it with one");
+    return give_vote(c, request.node, progress);
 }
 
 /// Every member must answer with its key, since it could never connect again without one.

@@ -9,8 +9,9 @@ namespace lockstep::sync {
 
 /// Proposes a write, once the local tree has its effect. `old` is the record before it. `moved_here` is the record of
 /// another file, if a user has renamed that one over the old file.
-LOCKSTEP_DECL void edit_tracker::propose_save(folder::command save, const local_record& old, const known_record& moved_here,
-                                              const folder::tree& committed, std::uint64_t generation) {
+LOCKSTEP_DECL void edit_tracker::propose_save(folder::command save, const local_record& old,
+                                              const known_record& moved_here, const folder::tree& committed,
+                                              std::uint64_t generation) {
     const folder::entry* const copy = detail::own_conflict_copy(committed, session_.node, old, save.hash);
     if (!copy) bases_.overwritten(old);
     if (!copy || has_edit(copy->id) || gone_.find(old.id)) return propose(std::move(save), generation);
