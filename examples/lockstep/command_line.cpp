@@ -41,8 +41,9 @@ void begin_group(CLI::App& command, const std::string& topic) { command.option_d
 
 void add_cluster_options(CLI::App& command, run_arguments& given) {
     begin_group(command, "Cluster");
-    add_text(command, "--listen", "HOST:PORT", given.listen,
-             "where to listen for the other nodes; without it, the node runs alone");
+    add_text(
+        command, "--listen", "HOST:PORT", given.listen,
+        "where to listen for the other nodes, which a learner need not do; without it and --join, the node runs alone");
     add_text(command, "--advertise", "HOST:PORT", given.advertise,
              "where the other nodes reach this one, behind NAT or with 0.0.0.0 (default: --listen)");
     add_text(command, "--join", "INVITATION", given.join,
@@ -114,6 +115,9 @@ void add_admin_options(CLI::App& command, command_line& line) {
 
 void add_tuning_options(CLI::App& command, run_arguments& given) {
     begin_group(command, "Tuning");
+    add_text(command, "--upload-limit", "RATE", given.upload_limit,
+             "bytes a second that the node may send to all other nodes together, such as 200K or 1.5M; heartbeats and "
+             "small edits go first (default: 0, no limit; at least 8K)");
     add_text(command, "--election-timeout", "TIME", given.election_timeout,
              "how long a leader may be silent before another is elected, such as 2s; it grows with the "
              "round trip by itself (default: 500ms)");

@@ -48,7 +48,9 @@ TEST_CASE("a missing required argument is named in the error") {
     check_refused(run(s, {"run", "--id", "1"}), {"--dir"});
     check_refused(run(s, {"run", "--id", "1", "--dir", dir}), {"--listen"});
     check_refused(run(s, {"run", dir, "--peer", "2=127.0.0.1:1"}), {"--id"});
-    check_refused(run(s, {"run", dir, "--join", "127.0.0.1:1/x"}), {"--listen"});
+    check_refused(run(s, {"run", dir, "--join", "127.0.0.1:1/x"}), {"--join"});
+    for (const char* rate : {"", "fast", "-1", "1M/s", "100", "99999999999T"})
+        check_refused(run(s, {"run", dir, "--upload-limit", rate}), {"--upload-limit"});
     check_refused(run(s, {"leave"}), {"DIR"});
     check_refused(run(s, {"member"}), {"remove"});
     check_refused(run(s, {"member", "remove"}), {"ID"});

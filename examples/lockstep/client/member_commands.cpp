@@ -158,13 +158,14 @@ int invite(const node_target& node, lockstep::node_id replaces, lockstep::newcom
     if (got.status != 200) return complain(unexpected_answer_text(node, got));
     const bool is_reader =
         role == lockstep::newcomer_role::reader || has_kind(node, replaces, lockstep::member_kind::reader);
+    const bool listens = !is_reader && role != lockstep::newcomer_role::learner;
     // Standard output has only the command, so that a file with it serves as --join @FILE.
     std::fprintf(stderr,
                  "Run this on the %s, with its own directory%s. It works once, within an hour, while "
                  "this node runs:\n",
                  replaces == lockstep::no_node ? "next machine" : ("machine that replaces node " + id).c_str(),
-                 is_reader ? "" : " and address");
-    std::printf("lockstep run DIR %s --join %s\n", is_reader ? "--reader" : "--listen HOST:PORT",
+                 listens ? " and address" : "");
+    std::printf("lockstep run DIR %s%s--join %s\n", is_reader ? "--reader " : "", listens ? "--listen HOST:PORT " : "",
                 shell_word(text_of(got.body, "invitation")).c_str());
     return 0;
 }

@@ -15,6 +15,7 @@
 #include "start_notice.hpp"
 #include "state_records.hpp"
 
+#include <lockstep/cluster/member/member_options.hpp>
 #include <lockstep/folder/http/admin_server.hpp>
 #include <lockstep/folder/node/report/status_changes.hpp>
 #include <lockstep/os/asio_runtime.hpp>
@@ -127,9 +128,16 @@ private:
                 return "--metrics " + port->text() + ": " + listening.error().message();
         }
         if (settings_.node.listen.empty()) return {};
+        const lockstep::error_code why = try_listen(settings_.node.listen);
+        // A learner starts without its address. Only the node can tell whether it is one.
+        if (!why || (lockstep::is_absent_address(why) && holds_state(state_))) return {};
+        return "--listen " + settings_.node.listen + ": " + why.message();
+    }
+
+    lockstep::error_code try_listen(const std::string& address) {
         lockstep::asio_streams probe(rt_);
-        const auto free = probe.listen(settings_.node.listen, [](const auto&) {});
-        return free ? "" : "--listen " + settings_.node.listen + ": " + free.error().message();
+        const auto free = probe.listen(address, [](const auto&) {});
+        return free ? lockstep::error_code() : free.error();
     }
 
     /// A click must not destroy anything. So a node that keeps no old contents takes no edits from its page.
@@ -214,12 +222,13 @@ private:
         if (auto warning = room_warning(state_, *first_size_); !warning.empty()) write(level::warning, warning);
     }
 
-    std::string serving_text() const {
+    std::string serving_text() {
         std::string listen = settings_.node.listen;
         const lockstep::node_status status = node_->status();
         // Without --listen, a node that has peers listens at the address that they know.
         for (const lockstep::member_status& member : status.members.list)
             if (listen.empty() && member.id == status.id && !status.peers.empty()) listen = member.address;
+        if (!listen.empty() && lockstep::is_absent_address(try_listen(listen))) listen.clear();
         return "serving " + settings_.node.directory + ": " +
                (listen.empty() ? "not listening for other nodes" : "listening for other nodes on " + listen) +
                (!settings_.admin
@@ -233,7 +242,8 @@ private:
         for (const lockstep::report& change : changes_.update(status, rt_.now())) observe(change);
         for (const lockstep::report& progress : first_copy_.update(status, rt_.now())) observe(progress);
         if (settings_.admin_group) share_again(*settings_.admin_group);
-        timer_.expires_after(std::chrono::seconds(1));
+        const lockstep::time_point next = lockstep::next_multiple(rt_.now(), std::chrono::seconds(1));
+        timer_.expires_at(std::chrono::steady_clock::time_point(next.time_since_epoch()));
         timer_.async_wait([this](lockstep::error_code cancelled) {
             if (!cancelled && code_ == 0) watch();
         });

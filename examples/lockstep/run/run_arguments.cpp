@@ -73,7 +73,6 @@ std::string check_kind(const run_arguments& given) {
     if (given.found_on_request && !given.state) return "--state is required with --found-on-request";
     if (given.listen) return {};
     if (given.id) return "--listen is required with --id";
-    if (given.join && !given.reader) return "--listen is required with --join: the other nodes connect to this one";
     return given.advertise ? "--listen is required with --advertise" : "";
 }
 
@@ -184,6 +183,16 @@ std::string check_spares(const run_arguments& given, run_settings& out) {
     return "--spare-max " + text + ": no spare fits into " + text + " bytes. Add a unit, or write 0";
 }
 
+std::string check_upload_limit(const run_arguments& given, run_settings& out) {
+    if (!given.upload_limit) return {};
+    const std::string option = "--upload-limit " + *given.upload_limit;
+    std::uint64_t& rate = out.node.upload_limit;
+    if (!parse_size(*given.upload_limit, rate)) return option + ": expected bytes a second, such as 200K or 1.5M, or 0";
+    if (rate == 0 || rate >= lockstep::upload_limit_min) return {};
+    return option + ": heartbeats need more. Give at least " + std::to_string(lockstep::upload_limit_min >> 10) +
+           "K, or 0 for no limit";
+}
+
 std::string check_owners(const run_arguments& given, run_settings& out) {
     if (given.owners == "names") out.node.owners = lockstep::owner_matching::names;
     else if (given.owners == "numbers") out.node.owners = lockstep::owner_matching::numbers;
@@ -219,8 +228,9 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     if (auto wrong = check_kind(given); !wrong.empty()) return wrong;
     if (given.id && !parse_id(*given.id, out.node.id))
         return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
-    for (const auto check : {check_addresses, check_peers, check_group, check_election_timeout, check_preferred_leader,
-                             check_history, check_spares, check_owners, check_tuning, read_cluster_arguments})
+    for (const auto check :
+         {check_addresses, check_peers, check_group, check_election_timeout, check_preferred_leader, check_history,
+          check_spares, check_upload_limit, check_owners, check_tuning, read_cluster_arguments})
         if (auto wrong = check(given, out); !wrong.empty()) return wrong;
     out.node.directory = *given.directory;
     out.node.state_directory = given.state.value_or("");

@@ -12,7 +12,7 @@ namespace program {
 /// As the user wrote them.
 struct run_arguments {
     std::optional<std::string> id, directory, listen, advertise, join, admin, admin_group, metrics, state, history_max;
-    std::optional<std::string> cluster, secret, reader_secret, spare_max, preferred_leader, owners;
+    std::optional<std::string> cluster, secret, reader_secret, spare_max, preferred_leader, owners, upload_limit;
     std::string watcher = "auto", log_level = "info", inline_max = "64K", log_size = "64M", kept_max = "1G";
     std::string election_timeout = "500ms", history_age = "30d";
     std::vector<std::string> peers, admin_hosts;

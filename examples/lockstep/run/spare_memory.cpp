@@ -42,7 +42,7 @@ void spare_memory::check() {
         at_last_return_ = used;
         rt_.offload(lockstep::lane::reads, return_free_pages, [] {});
     }
-    timer_ = rt_.schedule(rt_.now() + check_every, [this] { check(); });
+    timer_ = rt_.schedule(lockstep::next_multiple(rt_.now(), check_every), [this] { check(); });
 }
 
 }  // namespace program

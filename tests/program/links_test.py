@@ -1,0 +1,128 @@
+"""What a laptop needs of its links: no address of its own, silence at rest, and a limit for its uploads."""
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+from typing import Any
+
+from nodes import Cluster, Node, run_cases, until
+
+ELSEWHERE = "192.0.2.1:8001"  # reserved for documentation, so no machine has it
+REST_AFTER_S = 10
+
+
+def status(node: Node) -> Any:
+    return json.loads(node.ask("status", "--json"))
+
+
+def newcomer(nodes: Cluster, *options: str) -> Node:
+    node = Node(nodes.root, len(nodes.nodes) + 1, *options)
+    nodes.cleanup.callback(node.kill)
+    nodes.nodes.append(node)
+    return node
+
+
+def learner(nodes: Cluster, *options: str) -> Node:
+    node = newcomer(nodes, "--join", nodes.nodes[0].ask("invite", "--learner").split()[-1], *options)
+    node.start()
+    node.barrier()
+    until("the node has joined", lambda: '"joining":true' not in nodes.nodes[0].ask("status", "--json"))
+    return node
+
+
+def refusal(node: Node, *words: str) -> str:
+    done = subprocess.run([os.environ["LOCKSTEP"], *words], cwd=node.directory, capture_output=True, text=True,
+                          timeout=60)
+    assert done.returncode != 0 and done.stderr.count("\n") == 1, done
+    return done.stderr
+
+
+def refused_start(node: Node) -> str:
+    return refusal(node, "run", ".", "--state", str(node.directory.with_name("state")), *node.options)
+
+
+def expect_edits_to_flow(one: Node, other: Node, text: str) -> None:
+    for author, receiver in ((one, other), (other, one)):
+        author.save(f"by{author.number}", text)
+        author.barrier()
+        until("the edit arrives", lambda: receiver.texts() == author.texts())  # noqa: B023
+
+
+def only_a_learner_joins_without_an_address(nodes: Cluster) -> None:
+    server = nodes.add()
+    first, second = learner(nodes), learner(nodes)
+    expect_edits_to_flow(first, second, "large" * 100_000)
+    assert "no address" in refusal(server, "member", "promote", "2")
+
+    first.stop()
+    first.options = ["--listen", nodes.free_address()]
+    first.start()
+    until("the address is known", lambda: first.options[1] in server.ask("members"))
+    server.ask("member", "promote", "2")
+
+    voter = newcomer(nodes, "--join", server.ask("invite").split()[-1])
+    assert "--listen" in refused_start(voter)
+    voter.options += ["--listen", nodes.free_address()]
+    voter.start()
+
+
+def only_a_learner_starts_in_another_network(nodes: Cluster) -> None:
+    server = nodes.add()
+    laptop = learner(nodes, "--listen", nodes.free_address())
+    laptop.stop()
+    laptop.options[-1] = ELSEWHERE
+    laptop.start()
+    assert "not listening" in laptop.log.read_text()
+    expect_edits_to_flow(laptop, server, "elsewhere")
+
+    server.stop()
+    server.options[1] = ELSEWHERE
+    assert "--listen" in refused_start(server)
+
+
+def a_learner_at_rest_is_quiet_and_hears_of_troubles(nodes: Cluster) -> None:
+    server = nodes.add()
+    laptop = learner(nodes)
+    expect_edits_to_flow(laptop, server, "before")
+
+    def is_quiet() -> bool:
+        before = status(laptop)["bytes_received"]
+        time.sleep(4)
+        return bool(status(laptop)["bytes_received"] - before < 500)
+
+    until("the link rests", is_quiet)
+    for node in (server, laptop):
+        assert "In sync: 2 of 2" in node.ask("status")
+    server.save("by1", "after")
+    server.barrier()
+    assert laptop.texts()["by1"] == "after"
+
+    until("the link rests again", is_quiet)
+    shutil.move(server.directory, server.directory.with_name("moved"))
+    until("the laptop hears of it", lambda: status(laptop)["peers"][0]["waiting_for"])
+
+
+def a_limit_holds_for_all_peers_and_lets_a_note_pass(nodes: Cluster) -> None:
+    rate = 200 << 10
+    author = nodes.add("--upload-limit", "200K")
+    others = nodes.add(), nodes.add()
+    term = status(author)["term"]
+    (author.directory / "film").write_bytes(os.urandom(20 << 20))
+    first = status(author)["bytes_sent"]
+    until("the upload runs", lambda: status(author)["bytes_sent"] > first + rate)
+
+    began, before = time.monotonic(), status(author)["bytes_sent"]
+    author.save("note")
+    until("the note arrives", lambda: all((node.directory / "note").exists() for node in others))
+    assert not any((node.directory / "film").exists() for node in others)
+    time.sleep(REST_AFTER_S)
+    after = status(author)
+    assert rate / 2 < (after["bytes_sent"] - before) / (time.monotonic() - began) < 1.25 * rate
+    assert after["term"] == term
+
+
+run_cases([only_a_learner_joins_without_an_address, only_a_learner_starts_in_another_network,
+           a_learner_at_rest_is_quiet_and_hears_of_troubles, a_limit_holds_for_all_peers_and_lets_a_note_pass],
+          sys.argv[1:])
