@@ -60,6 +60,14 @@ public:
                      unique_function<void(result<shared_bytes>)> answered) {
         visit([&](auto& t) { t.ask_to_join(address, inviter, std::move(request), std::move(answered)); });
     }
+    void limit_upload(std::uint64_t bytes_per_second) {
+        if (auto* const t = std::get_if<stream_transport<sim_runtime, sim_streams>>(&which_))
+            t->limit_upload(bytes_per_second);
+    }
+    void set_resting(node_id peer, bool rests) {
+        if (auto* const t = std::get_if<stream_transport<sim_runtime, sim_streams>>(&which_))
+            t->set_resting(peer, rests);
+    }
     void set_cluster(cluster_id cluster) {
         visit([&](auto& t) { t.set_cluster(cluster); });
     }
@@ -118,7 +126,7 @@ private:
     std::variant<std::monostate, sim_transport, stream_transport<sim_runtime, sim_streams>> which_;
 };
 
-static_assert(measures_links<chosen_transport>);
+static_assert(rests_links<chosen_transport> && limits_upload<chosen_transport>);
 
 /// The shipped log, with the options of its machine.
 class sim_wal : public storage::wal<sim_runtime, sim_file_system> {

@@ -59,7 +59,7 @@ public:
           census_(consensus_.record(), founders_of(what_)),
           in_force_(consensus_.record(), [this](node_id id) { return core_of(id); }),
           idle_(w_, consensus_.record(), what_.tuned.node.raft, what_.tuned.transport.ping_interval,
-                what_.tuned.network.split_one_in) {
+                what_.tuned.network.split_one_in, rest_after_of(what_)) {
         message_network* messages = what_.tuned.messages ? &messages_ : nullptr;
         std::vector<machine*> boxes;
         for (std::uint64_t id = 1; id <= what_.nodes; ++id) boxes.push_back(&add_machine(id, messages));
@@ -340,6 +340,11 @@ private:
         idle_.begin();
         w_.run_until(w_.now() + what_.idle);
         if (!w_.failed()) idle_.end();
+    }
+
+    /// Only the nodes of a folder rest.
+    static duration rest_after_of(const scenario& s) {
+        return s.workload == workload_kind::folder ? s.tuned.node.rest_after : duration::zero();
     }
 
     /// How often a node tells its core the state of its links.

@@ -71,6 +71,8 @@ void for_each_feature(const tunables& t, F f) {
     f("late-accounts", t.servers.late_accounts);
     f("refused-owners", t.servers.refusing_disks);
     f("refused-xattrs", t.servers.disks_without_xattrs);
+    f("rests", on(t.node.rest_after != duration::zero()));
+    f("upload-limit", t.node.upload_limit);
     f("upgrades", on(t.upgraded_max != duration::zero()));
 }
 

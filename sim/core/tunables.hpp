@@ -29,6 +29,7 @@ struct tunables {
         node.spares.check_every = node.history.age;    // likewise
         node.spare_max = all_spares;                   // see budget_of()
         node.history.enabled = false;                  // drawn for most seeds; a scenario asks for it
+        node.rest_after = duration::zero();            // likewise, and shorter: runs have few long pauses
     }
 
     node_options node;  ///< common to all nodes, except for the id and addresses
@@ -366,6 +367,8 @@ void for_each_tunable(T& t, F f) {
     number("refusing-disks", t.servers.refusing_disks, 0, 987'654'321);
     number("disks-without-xattrs", t.servers.disks_without_xattrs, 0, 987'654'321);
     number("behind-firewall", t.network.behind_firewall, 0, 9);
+    time("rest-after", t.node.rest_after, seconds(1), seconds(10));
+    number("upload-limit", t.node.upload_limit, 500'000, 10'000'000);
 }
 
 /// Disables random faults.
@@ -414,6 +417,7 @@ inline clock_options first_clock(const world& w, const tunables& t, node_id node
 inline void make_legal(tunables& t) {
     // That model sends only to nodes that it can dial.
     if (t.readers != 0 || t.network.behind_firewall != 0) t.messages = false;
+    if (t.messages) t.node.rest_after = duration::zero();  // that model loses frames without a broken connection
     if (!t.state_apart) t.state_disk = false;
     auto& raft = t.node.raft;
     raft.election_timeout_min = std::max(raft.election_timeout_min, 3 * raft.heartbeat_interval);

@@ -316,7 +316,7 @@ private:
     }
 
     void begin_workload() override {
-        if (what_.tuned.witnesses != 0) keep_asking_peers();
+        if (what_.tuned.witnesses != 0 || what_.tuned.node.rest_after != duration::zero()) keep_asking_peers();
         upgrades_.begin(machines());
         locks_.start(machines(), history_, root_path);
         look_after_held();

@@ -87,7 +87,8 @@ private:
             next = std::min(next, s.plan.deadline());
         }
         now_ = answers_.empty() ? next : std::min(next, answers_.begin()->first);
-        while (!answers_.empty() && answers_.begin()->first <= now_) deliver(answers_.extract(answers_.begin()).mapped());
+        while (!answers_.empty() && answers_.begin()->first <= now_)
+            deliver(answers_.extract(answers_.begin()).mapped());
     }
 
     time_point answered_at(const pull_query& query) {

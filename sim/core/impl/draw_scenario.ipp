@@ -167,6 +167,8 @@ inline void draw_limits(const world& w, tunables& t) {
     if (random_generator random = w.fork("limits"); random.one_in(3))
         t.node.cuts.listed_max = static_cast<std::uint32_t>(random.between(1, 8));
     if (random_generator random = w.fork("many files"); random.one_in(3)) t.many_files = random.between(1, 3);
+    if (random_generator random = w.fork("rests"); random.one_in(2))
+        t.node.rest_after = std::chrono::seconds(random.between(1, 4));
 }
 
 /// Draws a random subset of the tunables. Each stays unchanged in most runs, so runs vary different ones.

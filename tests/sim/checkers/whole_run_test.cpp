@@ -167,6 +167,24 @@ TEST_CASE("an idle cluster may only send heartbeats") {
           }).starts_with("the idle cluster ran 100 events in 0.001000 s"));
 }
 
+TEST_CASE("a member without a vote gets few heartbeats once it rests") {
+    consensus_bench<idle_cluster> b(raft::options{}, 1s, std::uint64_t{4}, 2s);
+    const auto beat = [&b](node_id to, duration pause, int count) {
+        for (int i = 0; i < count; ++i) {
+            b.w.run_until(b.w.now() + pause);
+            b.say(n1, to, 1, raft::heartbeat{log_index(1), 1});
+        }
+    };
+    b.checker.begin();
+    beat(n4, 100ms, 50);
+    beat(n4, 2s, 10);
+    beat(n2, 100ms, 10);
+    beat(n4, 2s, 1);
+    CHECK(b.verdict().empty());
+    beat(n4, 100ms, 1);
+    CHECK(b.verdict() == "node 1 sends frequent heartbeats to node 4, which rests");
+}
+
 TEST_CASE("an election is a failure only once the cluster is idle") {
     consensus_bench<idle_cluster> b(raft::options{}, 1s);
     b.say(n2, n1, 2, raft::vote_request{});
