@@ -19,4 +19,4 @@ here=$source_dir/docs/site work=$source_dir/build/site_sources site=$source_dir/
 rm -rf "$work" "$site"   # Sphinx would not repeat the warnings of unchanged pages
 "$python" "$here/pages.py" "$work" "${LOCKSTEP_PROGRAM:-$build_dir/lockstep}" "${LOCKSTEP_SIM:-$build_dir/lockstep-sim}"
 "$python" -m sphinx -q -W --keep-going -c "$here" -d "$work/doctrees" "$work/docs" "$site"
-echo "Open $site/index.html"
+echo "Open $site/index.html. For excerpts in the search, serve it: python3 -m http.server --bind 127.0.0.1 -d $site"

@@ -57,7 +57,16 @@ def shorten_search(app: Any, env: Any) -> None:
     env.domains["cpp"].get_objects = names.values
 
 
+def bundle_theme_script(app: Any, error: Any) -> None:
+    """Debian's Furo ships its script as a module, which the pages cannot load. Joins it with what it imports."""
+    script = Path(app.outdir) / "_static/scripts/furo.js"
+    imported = 'import Gumshoe from "./gumshoe-patched.js";'
+    if not error and imported in (text := script.read_text()):
+        script.write_text(text.replace(imported, script.with_name("gumshoe-patched.js").read_text()))
+
+
 def setup(app: Any) -> None:
+    app.connect("build-finished", bundle_theme_script)
     app.connect("env-updated", shorten_search)
     app.connect("doctree-read", finish_page)
     for language in ("crontab", "help"):

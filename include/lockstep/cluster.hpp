@@ -63,12 +63,13 @@ public:
     /// majority and applied here. After errc::outcome_unknown it may be applied; after any other error it never is.
     /// Commands of one node are applied in the order of their calls. Throws what the command's serialize() throws.
     ///
-    /// Errors: outcome_unknown, timed_out, too_large, newer_format, would_block, halted, operation_aborted. For their
-    /// causes, see docs/reference.md.
+    /// Errors of lockstep::errc: `outcome_unknown`, `timed_out`, `too_large`, `newer_format`, `would_block`, `halted`.
+    /// A cancelled call gives `asio::error::operation_aborted`. For their causes, see docs/reference.md.
     template <class Token>
     auto async_apply(const command& c, within time, Token&& token) {
         return send<answer>(encode(c), time, std::forward<Token>(token), &to_answer);
     }
+    /// The same, with the option `timeout` as the time limit.
     template <class Token>
     auto async_apply(const command& c, Token&& token) {
         return async_apply(c, timeout_, std::forward<Token>(token));
