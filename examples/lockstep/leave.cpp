@@ -154,8 +154,8 @@ int leave(const std::string& directory) {
                      0);
     if (found.kind != found_state::what::copied)
         std::printf(
-            "If this was a copy of a node's directory, the cluster needs no change. Otherwise remove the member "
-            "that `lockstep members` shows as unreachable on another node.\n");
+            "If `lockstep members` on another node still lists this node, remove it there, unless this directory "
+            "was only a copy.\n");
     return 0;
 }
 

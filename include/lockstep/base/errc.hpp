@@ -129,7 +129,8 @@ public:
             case errc::cross_device: return "on another file system";
             case errc::unsupported: return "not supported by this file system or kernel";
             case errc::owner_not_kept:
-                return "this node may not set its owner or group (run the node as root, or as a member of that group)";
+                return "this node may not set its owner or group (give it to the node's user with chown, or run the "
+                       "node as root or as a member of that group)";
             case errc::kept_files_full:
                 return "a program may still have the old version open, and there is no room to keep it "
                        "(node_options::kept_bytes_max)";
