@@ -2,6 +2,7 @@
 #include "../commands.hpp"
 #include "../printable.hpp"
 #include "admin_client.hpp"
+#include "host_names.hpp"
 #include "status_text.hpp"
 
 #include <lockstep/folder/http/wording/json_fields.hpp>
@@ -22,21 +23,26 @@ bool is_barrier_result(const boost::json::object& body) {
 }
 
 /// Names the nodes that a barrier did not wait for. Empty if there are none.
-std::string not_waited_for_text(const boost::json::object& result) {
+std::string not_waited_for_text(const node_target& node, const boost::json::object& result) {
     if (!has(result, "not_waited_for", kind::array))
         return "the node runs an earlier release, which does not name the nodes that it did not wait for";
+    const boost::json::array& ids = result.at("not_waited_for").get_array();
+    if (ids.empty()) return {};
+    const host_names hosts(ask_status(node).body);
     std::string nodes;
-    for (const auto& id : result.at("not_waited_for").get_array())
-        nodes += (nodes.empty() ? "node " : ", node ") + boost::json::serialize(id);
-    return nodes.empty() ? nodes : "did not wait for " + nodes + " (unreachable)";
+    for (const auto& id : ids)
+        nodes += (nodes.empty() ? "" : ", ") + hosts.named_in("node " + boost::json::serialize(id));
+    return "did not wait for " + nodes + (hosts.empty() ? " (unreachable)" : ": unreachable");
 }
 
 /// Reports a barrier that has passed, or that lacks only paths that need a person. Returns the exit status.
-int report_barrier(const boost::json::object& result, bool all) {
-    const std::string absent = not_waited_for_text(result);
+int report_barrier(const node_target& node, const boost::json::object& result, bool all) {
+    const std::string absent = not_waited_for_text(node, result);
     if (all && !absent.empty()) return complain("barrier: --all: " + absent);
     if (is_true(result, "ok")) return absent.empty() ? 0 : complain("barrier: " + absent, 0);
-    return complain("barrier: " + text_of(result, "missing") + (absent.empty() ? "" : "; " + absent), needs_person);
+    return complain("barrier: " + with_host_names(node, text_of(result, "missing")) +
+                        (absent.empty() ? "" : "; " + absent),
+                    needs_person);
 }
 
 }  // namespace
@@ -76,7 +82,7 @@ int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout,
         } else if (is_barrier_result(body) && got.status == (is_true(body, "ok") ? 200u : 504u)) {
             // Nodes of the first release give no reason.
             const bool is_late = !body.contains("reason") || text_of(body, "reason") == "late";
-            if (is_true(body, "ok") || !is_late) return report_barrier(body, all);
+            if (is_true(body, "ok") || !is_late) return report_barrier(node, body, all);
             missing = text_of(body, "missing");
         } else if (got.status >= 500) {  // the node is stopping or busy, or a proxy cannot reach it yet
             missing = has(body, "error", kind::string) ? text_of(body, "error") : unexpected_answer_text(node, got);
@@ -90,7 +96,7 @@ int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout,
         wait_for(
             std::clamp<steady_clock::duration>(deadline - steady_clock::now(), {}, std::chrono::milliseconds(100)));
     } while (steady_clock::now() < deadline);
-    return complain("barrier: " + missing);
+    return complain("barrier: " + with_host_names(node, missing));
 }
 
 int decide_removals(const node_target& node, const std::string& path, lockstep::removal_choice choice) {

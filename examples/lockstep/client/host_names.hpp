@@ -1,6 +1,8 @@
 // The host names of a cluster's nodes, for output that names a node.
 #pragma once
 
+#include "../commands.hpp"
+
 #include <boost/json/object.hpp>
 
 #include <cstddef>
@@ -21,11 +23,16 @@ public:
     std::string of(std::uint64_t id) const;
     /// Such as "node 2 (berlin)", or "node 2".
     std::string node_text(std::uint64_t id) const;
+    /// A node's message, with node_text() for each node that it begins a clause with, or that follows "on".
+    std::string named_in(std::string message) const;
     /// The length of the longest node_text() with a name.
     std::size_t columns() const;
 
 private:
     std::map<std::uint64_t, std::string> names_;
 };
+
+/// named_in() with the names that `node` knows. It asks only if the message names a node.
+std::string with_host_names(const node_target& node, const std::string& message);
 
 }  // namespace program

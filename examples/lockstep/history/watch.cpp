@@ -7,6 +7,8 @@
 
 #include <lockstep/folder/http/wording/json_fields.hpp>
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
@@ -48,11 +50,11 @@ public:
         return !is_first || write() ? 0 : 1;
     }
 
-    int print() {
+    int print(const host_names& hosts) {
         while (feed_.failure() == 0) {
             for (const event_feed::event& one : feed_.next(node_connection::silence_max)) {
                 if (asked_.json) print_line(one.text);
-                else std::fputs(record_text(one.record).c_str(), stdout);
+                else std::fputs(record_text(one.record, hosts).c_str(), stdout);
             }
             if (std::fflush(stdout) != 0 || !save(feed_.position())) return 1;
         }
@@ -152,7 +154,8 @@ int watch_changes(node_connection& node, const history_request& asked) {
     change_watch watch(node.node(), asked);
     if (const int code = watch.begin()) return code;
     if (const std::string why = why_silent(node, asked.path); !why.empty()) complain(why, 0);
-    if (asked.program.empty()) return watch.print();
+    // Scripts split the lines into fields, so only a terminal gets the names of hosts.
+    if (asked.program.empty()) return watch.print(::isatty(STDOUT_FILENO) != 0 ? ask_host_names(node) : host_names());
     const auto file = find_program(asked.program.front(), node.node().here);
     if (!file) return complain(asked.program.front() + ": no such program");
     const auto self = own_id(node);

@@ -1,6 +1,7 @@
 #include "lock.hpp"
 
 #include "../client/admin_client.hpp"
+#include "../client/host_names.hpp"
 #include "lock_keeper.hpp"
 #include "process_tree.hpp"
 
@@ -201,12 +202,14 @@ private:
 
 /// The next holder does not depend on this barrier. So its failure is only a message.
 void spread_edits(const local_node& node) {
-    const answer got = post({std::nullopt, node.directory}, "/barrier?timeout_ms=30000", std::chrono::seconds(31));
+    const node_target target{std::nullopt, node.directory};
+    const answer got = post(target, "/barrier?timeout_ms=30000", std::chrono::seconds(31));
     if (got.status == 200) return;
     const char* const key = got.body.contains("missing") ? "missing" : "error";
-    complain("the edits are committed, but the barrier failed: " +
-                 (got.problem.empty() ? lockstep::wording::text_of(got.body, key) : got.problem),
-             0);
+    complain(
+        "the edits are committed, but the barrier failed: " +
+            (got.problem.empty() ? with_host_names(target, lockstep::wording::text_of(got.body, key)) : got.problem),
+        0);
 }
 
 }  // namespace

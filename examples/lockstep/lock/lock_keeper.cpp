@@ -1,5 +1,6 @@
 #include "lock_keeper.hpp"
 
+#include "../client/host_names.hpp"
 #include "enclosing_locks.hpp"
 #include "inherited_files.hpp"
 #include "lock.hpp"
@@ -44,6 +45,7 @@ public:
         if (group_.id() != 0) job_.terminal.take_from(group_.id());
         if (group_.fatal_signal() != 0) keeper_note{note::ended_by, group_.fatal_signal()}.send(channel_);
         if (group_.id() == 0 && !message_.empty() && enclosing_.has_same_lock()) message_ += nested_text;
+        if (group_.id() == 0) message_ = with_host_names({std::nullopt, job_.node.directory}, message_);
         // Only now, since a full pipe on standard error would have held up the timer.
         return message_.empty() ? status_ : complain("lock " + job_.wanted.name + ": " + message_, status_);
     }
