@@ -101,6 +101,10 @@ public:
     /// Whether a scan could send a file that a missed rule ignores. A reader sends nothing.
     bool has_ignore_rules() const noexcept { return ignore_.has_rules() && !context_.options.is_reader; }
 
+    /// Those of the file on this disk. Null if it has none.
+    sync::shared_rules ignore_rules() const { return ignore_.rules().view().file.rules; }
+    bool is_first_scan() const noexcept { return !context_.scanned_once; }
+
     /// Call with entries that vanished together with the root's marker, before the marker is made again.
     void hold_removals(const std::vector<entry_id>& entries) { reader_.hold_removals(entries); }
     /// Call when the root's marker was made again.

@@ -210,6 +210,8 @@ public:
     /// Why the chunk store accepts no contents, for messages. Precondition: is_full().
     std::string explain_full() const { return "the disk of " + options_.directory + ": " + why_full().message(); }
     bool is_catching_up() const noexcept { return keeper_.is_catching_up(); }
+    /// The snapshot that it catches up with. Parts that have not arrived are empty.
+    tree_snapshot coming_snapshot() const { return keeper_.fetching(); }
     auto count() const noexcept { return keeper_.count(); }
 
     exchange_type& exchange() noexcept { return keeper_.exchange(); }

@@ -38,6 +38,7 @@ public:
 
     const std::string& text() const noexcept { return text_; }
     bool empty() const noexcept { return rules_.empty(); }
+    std::size_t size() const noexcept { return rules_.size(); }
     /// The valid rules as they were written, in their order.
     std::vector<std::string> patterns() const {
         std::vector<std::string> all;
@@ -48,6 +49,12 @@ public:
 
     /// The rule that ignores `path`, or the topmost ignored directory above it. Null if the path is not ignored.
     LOCKSTEP_DECL const ignore_rule* find(std::string_view path, bool is_directory) const;
+    /// Like find(), for a walk that has found no rule for the directories above. `names` are those of the path.
+    const ignore_rule* find_last(std::span<const std::string_view> names, bool is_directory) const {
+        if (names.size() == 1 && names.front() == ignore_file_name) return nullptr;
+        const rule* const match = last_match(names, is_directory);
+        return match && !match->is_negated ? &match->source : nullptr;
+    }
 
 private:
     struct rule {

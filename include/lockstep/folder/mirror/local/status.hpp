@@ -107,7 +107,8 @@ struct mirror_status {
     std::string ignore_error;  ///< why `.lockstepignore` cannot be used; or empty
     /// Options and ignore rules that may not do what a person meant.
     std::vector<std::string> warnings{};
-    named_paths aside{};  ///< on a reader: the local versions below `.lockstep/aside`
+    named_paths aside{};               ///< on a reader: the local versions below `.lockstep/aside`
+    std::uint64_t to_write_bytes = 0;  ///< size of the files of `to_write` whose contents this disk lacks
 
     void add_transfer(transfer_kind kind, transfer_status one) {
         static constexpr const char* names[] = {"reading", "sending", "serving", "receiving", "writing"};

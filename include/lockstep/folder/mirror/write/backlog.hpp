@@ -9,6 +9,7 @@
 #include <lockstep/folder/mirror/write/write_flow.hpp>
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -34,6 +35,9 @@ public:
         deferred_.erase(id);
         make_ready(id);
     }
+
+    /// Notes how many bytes must be written for the entry. Precondition: it is in the backlog.
+    void weigh(entry_id id, std::uint64_t bytes) { bytes_ += bytes - std::exchange(entries_.at(id).bytes, bytes); }
 
     /// Lets the entry wait behind all changes before `index`, even if an earlier change of it is missing too.
     void move_back(entry_id id, log_index index) {
@@ -61,6 +65,7 @@ public:
         hide(id);
         by_index_.erase({at->second.since, id});
         deferred_.erase(id);
+        bytes_ -= at->second.bytes;
         entries_.erase(at);
     }
 
@@ -127,6 +132,7 @@ public:
     std::size_t deferred() const noexcept { return deferred_.size(); }
     bool empty() const noexcept { return entries_.empty(); }
     std::size_t size() const noexcept { return entries_.size(); }
+    std::uint64_t bytes() const noexcept { return bytes_; }
 
     /// The first log index whose changes are not all on the disk.
     std::optional<log_index> first() const {
@@ -173,6 +179,7 @@ private:
         log_index since;
         log_index place;                ///< in the order of planning; at least `since`
         std::vector<write_flow> flows;  ///< of its unwritten changes
+        std::uint64_t bytes = 0;
     };
 
     key key_of(entry_id id) const { return {entries_.at(id).place, id}; }
@@ -198,6 +205,7 @@ private:
     std::set<key> by_index_;
     std::set<key> ready_;
     std::set<entry_id> deferred_;
+    std::uint64_t bytes_ = 0;
 };
 
 }  // namespace lockstep::sync

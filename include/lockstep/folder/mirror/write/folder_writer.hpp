@@ -62,6 +62,7 @@ public:
         const sync::write_flow flow{author, sync::top_directory_of(id, committed_, tracker_.local())};
         if (author != no_node) turns_.changed(flow);
         backlog_.add(id, index, flow);
+        backlog_.weigh(id, author == tracker_.session().node ? 0 : bytes_lacking(id));
         if (turns_.withdraws(id)) backlog_.move_back(id, index);
     }
     /// Symlink changes and directory renames that are delayed until the files they expose are on this disk.
@@ -212,6 +213,7 @@ public:
 
     void fill(mirror_status& status) const {
         status.to_write = backlog_.size();
+        status.to_write_bytes = backlog_.bytes();
         obstacles_.fill(status);
     }
     /// Describes what the writer waits for, as text for debugging.
@@ -220,6 +222,13 @@ public:
 
 private:
     void plan_again(entry_id id) { backlog_.add(id, context_.committed_index); }
+
+    std::uint64_t bytes_lacking(entry_id id) const {
+        const folder::entry* const e = committed_.find(id);
+        if (!e || e->size == 0) return 0;
+        const sync::known_record here = tracker_.local().find(id);
+        return here && here->hash == e->hash ? 0 : e->size;
+    }
 
     /// Whether the file or directory must be left alone, for example because a user's edit of it is not committed yet.
     bool is_busy(entry_id id) const { return tracker_.is_busy(id) || large_reader_.is_read(id); }
