@@ -1,6 +1,7 @@
 // Tests the output of `lockstep status` and a node's log messages.
 #include <tests/program/cluster.hpp>
 
+#include <examples/lockstep/client/host_names.hpp>
 #include <examples/lockstep/client/members_text.hpp>
 #include <examples/lockstep/client/status_text.hpp>
 #include <examples/lockstep/printable.hpp>
@@ -299,6 +300,60 @@ TEST_CASE("a node without a leader says why, and names the way out only if the m
     status["members"].as_array()[1].as_object()["follows"] = 3;
     CHECK(sentence(status) == "Not in sync: node 1 does not reach the leader, node 3");
     CHECK(count(text(status), "lockstep recover") == 0);
+}
+
+TEST_CASE("an offline learner says which edits wait, and advises a repair only if no voter could") {
+    object status = good_status();
+    status["leader"] = 0;
+    status["members"] = boost::json::parse(
+        R"([{"id":1}, {"id":2, "voter":true, "needed":true}, {"id":3, "voter":true, "needed":true}])");
+    for (auto& peer : status["peers"].as_array()) peer.as_object()["connected"] = false;
+    for (auto& peer : status["peers"].as_array()) peer.as_object()["silent_ms"] = 600'000;
+    status["unsent"] = boost::json::parse(R"([{"path":"monday.md", "why":"created"}])");
+    status["counters"].as_object()["unsent_files"] = 3;
+    CHECK(sentence(status) ==
+          "Not in sync: node 1 is offline since HH:MM. 3 edits are safe on its disk, and are sent when it is back");
+    CHECK(count(text(status), "\nunsent       monday.md: created\nunsent       and 2 more\n") == 1);
+    CHECK(count(text(status), "`lockstep") == 0);
+
+    status["members"].as_array()[2].as_object() = {{"id", 3}};
+    CHECK(count(text(status), "lockstep recover") == 1);
+    status["stays_learner"] = true;
+    CHECK(count(text(status), "`lockstep") == 0);
+}
+
+TEST_CASE("long work is shown with its size, its share and its time left") {
+    object status = good_status();
+    status["progress"] =
+        boost::json::parse(R"([{"what":"sending", "bytes":4096, "done":1024, "rate":10, "left_ms":307200}])");
+    object& work = status["progress"].as_array()[0].as_object();
+    CHECK(sentence(status).starts_with("Not in sync: node 1 sends its edits (1.0 KiB of 4.0 KiB, 25%, 6 min left)"));
+    work["what"] = "receiving";
+    status["state"] = "starting";
+    CHECK(sentence(status) == "Not in sync: node 1 catches up (1.0 KiB of 4.0 KiB, 25%, 6 min left)");
+    status["members"] = boost::json::parse(R"([{"id":2, "voter":true}])");
+    work["done"] = 4096;
+    work["left_ms"] = nullptr;
+    CHECK(sentence(status) == "Not in sync: node 1 receives its first copy (4.0 KiB of 4.0 KiB, 99%)");
+    work["bytes"] = nullptr;
+    CHECK(sentence(status) == "Not in sync: node 1 receives its first copy (4.0 KiB so far)");
+}
+
+TEST_CASE("the status names a restored node that does not vote") {
+    object status = good_status();
+    status["members"] = boost::json::parse(R"([{"id":1, "voter":true}, {"id":2, "voter":true, "counts":false}])");
+    CHECK(sentence(status) == "In sync: 3 of 3 nodes hold the same 12,408 files, but node 2 has lost its vote");
+    CHECK(count(text(status), "`lockstep member promote 2`") == 1);
+}
+
+TEST_CASE("a node's message gets the names of hosts, but the paths in it do not") {
+    object status = good_status();
+    status["machine"] = "oslo";
+    node3(status)["machine"] = "berlin";
+    const program::host_names hosts(status);
+    CHECK(hosts.named_in("node 3 cannot write my node 1; node 2 is behind; node 1 too; node 31 too") ==
+          "node 3 (berlin) cannot write my node 1; node 2 is behind; node 1 (oslo) too; node 31 too");
+    CHECK(hosts.named_in("the lock is held on node 3") == "the lock is held on node 3 (berlin)");
 }
 
 TEST_CASE("the members are shown with role, address and lag") {

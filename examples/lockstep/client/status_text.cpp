@@ -25,6 +25,9 @@ std::string recovery_advice(const cluster& all) {
     if (all.has_leader() || all.distant_leader() != 0 || all.needed().empty()) return {};
     for (const auto* peer : all.unreachable())
         if (all.is_voter(*peer) && time_of(*peer, "silent_ms") < recovery_named_after) return {};
+    // A learner cannot tell a lost cluster from its own absence, so it leaves the advice to the voters. But the second
+    // machine of a cluster is a learner only for want of a third, and may be the only survivor.
+    if (all.is_learner() && (is_true(all.status, "stays_learner") || all.voters() > 1)) return {};
     const std::string cause = "\nThere is no majority without " + lockstep::nodes_text(all.needed()) + ".\n";
     if (!is_a(lockstep::member_kind::data, all.status))
         return cause + "A " + text_of(all.status, "kind") +
@@ -68,6 +71,15 @@ void add_warnings(std::string& text, const object& status) {
     if (!has(status, "warnings", boost::json::kind::array)) return;
     for (const boost::json::value& one : status.at("warnings").get_array())
         if (one.is_string()) add_line(text, "warning", printable(std::string(one.get_string())));
+}
+
+void add_lost_votes(std::string& text, const cluster& all) {
+    const host_names hosts(all.status);
+    for (const lockstep::node_id id : all.lost_votes())
+        add_line(text, "no vote",
+                 hosts.node_text(id.value) +
+                     ": its state was lost or restored. To give its vote back, run `lockstep member promote " +
+                     std::to_string(id.value) + "`");
 }
 
 void add_ignore_notes(std::string& text, const object& status) {
@@ -184,7 +196,7 @@ std::string details_of(const object& status) {
         add_line(text, "transfer",
                  text_of(*one, "path") + ": " + text_of(*one, "what") + ", " + text_of(*one, "done") + " of " +
                      text_of(*one, "bytes") + " bytes");
-    for (const char* list : {"damaged", "held", "skipped", "unwritable", "aside"})
+    for (const char* list : {"damaged", "held", "skipped", "unwritable", "aside", "unsent"})
         add_paths(text, status, list, SIZE_MAX);
     return text;
 }
@@ -211,6 +223,7 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
     const summary first = summary_of(all, now);
     std::string text = first.headline + ": " + first.detail + "\n" + recovery_advice(all);
     std::string problems;
+    if (all.has_leader()) add_lost_votes(problems, all);
     add_conflicts(problems, status, now);
     add_ignore_notes(problems, status);
     add_warnings(problems, status);
@@ -223,6 +236,7 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
     add_paths(problems, status, "unwritable", paths_shown_max);
     add_paths(problems, status, "skipped", paths_shown_max, /*with_held=*/false);
     add_paths(problems, status, "aside", paths_shown_max);
+    add_paths(problems, status, "unsent", paths_shown_max);
     add_transfers(problems, status);
     if (!problems.empty()) text += "\n" + problems;
     return text + "\n" + node_lines(all, now);

@@ -19,7 +19,10 @@ std::string files_text(const lockstep::node_status& status) {
     return counted(status.files, "file", "files") + " with " + size_text(status.bytes);
 }
 
-std::string progress_text(const lockstep::node_status& status) {
+std::string copy_text(const lockstep::node_status& status) {
+    for (const lockstep::work_status& work : status.progress)
+        if (work.kind == lockstep::work_kind::receiving && work.bytes && status.leader != lockstep::no_node)
+            return "first copy: " + progress_text(work.done, work.bytes, work.left_ms);
     std::string text = "first copy: received " + size_text(status.bytes_received);
     if (status.files != 0) text += "; knows of " + files_text(status);
     if (status.fetching != 0) text += "; " + size_text(status.fetching) + " to fetch";
@@ -76,7 +79,7 @@ std::vector<lockstep::report> first_copy::update(const lockstep::node_status& st
         lines.push_back({level::warning, std::move(warning)});
         warned_ = true;
     }
-    if (const std::string line = progress_text(status); now >= *next_line_ && line != last_line_) {
+    if (const std::string line = copy_text(status); now >= *next_line_ && line != last_line_) {
         lines.push_back({level::info, line});
         last_line_ = line;
         next_line_ = now + interval;

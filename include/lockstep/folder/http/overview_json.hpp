@@ -26,6 +26,7 @@ inline std::string overview_json(const node_status& status) {
     return boost::json::serialize(boost::json::object{{"in_sync", summary.is_in_sync},
                                                       {"headline", summary.headline},
                                                       {"detail", summary.detail},
+                                                      {"offline", all.is_offline()},
                                                       {"catching_up", view::is_catching_up(fields)},
                                                       {"nodes", std::move(nodes)},
                                                       {"notes", boost::json::array(notes.begin(), notes.end())},

@@ -76,6 +76,21 @@ inline boost::json::array to_json_array(const std::vector<transfer_status>& tran
     return out;
 }
 
+inline boost::json::array to_json_array(const std::vector<work_status>& progress) {
+    boost::json::array out;
+    for (const auto& one : progress) {
+        boost::json::object fields{{"what", to_string(one.kind)},
+                                   {"bytes", nullptr},
+                                   {"done", one.done},
+                                   {"rate", one.rate},
+                                   {"left_ms", nullptr}};
+        if (one.bytes) fields["bytes"] = *one.bytes;
+        if (one.left_ms) fields["left_ms"] = *one.left_ms;
+        out.emplace_back(std::move(fields));
+    }
+    return out;
+}
+
 inline boost::json::array to_json_array(const std::vector<lock_status>& locks) {
     boost::json::array out;
     for (const auto& one : locks)
@@ -168,8 +183,11 @@ inline std::string to_json(const node_status& s) {
                                          {"damaged_files", s.damaged.count},
                                          {"damages_found", s.damages_found},
                                          {"unverified_bytes", s.unverified_bytes},
+                                         {"unsent_files", s.unsent.count},
                                          {"unwritable_files", s.unwritable.count}}},
         {"transfers", detail::to_json_array(s.transfers)},
+        {"progress", detail::to_json_array(s.progress)},
+        {"unsent", detail::to_json_array(s.unsent)},
         {"held", detail::to_json_array(s.held)},
         {"skipped", detail::to_json_array(s.skipped)},
         {"unwritable", detail::to_json_array(s.unwritable)},
@@ -184,6 +202,7 @@ inline std::string to_json(const node_status& s) {
         {"members", detail::to_json_array(s.members.list)},
         {"encrypted", s.members.encrypted},
         {"kind", to_string(s.kind)},
+        {"stays_learner", s.stays_learner},
         {"on_one_disk", s.on_one_disk},
         {"may_fail", s.members.may_fail},
         {"preferred_leader", s.members.preferred_leader.value},

@@ -195,7 +195,10 @@ public:
         if (reporter_.ask_peers())
             for (const node_id peer : member_.members().peers())
                 barriers_.handle(peer, synced_query{peer_disks::progress_query, {}});
-        if (reporter_.is_note_due()) reporter_.send_note(status());
+        if (!reporter_.is_note_due()) return;
+        const node_status own = status();
+        reporter_.measure(own);
+        reporter_.send_note(own);
     }
 
     node_status status() const {
@@ -384,11 +387,12 @@ private:
 
     void join_cluster(member_start with) {
         LOCKSTEP_ASSERT(phase_ == folder_phase::starting && directory_);
-        reporter_.log_opened();
+        reporter_.log_opened(root_location());
         recovery_.snapshot_loaded(committed());
         watcher_callbacks watch;
         watch.hints = alive_.guard([this](const std::vector<hint>& hints) {
             member_.stir();
+            reporter_.hinted(hints);
             if (has_mirror()) mirror_->hinted(hints);
         });
         watch.problem = alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });

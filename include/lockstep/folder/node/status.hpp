@@ -52,6 +52,23 @@ struct lock_status {
     std::size_t waiters = 0;
 };
 
+/// `scanning` is the reading of new files that need not travel, or not yet.
+enum class work_kind : std::uint8_t { receiving, sending, scanning };
+
+inline const char* to_string(work_kind kind) {
+    constexpr const char* names[] = {"receiving", "sending", "scanning"};
+    return names[static_cast<std::size_t>(kind)];
+}
+
+/// Long work on all files together, such as a first copy.
+struct work_status {
+    work_kind kind = work_kind::receiving;
+    std::optional<std::uint64_t> bytes{};  ///< the whole size; empty if the leader is of an earlier release
+    std::uint64_t done = 0;
+    std::uint64_t rate = 0;  ///< in bytes a second; 0 if it is unknown or nothing moves
+    std::optional<std::uint64_t> left_ms{};
+};
+
 enum class node_state : std::uint8_t {
     starting,
     waiting,
@@ -132,6 +149,11 @@ struct node_status : mirror_status {
     owner_matching owners = owner_matching::off;  ///< as in node_options, like the next
     bool xattrs = false;
     std::uint64_t unverified_bytes = 0;  ///< what the check after a boot has still to read
+    std::uint64_t proposed_bytes = 0;    ///< size of the files of `proposals`
+    bool stays_learner = false;          ///< an operator has chosen that this node never votes
+    /// The edits on this disk that wait while there is no leader. Updated by ask_peers(), like the next.
+    named_paths unsent{};
+    std::vector<work_status> progress{};
 
     void set_state(node_state to) {
         state_kind = to;

@@ -13,6 +13,7 @@ inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
  *   kind: string}} Member
  * @typedef {Named & {what: string, bytes: number, done: number, arrived: number, rate: number,
  *   left_ms: number | null}} Transfer
+ * @typedef {{what: string, bytes: number | null, done: number, rate: number, left_ms: number | null}} Work
  * @typedef {{name: string, node: number, fence: number, waiters: number}} HeldLock
  * @typedef {Named & {why: string}} Problem
  * @typedef {Named & {node: number, original?: string, original_base64?: string}} Conflict
@@ -21,11 +22,11 @@ inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
  *   synced: number, files: number, bytes: number, encrypted: boolean, may_fail: number, peers: Peer[],
  *   members: Member[], transfers: Transfer[], held: Problem[], skipped: Problem[], unwritable: Problem[],
  *   conflict_copies: Conflict[], left_over: Problem[], ignore_error: string, warnings: string[], machine: string,
- *   locks: HeldLock[], damaged: Problem[],
- *   counters: {damaged_files: number, skipped_files: number,
+ *   locks: HeldLock[], damaged: Problem[], progress: Work[], unsent: Problem[],
+ *   counters: {damaged_files: number, skipped_files: number, unsent_files: number,
  *     unwritable_files: number, conflict_copies: number, left_over: number}}} Status
  * @typedef {{tone: import("./page-dom.js").Tone, text: string}} NodeLine
- * @typedef {{in_sync: boolean, headline: string, detail: string, catching_up: boolean,
+ * @typedef {{in_sync: boolean, headline: string, detail: string, catching_up: boolean, offline: boolean,
  *   nodes: Record<string, NodeLine>, notes: string[], status: Status}} Overview
  * @typedef {Named & {what: string, type: string, old_path?: string, conflict_of?: string}} Change
  * @typedef {{index: number, time: string, node: number, changes: Change[]}} LogRecord

@@ -10,7 +10,7 @@ inline constexpr asset status_script{
 import { capitalised, counted, grouped, sizeText, timeLeftText, timeText } from "./page-text.js";
 
 /** @import { Tone } from "./page-dom.js" */
-/** @import { HeldLock, NodeLine, Overview, Status, Transfer } from "./page-requests.js" */
+/** @import { HeldLock, NodeLine, Overview, Problem, Status, Transfer, Work } from "./page-requests.js" */
 
 const TRANSFERS_MAX = 8;
 const LOCKS_MAX = 20;
@@ -25,8 +25,9 @@ function showVerdict(tone, headline, detail) {
 }
 
 /** @type {(overview: Overview) => Tone} */
-function toneOfCluster({ in_sync: isInSync, nodes, status }) {
+function toneOfCluster({ in_sync: isInSync, offline, nodes, status }) {
   if (isInSync) return "good";
+  if (offline) return "warn";
   if (status.leader === 0 || status.waiting_for !== "") return "bad";
   const isStuck = status.held.length + status.unwritable.length + status.skipped.length + status.damaged.length > 0;
   const others = status.peers.filter((peer) => peer.kind !== "reader");
@@ -101,11 +102,26 @@ function transferRow({ path, what, bytes, done, arrived, rate, left_ms: leftMs }
   );
 }
 
-/** @type {(transfers: Transfer[]) => void} */
-function showTransfers(transfers) {
+/** @type {(work: Work, transfers: Transfer[]) => HTMLElement[]} */
+const workRows = ({ bytes, ...work }, transfers) =>
+  bytes === null || transfers.some((one) => one.bytes === bytes)
+    ? []
+    : [transferRow({ ...work, path: "All files", bytes, arrived: work.done })];
+
+/** @type {(edit: Problem) => HTMLElement} */
+const unsentRow = ({ path, why }) =>
+  element("li", {}, visible(path, "name"), badge("warn", "Unsent"), element("p", {}, capitalised(why)));
+
+/** @type {(status: Status | null) => void} */
+function showTransfers(status) {
+  const transfers = status?.transfers ?? [];
   const movingFirst = [...transfers].sort((a, b) => Math.sign(b.rate) - Math.sign(a.rate));
   const rows = movingFirst.slice(0, TRANSFERS_MAX).map(transferRow);
   if (transfers.length > rows.length) rows.push(note(`And ${grouped(transfers.length - rows.length)} more`));
+  const unsent = (status?.unsent ?? []).slice(0, TRANSFERS_MAX).map(unsentRow);
+  const unnamed = (status?.counters.unsent_files ?? 0) - unsent.length;
+  if (unnamed > 0) unsent.push(note(`And ${grouped(unnamed)} more`));
+  rows.unshift(...(status?.progress ?? []).flatMap((work) => workRows(work, transfers)), ...unsent);
   redraw("transfers", rows);
   byId("transfers-section").hidden = rows.length === 0;
 }
@@ -135,7 +151,7 @@ export function showStatus(overview) {
   );
   redraw("node-notes", [overview.notes.join(" · ")]);
   byId("nodes-section").hidden = false;
-  showTransfers(status.transfers);
+  showTransfers(status);
   showLocks(status.locks);
 }
 
@@ -152,7 +168,7 @@ export function showAbsence(last, since) {
   );
   redraw("figures", []);
   redraw("node-notes", []);
-  showTransfers([]);
+  showTransfers(null);
   showLocks([]);
   if (last)
     redraw(

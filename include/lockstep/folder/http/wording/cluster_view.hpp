@@ -114,6 +114,22 @@ struct cluster {
         for (const auto* peer : unreachable()) found -= is_voter(*peer) ? 1 : 0;
         return found;
     }
+    /// Whether this node has files and no vote. The cluster goes on without it, so being away is normal.
+    bool is_learner() const {
+        return is_a(member_kind::data, status) && !member(number_of(status, "id")).empty() && !is_voter(status);
+    }
+    bool is_offline() const {
+        const bool is_sound = works() || is(node_state::starting);
+        return is_learner() && is_sound && !has_leader() && reachable_voters() == 0 && !unreachable().empty();
+    }
+    /// The voters whose state was lost or restored.
+    std::vector<node_id> lost_votes() const {
+        std::vector<node_id> ids;
+        for (const auto* one : members)
+            if (is_true(*one, "voter") && one->contains("counts") && !is_true(*one, "counts"))
+                ids.emplace_back(number_of(*one, "id"));
+        return ids;
+    }
     /// A leader that another member follows, although this node does not reach it. 0: none.
     std::uint64_t distant_leader() const {
         for (const auto* leader : unreachable())

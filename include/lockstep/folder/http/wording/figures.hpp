@@ -1,9 +1,11 @@
 // Formats numbers, sizes and times for people.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <ctime>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -47,6 +49,15 @@ inline std::string time_left_text(std::uint64_t ms) {
     const std::uint64_t seconds = (ms + 999) / 1000, minutes = (seconds + 59) / 60;
     if (seconds < 100) return std::to_string(seconds) + " s";
     return (minutes < 60 ? "" : grouped(minutes / 60) + " h ") + std::to_string(minutes % 60) + " min";
+}
+
+/// Returns a text such as "1.2 GiB of 3.9 GiB, 30%, 4 min left". Work that goes on is never at 100%.
+inline std::string progress_text(std::uint64_t done, std::optional<std::uint64_t> bytes,
+                                 std::optional<std::uint64_t> left_ms) {
+    if (bytes.value_or(0) == 0) return size_text(done) + " so far";
+    const double percent = std::min(99.0, 100.0 * static_cast<double>(done) / static_cast<double>(*bytes));
+    return size_text(done) + " of " + size_text(*bytes) + ", " + std::to_string(static_cast<int>(percent)) + "%" +
+           (left_ms ? ", " + time_left_text(*left_ms) + " left" : "");
 }
 
 }  // namespace lockstep::wording

@@ -6,6 +6,7 @@
 #include <lockstep/folder/http/wording/figures.hpp>
 
 #include <map>
+#include <optional>
 
 namespace lockstep::wording::view {
 
@@ -30,6 +31,43 @@ inline std::string lacks_text(const cluster& all, const object& node, wall_time 
     return "lacks " + (is_known ? counted(all.lacks(node), "change", "changes") : "files") + since(delay_of(node), now);
 }
 
+/// The long work of this kind. Empty if the node has none.
+inline const object& work_of(const object& status, work_kind kind) {
+    static const object none;
+    for (const auto* work : list_of(status, "progress"))
+        if (text_of(*work, "what") == to_string(kind)) return *work;
+    return none;
+}
+
+/// Returns a text such as " (1.2 GiB of 3.9 GiB, 30%, 4 min left)". Empty unless the node has long work of this kind.
+inline std::string progress_note(const object& status, work_kind kind) {
+    const object& work = work_of(status, kind);
+    const auto known = [&](std::string_view key) {
+        return has(work, key, boost::json::kind::null) ? std::nullopt : std::optional(number_of(work, key));
+    };
+    return work.empty() ? "" : " (" + progress_text(number_of(work, "done"), known("bytes"), known("left_ms")) + ")";
+}
+
+/// Whether the node's start waits only for files that are arriving.
+inline bool starts_by_copying(const cluster& all) {
+    return all.is(node_state::starting) && all.has_leader() &&
+           (all.is_joining(all.status) || !work_of(all.status, work_kind::receiving).empty());
+}
+
+inline std::string copying_text(const cluster& all) {
+    // The entry that makes a newcomer a member is the last one that it gets.
+    const bool is_new = !all.members.empty() && all.member(number_of(all.status, "id")).empty();
+    return is_new || all.is_joining(all.status) ? "receives its first copy" : "catches up";
+}
+
+inline std::string offline_text(const cluster& all, wall_time now) {
+    const std::uint64_t count = number_of(group_of(all.status, "counters"), "unsent_files");
+    const std::string edits = count == 0   ? "Edits are safe on its disk, and are sent"
+                              : count == 1 ? "1 edit is safe on its disk, and is sent"
+                                           : grouped(count) + " edits are safe on its disk, and are sent";
+    return name_of(all.status) + " is offline" + since(all.shortest_silence(), now) + ". " + edits + " when it is back";
+}
+
 /// The problems of the node that answered.
 inline void add_own_problems(const cluster& all, wall_time now, std::vector<std::string>& problems) {
     const object& counters = group_of(all.status, "counters");
@@ -43,13 +81,23 @@ inline void add_own_problems(const cluster& all, wall_time now, std::vector<std:
     add(number_of(counters, "held_files"), "file is missing on", "files are missing on");
     if (!reason_of(all.status, "ignore_error").empty()) problems.push_back(here + " cannot use .lockstepignore");
     if (!problems.empty()) return;
-    if (all.is_joining(all.status)) problems.push_back(here + " receives its first copy");
-    else if (all.lacks(all.status) != 0) problems.push_back(here + " " + lacks_text(all, all.status, now));
+    const std::string received = progress_note(all.status, work_kind::receiving);
+    const std::string sent = progress_note(all.status, work_kind::sending);
+    const std::string scanned = progress_note(all.status, work_kind::scanning);
+    // A node writes nothing before its first scan has ended.
+    if (!scanned.empty()) return problems.push_back(here + " reads its files" + scanned);
+    // During an upload, the changes that it lacks are its own.
+    const bool lacks = all.lacks(all.status) != 0 && (sent.empty() || !received.empty());
+    if (all.is_joining(all.status)) problems.push_back(here + " receives its first copy" + received);
+    else if (number_of(work_of(all.status, work_kind::receiving), "rate") != 0)
+        problems.push_back(here + " receives files" + since(delay_of(all.status), now) + received);
+    else if (lacks) problems.push_back(here + " " + lacks_text(all, all.status, now) + received);
     else if (const std::uint64_t bytes = number_of(all.status, "fetching_bytes"); bytes != 0)
         problems.push_back(here + " has yet to receive " + size_text(bytes));
     const object& queues = group_of(all.status, "queue_depths");
     const std::uint64_t undecided = number_of(queues, "proposals") + number_of(queues, "large_edits");
-    if (undecided != 0)
+    if (!sent.empty()) problems.push_back(here + " sends its edits" + sent);
+    else if (undecided != 0)
         problems.push_back(counted(undecided, "edit", "edits") + " made on " + here +
                            (undecided == 1 ? " is" : " are") + " not replicated yet");
 }
@@ -93,6 +141,13 @@ inline std::string file_count_text(const cluster& all, std::size_t nodes) {
            (are_all ? same_files : files);
 }
 
+/// Returns a text such as ", but node 2 has lost its vote", or an empty one.
+inline std::string lost_votes_text(const cluster& all) {
+    const std::vector<node_id> ids = all.lost_votes();
+    if (ids.empty()) return {};
+    return ", but " + nodes_text(ids) + (ids.size() == 1 ? " has lost its vote" : " have lost their votes");
+}
+
 struct summary {
     std::string detail;
     std::string headline = "Not in sync";
@@ -101,8 +156,9 @@ struct summary {
 
 inline summary summary_of(const cluster& all, wall_time now) {
     const std::string waiting_for = text_of(all.status, "waiting_for");
-    if (all.is(node_state::starting) && all.has_leader() && all.is_joining(all.status))
-        return {name_of(all.status) + " receives its first copy"};
+    if (all.is_offline()) return {offline_text(all, now)};
+    if (starts_by_copying(all))
+        return {name_of(all.status) + " " + copying_text(all) + progress_note(all.status, work_kind::receiving)};
     if (!all.has_leader() && all.distant_leader() != 0 && (all.works() || all.is(node_state::starting)))
         return {name_of(all.status) + " does not reach the leader, node " + std::to_string(all.distant_leader())};
     if (const auto absent = all.absent_beside_witness();
@@ -126,7 +182,9 @@ inline summary summary_of(const cluster& all, wall_time now) {
     const bool is_in_step = problems.empty();
     add_problems_of_peers(all, now, problems);
     if (problems.empty() && all.count(standing::unknown) == 0)
-        return {.detail = file_count_text(all, all.size()), .headline = "In sync", .is_in_sync = true};
+        return {.detail = file_count_text(all, all.size()) + lost_votes_text(all),
+                .headline = "In sync",
+                .is_in_sync = true};
     if (problems.empty())
         return {.detail = "it holds " + counted(number_of(all.status, "files"), "file", "files") + ", and " +
                           std::to_string(all.reachable()) + " of " + std::to_string(all.size()) +
@@ -168,6 +226,8 @@ inline std::string line_of(const cluster& all, const object& peer, wall_time now
 
 inline node_line own_line(const cluster& all, wall_time now) {
     const std::string waiting_for = text_of(all.status, "waiting_for");
+    if (all.is_offline()) return {standing::waiting, "offline"};
+    if (starts_by_copying(all)) return {standing::catching_up, copying_text(all)};
     if (!all.works() || !waiting_for.empty()) return {standing::waiting, waits_text(all.status, now)};
     if (!all.has_leader()) return {standing::waiting, "waits for a leader"};
     std::vector<std::string> problems;

@@ -1,20 +1,28 @@
-// What a folder_node keeps only for its status: counters, conflict copies, and the progress and notes of its peers.
+// What a folder_node keeps only for its status: counters, conflict copies, warnings, the progress of long work, and
+// the progress and notes of its peers.
 #pragma once
 
+#include <lockstep/base/lifetime.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/node/report/conflict_copies.hpp>
+#include <lockstep/folder/node/report/download_progress.hpp>
+#include <lockstep/folder/node/report/git_advice.hpp>
+#include <lockstep/folder/node/report/rule_survey.hpp>
 #include <lockstep/folder/node/report/single_disk.hpp>
 #include <lockstep/folder/node/report/stand_in.hpp>
 #include <lockstep/folder/node/report/status_board.hpp>
 #include <lockstep/folder/node/report/status_parts.hpp>
+#include <lockstep/folder/node/report/unsent_edits.hpp>
 #include <lockstep/folder/tree/apply.hpp>
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <string>
 #include <utility>
+#include <vector>
 
 namespace lockstep::detail {
 
@@ -46,15 +54,29 @@ public:
         s.commands = commands_;
         s.conflicts = conflicts_;
         s.leader_changes = leader_changes_;
+        const auto& members = member_.members().known().newest().members;
+        s.stays_learner = members.contains(s.id) && members.at(s.id).goal == raft::member_goal::learner;
+        if (condition_.mirror())
+            for (const auto& [sequence, proposal] : condition_.mirror()->tracker().proposals())
+                if (proposal.bytes != 0) s.proposed_bytes += proposal.command.size;
         conflict_copies_.fill(s, committed(), fs_.clock_ns());
         return s;
     }
-    /// Adds what the peers' notes say. Call last, once the other parts have filled `s`.
-    void add_notes(node_status& s) const { board_.fill(s, rt_.now()); }
+    /// Adds what the peers' notes say, and what follows from the rest. Call last, once the other parts have filled `s`.
+    void add_notes(node_status& s) const {
+        board_.fill(s, rt_.now());
+        download_.fill(s);
+        unsent_.fill(s);
+        if (s.kind != member_kind::data) return;
+        for (const auto& texts : {git_advice(s.conflict_copies), rule_survey_.warnings(committed())})
+            s.warnings.insert(s.warnings.end(), texts.begin(), texts.end());
+    }
 
     // --- events of the node ------------------------------------------------------------------------------------------
 
-    void log_opened() {
+    void log_opened(sync::root_location root) {
+        unsent_.start(std::move(root));
+        download_.start(member_.log().last_index());
         conflict_copies_.find_in(committed());
         conflict_copies_.start(member_.log().last_index());
     }
@@ -63,21 +85,44 @@ public:
         ready_by_ = rt_.now() + first_writes_max;
     }
     void leader_elected() noexcept { ++leader_changes_; }
+    void hinted(const std::vector<hint>& hints) { unsent_.hinted(hints); }
     void submitted(const folder::command& command) { board_.names().see(command); }
     void applied(log_index index, const folder::command& command, const folder::outcome& outcome) {
         const bool is_new = !conflict_copies_.is_replayed(index);
         if (is_new) ++commands_;
+        const std::uint64_t bytes = command.content.empty() ? 0 : command.size;
+        download_.applied(index, bytes);
+        if (command.session.node == condition_.options.id) unsent_.committed(bytes);
         board_.names().see(command);
         if (is_new && outcome.kind == folder::outcome_kind::conflict_copy) ++conflicts_;
         for (auto& line : conflict_copies_.applied(index, outcome.touched, committed(), fs_.clock_ns()))
             member_.observe(report::level::warning, std::move(line));
     }
-    void installed() { conflict_copies_.find_in(committed()); }
+    void installed() {
+        conflict_copies_.find_in(committed());
+        download_.installed();
+    }
 
     /// Call in each turn.
     void watch_contact() { stand_in_.turn(); }
     /// Call in each turn once the consensus core runs.
     void watch_witness() { single_disk_.turn(member_, peer_disks_); }
+
+    /// Follows long work and the ignore rules. Call about once a second, with the whole status.
+    void measure(const node_status& own) {
+        if (own.kind == member_kind::witness) return;
+        const auto coming = condition_.tree.coming_snapshot();
+        download_.fetches(coming.at.index, coming.tree, committed());
+        download_.log_cut(member_.log().base_index());
+        if (const auto question = download_.update(own, condition_.works(), rt_.now()))
+            member_.send(own.leader, *question, channel::urgent);
+        if (own.kind != member_kind::data) return;
+        unsent_.update(own);
+        if (!condition_.mirror() || condition_.mirror()->is_first_scan()) return;
+        const bool was_done = rule_survey_.is_done();
+        rule_survey_.follow(committed(), condition_.mirror()->ignore_rules());
+        if (was_done) survey_rules();
+    }
 
     // --- the peers ---------------------------------------------------------------------------------------------------
 
@@ -103,7 +148,17 @@ public:
             if (!is_repeated || !member_.links().rests(peer)) member_.send(peer, *note, channel::urgent);
     }
     /// Both return false for a report of another kind.
-    bool takes_note(node_id from, const synced_report& r) { return board_.heard(from, r, rt_.now()); }
+    bool takes_note(node_id from, const synced_report& r) {
+        if (r.id == download_progress::answer_id) {
+            download_.answered(r);
+        } else if (r.id == download_progress::question_id) {
+            if (const auto answer = download_.answer(r, member_.log().applied_index(), committed().bytes()))
+                member_.send(from, *answer, channel::urgent);
+        } else {
+            return board_.heard(from, r, rt_.now());
+        }
+        return true;
+    }
     bool takes_progress(node_id from, const synced_report& r) { return peer_disks_.answered(from, r, rt_.now()); }
 
 private:
@@ -120,6 +175,11 @@ private:
 
     const folder::tree& committed() const noexcept { return condition_.tree.committed(); }
 
+    void survey_rules() {
+        rule_survey_.work();
+        if (!rule_survey_.is_done()) rt_.post(alive_.guard([this] { survey_rules(); }));
+    }
+
     Member& member_;
     Runtime& rt_;
     FileSystem& fs_;
@@ -130,11 +190,15 @@ private:
     stand_in<Member, Condition> stand_in_{member_, condition_};
     status_board board_{condition_.options.machine_name};
     synced_report last_note_;
+    download_progress download_;
+    unsent_edits<Runtime, FileSystem, Condition> unsent_{rt_, fs_, condition_};
+    rule_survey rule_survey_;
     log_index missed_up_to_;  ///< the applied index when the mirror began
     time_point ready_by_{};
     std::uint64_t commands_ = 0;
     std::uint64_t conflicts_ = 0;
     std::uint64_t leader_changes_ = 0;
+    lifetime alive_;
 };
 
 }  // namespace lockstep::detail

@@ -82,8 +82,7 @@ struct node_condition {
         if (const error_code why = disk_trouble()) return "the disk of " + options.directory + ": " + why.message();
         if (tree.is_catching_up()) return "a snapshot from another node";
         if (auto why = member.condition().without_majority(); !why.empty()) return why;
-        if (!works())
-            return member.leader() == no_node ? "a leader" : "the entries that were committed before it started";
+        if (!works()) return member.leader() == no_node ? "a leader" : "the edits that it has missed";
         if (mirror() && mirror()->root_missing()) return "its directory, which is gone";
         return {};
     }

@@ -4,6 +4,7 @@
 
 #include <lockstep/cluster/codec/node_messages.hpp>
 #include <lockstep/folder/node/report/content_names.hpp>
+#include <lockstep/folder/node/report/recent_rate.hpp>
 #include <lockstep/folder/node/report/status_note.hpp>
 #include <lockstep/folder/node/status.hpp>
 
@@ -24,7 +25,7 @@ public:
     static constexpr duration update_pause = std::chrono::milliseconds(500);
     static constexpr duration repeat_after = std::chrono::seconds(5);  ///< for a note that has not changed
     static constexpr duration note_life = 3 * repeat_after;            ///< of its transfers; the name stays
-    static constexpr duration rate_window = std::chrono::seconds(20);
+    static constexpr duration rate_window = detail::recent_rate::window;
 
     explicit status_board(std::string machine) : machine_(std::move(machine)) {}
 
@@ -60,7 +61,7 @@ public:
             const auto at = tracks_.find(key_of(one));
             if (at == tracks_.end()) continue;
             if (one.path.empty()) one.path = at->second.path;
-            one.rate = at->second.rate();
+            one.rate = at->second.speed.rate();
         }
     }
 
@@ -92,24 +93,9 @@ private:
         status_note note;
         time_point expires;
     };
-    struct sample {
-        time_point at;
-        std::uint64_t bytes = 0;
-    };
     struct track {
         std::string path;  ///< a sender stops naming its file once a majority has it
-        std::vector<sample> samples;
-
-        void add(std::uint64_t bytes, time_point now) {
-            std::erase_if(samples, [&](const sample& old) { return now - old.at > rate_window || old.bytes > bytes; });
-            // The step from 0 includes the chunks that the receiver had before.
-            if (bytes != 0) samples.push_back({now, bytes});
-        }
-        std::uint64_t rate() const {
-            if (samples.empty()) return 0;
-            const auto ms = (samples.back().at - samples.front().at) / std::chrono::milliseconds(1);
-            return ms <= 0 ? 0 : (samples.back().bytes - samples.front().bytes) * 1000 / static_cast<std::uint64_t>(ms);
-        }
+        detail::recent_rate speed;
     };
     using key = std::tuple<transfer_kind, std::uint64_t, std::string>;
 
@@ -134,7 +120,7 @@ private:
             const key k = key_of(one);
             track& kept = tracks_.try_emplace(k, std::move(former[k])).first->second;
             kept.path = one.path;
-            kept.add(one.progress(), now);
+            kept.speed.add(one.progress(), now);
         }
     }
 

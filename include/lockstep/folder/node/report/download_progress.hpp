@@ -1,0 +1,141 @@
+// Measures how far a node is with the files that others have sent: in a first copy, after an absence, or behind a slow
+// link. Only the leader knows the size of the entries that have not arrived, so a node that is behind asks it. Format:
+// docs/internals/formats/messages.md. Does no I/O.
+#pragma once
+
+#include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/folder/node/report/content_ledger.hpp>
+#include <lockstep/folder/node/report/work_meter.hpp>
+#include <lockstep/folder/node/status.hpp>
+#include <lockstep/folder/tree/tree.hpp>
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace lockstep::detail {
+
+class download_progress {
+public:
+    /// Both travel as synced_reports, which earlier releases ignore.
+    static constexpr std::uint64_t question_id = ~std::uint64_t{0} - 40;
+    static constexpr std::uint64_t answer_id = ~std::uint64_t{0} - 41;
+
+    /// Call with the last index of the log at the start. The entries up to there need not arrive.
+    void start(log_index log_end) { log_end_ = log_end; }
+    /// Call for each applied command, with the size of its file.
+    void applied(log_index index, std::uint64_t bytes) {
+        ledger_.add(index, bytes);
+        if (index > log_end_) taken_ += bytes;
+    }
+    void log_cut(log_index base) { ledger_.forget_up_to(base); }
+
+    /// Call before update() with the snapshot that is being fetched. Its tree is empty until it has arrived.
+    void fetches(log_index at, const folder::tree& coming, const folder::tree& committed) {
+        if (coming.size() == 0) snapshot_ = {};
+        if (coming.size() == 0 || snapshot_.at == at) return;
+        snapshot_ = {at};
+        diff(committed, coming, [this](entry_id, const folder::entry* old, const folder::entry* now) {
+            if (now && (!old || old->hash != now->hash)) snapshot_.bytes += now->size;
+        });
+    }
+    void installed() {
+        taken_ += std::exchange(snapshot_, {}).bytes;
+        ledger_ = {};
+    }
+
+    /// Call about once a second. `writes` is false until the node has begun to write its directory. Returns a question
+    /// for the leader if the node is behind.
+    std::optional<synced_report> update(const node_status& s, bool writes, time_point now) {
+        meter_.read(reading_of(s, writes), now);
+        const auto leader = std::ranges::find(s.peers, s.leader, &peer_status::id);
+        const bool is_behind =
+            leader != s.peers.end() && (!writes || leader->synced > s.applied || goal_at_ > s.applied);
+        unanswered_ = is_behind ? std::min(unanswered_ + 1, unanswered_max) : 0;
+        if (!is_behind) return std::nullopt;
+        return synced_report{question_id, std::max({s.applied, log_end_, snapshot_.at}),
+                             std::to_string(taken_ + snapshot_.bytes) + ' ' + std::to_string(s.tree_bytes)};
+    }
+
+    /// On the leader. Returns nothing for a malformed question.
+    std::optional<synced_report> answer(const synced_report& question, log_index applied,
+                                        std::uint64_t tree_bytes) const {
+        const std::string_view text = question.unwritable;
+        const std::size_t space = text.find(' ');
+        if (space == text.npos) return std::nullopt;
+        const auto taken = number_in(text.substr(0, space)), has = number_in(text.substr(space + 1));
+        if (!taken || !has) return std::nullopt;
+        std::uint64_t ahead = ledger_.bytes_after(question.synced);
+        // Of older edits, only the growth of the directory is known.
+        if (!ledger_.reaches(question.synced)) ahead = std::max(ahead, excess(tree_bytes, *has));
+        return synced_report{answer_id, applied, std::to_string(*taken + ahead)};
+    }
+    void answered(const synced_report& report) {
+        const auto goal = number_in(report.unwritable);
+        if (!goal) return;
+        goal_ = *goal;
+        goal_at_ = report.synced;
+        unanswered_ = 0;
+    }
+
+    void fill(node_status& s) const {
+        // The last reading may be a second old.
+        if (s.works() && s.to_write == 0 && s.fetching == 0 && goal_at_ <= s.applied) return;
+        auto work = meter_.status(work_kind::receiving);
+        if (!work) return;
+        if (unanswered_ == unanswered_max) {
+            work->bytes.reset();
+            work->left_ms.reset();
+        }
+        s.progress.push_back(*work);
+    }
+
+private:
+    /// After so many questions in a row, the leader counts as one of an earlier release, and the size as unknown.
+    static constexpr unsigned unanswered_max = 3;
+    /// Sums of numbers from a peer stay far from an overflow.
+    static constexpr std::uint64_t number_max = std::uint64_t{1} << 60;
+
+    struct coming_snapshot {
+        log_index at{};
+        std::uint64_t bytes = 0;  ///< of the files that differ from the committed tree
+    };
+
+    static std::optional<std::uint64_t> number_in(std::string_view digits) {
+        std::uint64_t number = 0;
+        const char* const end = digits.data() + digits.size();
+        const auto parsed = std::from_chars(digits.data(), end, number);
+        if (parsed.ec != std::errc{} || parsed.ptr != end || number > number_max) return std::nullopt;
+        return number;
+    }
+
+    work_reading reading_of(const node_status& s, bool writes) const {
+        std::uint64_t unwritten = writes ? s.to_write_bytes : taken_;
+        for (const transfer_status& one : s.transfers)
+            if (one.kind == transfer_kind::writing) unwritten = excess(unwritten, one.done);
+        const bool has_goal = goal_at_ > s.applied && s.leader != s.id;
+        const std::uint64_t in_log = has_goal ? excess(goal_, taken_ + snapshot_.bytes) : 0;
+        // This node's own edits come back in the log too.
+        const std::uint64_t unapplied = excess(in_log, s.proposed_bytes) + snapshot_.bytes;
+        // Large files are fetched before their entries are applied, or even committed. So `fetching` overlaps the rest.
+        return {.left = std::max(unapplied + unwritten, s.fetching),
+                .finished = static_cast<std::int64_t>(taken_) - static_cast<std::int64_t>(unwritten),
+                .received = s.bytes_received,
+                .awaited = s.fetching != 0 || snapshot_.bytes != 0 ? s.fetching : unapplied};
+    }
+
+    content_ledger ledger_;
+    work_meter meter_;
+    coming_snapshot snapshot_;
+    log_index log_end_;
+    std::uint64_t taken_ = 0;  ///< bytes of the files that have joined the committed tree since the start
+    std::uint64_t goal_ = 0;   ///< what `taken_` will be at the index `goal_at_`, according to the leader
+    log_index goal_at_;
+    unsigned unanswered_ = 0;
+};
+
+}  // namespace lockstep::detail
