@@ -717,7 +717,7 @@ TEST_CASE("a node passes on the chunks of a partial download for a short time") 
     w[2].exchange->gather(
         c.refs(), node_id(1), [](const auto&) {}, /*may_be_relayed=*/true);
     const bool is_late = GENERATE(false, true);
-    REQUIRE(w.pass(is_late ? 11s : 1s));
+    REQUIRE(w.pass(is_late ? 4s : 1s));
     told t;
     w[3].exchange->ensure(c.refs(), node_id(1), t.once());
     REQUIRE(w.settle());

@@ -15,7 +15,7 @@ namespace lockstep::detail {
 class passing_chunks {
 public:
     static constexpr std::size_t bytes_max = 8 << 20;
-    static constexpr duration kept_for = std::chrono::seconds(10);  ///< after the last add()
+    static constexpr duration kept_for = std::chrono::seconds(3);  ///< after the last add()
 
     void add(const content_hash& hash, const shared_bytes& bytes, time_point now) {
         kept_until_ = now + kept_for;
