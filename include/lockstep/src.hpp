@@ -39,6 +39,7 @@
 #include <lockstep/folder/mirror/edits/impl/missing_entries.ipp>
 #include <lockstep/folder/mirror/edits/impl/moved_entries.ipp>
 #include <lockstep/folder/mirror/edits/impl/tracker_invariants.ipp>
+#include <lockstep/folder/mirror/edits/impl/untracked_entries.ipp>
 #include <lockstep/folder/mirror/local/impl/journal_records.ipp>
 #include <lockstep/folder/mirror/local/impl/journal_replay.ipp>
 #include <lockstep/folder/mirror/recovery/impl/own_edits.ipp>

@@ -45,6 +45,7 @@ public:
     std::size_t decide_removals(const std::string& path, removal_choice choice) override {
         return node_.decide_removals(path, choice);
     }
+    result<> untrack(const std::string& path) override { return node_.untrack(path); }
     lockstep::history::reader& history() override { return node_.history(); }
     lock_service& locks() override { return node_.locks(); }
     result<std::shared_ptr<verification>> verify(const std::string& path) override { return node_.verify(path); }

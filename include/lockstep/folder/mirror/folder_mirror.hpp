@@ -16,6 +16,7 @@
 #include <lockstep/folder/mirror/displaced/displaced_edits.hpp>
 #include <lockstep/folder/mirror/edits/doubtful_edits.hpp>
 #include <lockstep/folder/mirror/edits/temporary_names.hpp>
+#include <lockstep/folder/mirror/edits/untrack_queue.hpp>
 #include <lockstep/folder/mirror/large/large_file_builder.hpp>
 #include <lockstep/folder/mirror/large/large_file_reader.hpp>
 #include <lockstep/folder/mirror/local/status.hpp>
@@ -131,6 +132,8 @@ public:
         if (command.what == folder::operation::move && outcome.kind == folder::outcome_kind::refused)
             context_.reports.refused_move(command, committed_);
         if (sync::detail::yields_to_cluster(command)) whole_at_ = index;
+        const bool is_untracked = tracker_.is_untracking(command.entry) && !committed_.find(command.entry);
+        if (is_untracked && command.type == folder::entry_type::directory) context_.watcher.remove(command.path);
         tracker_.decided(index, command, outcome, committed_);
         names_.changed_by_this_node(outcome.entry, context_.now());
         collect();
@@ -307,6 +310,16 @@ public:
         return decided;
     }
 
+    /// See folder_node::untrack().
+    result<> untrack(const std::string& path) {
+        if (!is_running() || !has_seen_disk()) return make_error_code(errc::would_block);
+        const auto top = committed_.resolve(path);
+        if (!top) return make_error_code(errc::not_found);
+        if (!untracks_.add(*top, context_.generation)) return make_error_code(errc::would_block);
+        turn_soon();
+        return {};
+    }
+
     aside_files<context_type>& aside() noexcept { return displaced_.aside(); }
     const write_obstacles& obstacles() const noexcept { return writer_.obstacles(); }
     const sync::edit_tracker& tracker() const noexcept { return tracker_; }
@@ -320,7 +333,8 @@ public:
     bool idle() const {
         return started_ && !busy_ && context_.scans.idle() && reader_.absent().idle() && writer_.idle() &&
                displaced_.idle() && tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() &&
-               large_reader_.idle() && builder_.idle() && ignore_.next_due() == never && context_.set_back.size() == 0;
+               large_reader_.idle() && builder_.idle() && ignore_.next_due() == never &&
+               context_.set_back.size() == 0 && untracks_.empty();
     }
     void stop() { stopped_ = true; }
 
@@ -382,6 +396,7 @@ private:
         plan_set_back();
         const bool moves = !tracker_.delayed().empty() || names_.next_due() <= context_.now();
         if (moves && context_.room_for_proposals() != 0) propose_moves();
+        if (!untracks_.empty() && !paused_for_ && context_.room_for_proposals() != 0) untrack_some();
         finish_flushes();
         // Try the kinds of work round-robin, so that constant edits cannot starve any of them.
         for (int tried = 0; tried < kinds_of_work; ++tried) {
@@ -506,6 +521,12 @@ private:
         collect();
     }
 
+    /// Call only between batches of writes: a record that follows a proposal in the journal would void it.
+    void untrack_some() {
+        if (untracks_.advance(ignore_.rules().view().file.rules.get(), context_.room_for_proposals())) turn_soon();
+        collect();
+    }
+
     /// Passes a reader's local edits to the writer, once they are due. A barrier then waits for them with the disk.
     void plan_set_back() {
         if (context_.set_back.size() == 0) return;
@@ -534,6 +555,7 @@ private:
             take(large_reader_.oldest_generation());
             take(reader_.absent().oldest_generation());
             take(ignore_.rules().oldest_generation());
+            take(untracks_.oldest_generation());
             return oldest;
         });
     }
@@ -637,6 +659,7 @@ private:
 
     ignore_keeper ignore_{committed_, tracker_, context_.node, context_.options.is_reader};
     temporary_names names_;
+    sync::untrack_queue untracks_{committed_, tracker_};
     log_index whole_at_;
     detail::rights_keeper<context_type> rights_{context_};
     detail::fleeting_names<context_type> fleeting_{context_};

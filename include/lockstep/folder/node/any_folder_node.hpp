@@ -43,6 +43,7 @@ public:
     virtual void give_up_changes(std::uint64_t number) = 0;
     virtual void why(std::string path, unique_function<void(path_explanation)> done) = 0;
     virtual std::size_t decide_removals(const std::string& path, removal_choice choice) = 0;
+    virtual result<> untrack(const std::string& path) = 0;
     virtual lockstep::history::reader& history() = 0;
     virtual lock_service& locks() = 0;
     virtual result<std::shared_ptr<verification>> verify(const std::string& path) = 0;

@@ -149,6 +149,15 @@ public:
         return paths;
     }
 
+    /// Begins to remove the paths at and below `path` that an ignore rule matches from the cluster. This node keeps its
+    /// files. A later barrier waits for the end. A path stays if this disk lacks it, or another node edits it meanwhile.
+    /// Errors: not_found; unsupported on a reader or a witness; would_block until the node has scanned its directory.
+    result<> untrack(const std::string& path) {
+        if (kind() != member_kind::data) return make_error_code(errc::unsupported);
+        if (!replicates()) return make_error_code(errc::would_block);
+        return mirror_->untrack(path);
+    }
+
     /// Calls `done` with how `path` stands on this node, and why. `path` is relative to the replicated directory.
     void why(std::string path, unique_function<void(path_explanation)> done) {
         explainer_.explain(std::move(path), condition_, std::move(done));

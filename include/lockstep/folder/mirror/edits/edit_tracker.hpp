@@ -300,6 +300,11 @@ public:
     /// Proposes a directory in the place of one that the cluster has removed, but that is still on this disk.
     /// adopt_directory() later takes it for the new one.
     LOCKSTEP_DECL void propose_again(entry_id directory, std::uint64_t generation);
+    /// Proposes to remove an entry from the cluster, and leaves its file on this disk. Does nothing if this disk lacks
+    /// it, or if it has children that stay. Returns false if an earlier edit of it must be decided first.
+    /// Precondition: an ignore rule matches its path, and no batch of writes is running.
+    LOCKSTEP_DECL bool untrack(const folder::entry& entry, const folder::tree& committed, std::uint64_t generation);
+    bool is_untracking(entry_id entry) const { return untracking_.contains(entry); }
 
     /// Call before passing a scan's findings to find(), and call scan_ended() afterwards. Removes the scanned paths
     /// from skipped() and blocked(); find() adds a path again if its problem persists.
@@ -409,6 +414,8 @@ private:
     LOCKSTEP_DECL void decided_create(log_index index, const folder::command& command, const folder::outcome& outcome,
                                       const folder::tree& committed);
     LOCKSTEP_DECL void skip_refused(entry_id entry);
+    LOCKSTEP_DECL bool has_own_file(entry_id entry, const std::string& path) const;
+    LOCKSTEP_DECL void untracked(const folder::command& removal);
     LOCKSTEP_DECL bool change_id(entry_id id, entry_id other, const folder::tree& committed);
     LOCKSTEP_DECL void take_versions(entry_id entry, const folder::tree& committed);
 
@@ -522,6 +529,7 @@ private:
     std::set<entry_id> freed_;                    // entries that were blocked before the current scan
     std::map<std::string, skip_reason> skipped_;  // by path
     std::set<entry_id> being_made_;               // directories that the running batch makes
+    std::set<entry_id> untracking_;               // entries whose undecided command is from untrack()
     std::set<entry_id> with_ignored_;
     opened_directories opened_;
     std::map<entry_id, std::uint32_t> closed_modes_;  // of directories with a temporary mode, or whose chmod waits
@@ -558,4 +566,5 @@ private:
 #include <lockstep/folder/mirror/edits/impl/missing_entries.ipp>
 #include <lockstep/folder/mirror/edits/impl/moved_entries.ipp>
 #include <lockstep/folder/mirror/edits/impl/tracker_invariants.ipp>
+#include <lockstep/folder/mirror/edits/impl/untracked_entries.ipp>
 #endif

@@ -134,6 +134,7 @@ public:
     /// Call for each edit that this node proposes.
     void proposed(const folder::command& command) {
         if (command.what != folder::operation::remove || !has_rules()) return;
+        if (tracker_.is_untracking(command.entry)) return removals_.forget(command.path);
         if (all_rules().matches(command.path, command.type == folder::entry_type::directory))
             removals_.add(command.path, command.sequence);
         if (is_own_copy(command.where) && !lost_.all().empty() && !has_own_copy()) {

@@ -24,6 +24,10 @@ public:
         if (all_.size() < paths_max) all_[path] = {sequence};
         shared_.reset();
     }
+    /// Lets the rules apply to the path at once.
+    void forget(const std::string& path) {
+        if (all_.erase(path) != 0) shared_.reset();
+    }
     /// Call for each finding of a scan. The new file may take long to be written, so its time begins again.
     void renew(const std::string& path) {
         if (const auto known = all_.find(path); known != all_.end()) known->second.until = never;

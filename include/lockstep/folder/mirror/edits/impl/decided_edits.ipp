@@ -43,6 +43,8 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
         return;
     }
     if (outcome.kind != kind::conflict_copy && outcome.kind != kind::refused) bases_.forget(command.entry);
+    const bool was_untracking = untracking_.erase(command.entry) != 0;
+    if (was_untracking && !committed.find(command.entry)) return untracked(command);
     if (command.what == operation::replace && !local_.find(command.entry) && !committed.find(command.entry))
         unconfirmed_.insert(command.entry);
     if (makes_new) return decided_create(index, command, outcome, committed);

@@ -8,7 +8,8 @@ namespace lockstep::sync {
 
 /// Call once the local tree has the command's effect on `entry`.
 LOCKSTEP_DECL void edit_tracker::note_proposal(const folder::command& command, entry_id entry) {
-    known_record record = local_.find(entry);
+    // A start that finds the removal committed must not know the untracked file, or it would delete it.
+    known_record record = is_untracking(entry) ? known_record() : local_.find(entry);
     // A delayed move is not proposed yet. After a crash, a scan must find it again.
     if (record && delayed_.contains(entry)) record->where = delayed_.place(entry);
     // A proposal ends the entry's whole_record in the journal. Repeat that record if its content is still unsent.
