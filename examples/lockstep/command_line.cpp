@@ -271,11 +271,26 @@ void add_history_commands(CLI::App& app, command_line& line) {
     add_operand(why, "PATH", "a file or directory; it need not exist");
 
     add_operand(add_listing(app, "conflicts", "list the conflict copies", line), "[DIR]", directory_help);
-    CLI::App& resolve = add_listing(app, "resolve", "keep a conflict copy or its original, and remove the other", line);
+    CLI::App& resolve =
+        add_listing(app, "resolve", "merge a conflict copy into its original, or keep one of them", line);
     add_operand(resolve, "COPY", "the conflict copy");
+    resolve.add_flag("--merge", given.merges,
+                     "apply the changes of the copy to the original, and remove the copy. It needs text files, their "
+                     "common base in the history, and the program diff3");
     add_text(resolve, "--keep", "VERSION", given.keep, "copy or original; the other version stays in the history");
     add_text(resolve, "--unchanged-since", "INDEX", given.unchanged_since,
              "do nothing if either has changed since this index");
+    resolve.footer("Exit status: 0 done; 1 an error, such as changes that overlap; 2 wrong usage;\n"
+                   "3 this node no longer has the common base.");
+}
+
+void add_untrack(CLI::App& app, command_line& line) {
+    CLI::App& untrack = add_listing(
+        app, "untrack", "stop replicating an ignored path: this node keeps its files, the others lose theirs", line);
+    add_operand(untrack, "PATH", "a file or directory that a rule in .lockstepignore matches");
+    untrack.add_flag("--all", line.all, "take every path below PATH that a rule matches, as for a rule like *.o");
+    untrack.add_flag("--dry-run", line.history.is_dry, "list what would be untracked, and change nothing");
+    untrack.footer("The files of the other nodes stay in the history.");
 }
 
 void add_verify(CLI::App& app, command_line& line) {
@@ -388,7 +403,7 @@ void group_commands(CLI::App& app) {
     };
     group("Everyday", {"run", "status", "page", "why", "invite"});
     group("Scripting", {"barrier", "watch", "lock", "unlock"});
-    group("Repair", {"accept-removals", "restore-removals", "conflicts", "resolve", "verify"});
+    group("Repair", {"accept-removals", "restore-removals", "conflicts", "resolve", "untrack", "verify"});
     group("History", {"log", "show", "cat", "restore", "history"});
     group("Cluster", {"members", "member", "secure", "transfer", "leave", "recover"});
 }
@@ -526,6 +541,7 @@ std::variant<command_line, int> read_command_line(std::vector<std::string> argum
     add_run(app, line);
     add_file_commands(app, line);
     add_history_commands(app, line);
+    add_untrack(app, line);
     add_verify(app, line);
     add_watch(app, line);
     add_lock(app, line);

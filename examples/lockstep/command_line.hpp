@@ -17,7 +17,7 @@ constexpr int wrong_usage = 2;  ///< an exit status
 struct history_arguments {
     std::optional<std::string> at, limit, to, after, cursor, keep, unchanged_since;
     std::optional<std::vector<std::string>> program;  ///< the words after --
-    bool follows = false, deletes = false, is_dry = false, counts_own = false;
+    bool follows = false, deletes = false, is_dry = false, counts_own = false, merges = false;
 };
 
 struct lock_arguments {

@@ -39,12 +39,12 @@ def helps(*command: str) -> Iterator[str]:
             yield from helps(*command, name)
 
 
-def make_conflict(winner: Node, loser: Node) -> Path:
+def make_conflict(winner: Node, loser: Node, won: str = "of the winner\n", lost: str = "of the loser\n") -> Path:
     """Returns the conflict copy on `winner`, which must have a majority without `loser`."""
     loser.stop()
-    winner.save("both.txt", "of the winner\n")
+    winner.save("both.txt", won)
     winner.barrier()
-    loser.save("both.txt", "of the loser\n")
+    loser.save("both.txt", lost)
     loser.start()
     loser.barrier()
     [copy] = winner.directory.glob("both.conflict-*")
@@ -54,8 +54,12 @@ def make_conflict(winner: Node, loser: Node) -> Path:
 def each_example_of_the_help_works(nodes: Cluster) -> None:
     examples = [line for text in helps() for line in re.findall(r"^  lockstep (.+?)  ", text, re.MULTILINE)]
     assert len(examples) >= 5
-    node, _ = nodes.add(), nodes.add()
-    node.save("report.txt")
+    node, _, third = nodes.add(), nodes.add(), nodes.add()
+    for path, content in (("report.txt", ""), ("node_modules/a.js", ""), ("both.txt", "one\n\ntwo\n")):
+        node.save(path, content)
+    node.barrier()
+    node.save(".lockstepignore", "node_modules/\n")
+    copy = make_conflict(node, third, "ONE\n\ntwo\n", "one\n\nTWO\n")
     for number, example in enumerate(examples):
         if example.startswith("run "):
             home = nodes.root / f"home{number}"
@@ -70,7 +74,7 @@ def each_example_of_the_help_works(nodes: Cluster) -> None:
         node.barrier()
         (node.directory / "notes.txt").unlink()
         node.barrier()
-        output(*shlex.split(example.replace("~", str(node.directory.parent))))
+        output(*shlex.split(example.replace("~", str(node.directory.parent)).replace("plan.conflict-n2-15.txt", copy.name)))
         assert (node.directory / "notes.txt").exists() == (example == "restore ~/shared/notes.txt"), example
 
 

@@ -31,6 +31,7 @@ const std::vector<arguments> changing_commands{{"invite"},
                                                {"restore", "page"},
                                                {"history", "purge", "page"},
                                                {"resolve", "page", "--keep", "copy"},
+                                               {"untrack", "page"},
                                                {"barrier", "--readers"}};
 
 }  // namespace

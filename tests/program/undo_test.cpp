@@ -265,7 +265,7 @@ TEST_CASE("resolve keeps one version, and leaves the other in the history") {
     for (const char* path : {"a.txt", "b", "c/inner"}) u.save(path, "original");
     for (const char* path : {"a.conflict-n2-5.txt", "b.conflict-n2-6", "c.conflict-n2-7"}) u.save(path, "copy");
     const std::string before = u.index();
-    CHECK(has(u.said({"conflicts"}), "a.conflict-n2-5.txt  (an edit of a.txt on node 2, index 5)\n"));
+    CHECK(has(u.said({"conflicts"}), "a.conflict-n2-5.txt  (an edit of a.txt on node 2, index 5)"));
     check_refused(u.ask({"resolve", "a.txt", "--keep", "copy"}), {"no conflict copy"});
     u.said({"resolve", "a.conflict-n2-5.txt", "--keep", "copy"});
     u.said({"resolve", "b.conflict-n2-6", "--keep", "original"});

@@ -126,6 +126,18 @@ lockstep::result<guarded_directory::open_file> guarded_directory::open_to_read(c
     return files_.open_file(**parent, last_name(path), lockstep::open_mode::read, 0);
 }
 
+bool guarded_directory::has_writers(const directory& parent, std::string_view name) {
+    const auto file = files_.open_file(parent, name, lockstep::open_mode::read, 0);
+    if (!file) return false;
+    const auto writers = files_.has_writers(*file);
+    return writers && *writers;
+}
+
+bool guarded_directory::is_open_for_writing(const std::string& path) {
+    const auto parent = parent_of(path, use::read);
+    return parent && has_writers(**parent, last_name(path));
+}
+
 lockstep::result<> guarded_directory::check_unchanged(const std::string& path, const lockstep::file_status& seen) {
     const auto now = look(path);
     if (!now) return now.error();
@@ -153,12 +165,37 @@ lockstep::result<> guarded_directory::rename(const std::string& from, const std:
     return move_to(to, old, **parent, last_name(from));
 }
 
+/// A plain rename would destroy a save that comes between the last look and the rename. An exchange can be undone.
+lockstep::result<> guarded_directory::swap_in(const directory& parent, std::string_view target,
+                                              const lockstep::file_status& seen, const directory& from,
+                                              std::string_view name) {
+    // In this order of the names, watchers see the target arrive last.
+    const auto exchange = [&] { return files_.rename(parent, target, from, name, lockstep::rename_mode::exchange); };
+    if (const auto swapped = exchange(); !swapped) {
+        const bool may_rename = swapped.error() == errc::unsupported || swapped.error() == errc::not_found;
+        // A file that is to be retired may have been moved away already.
+        const auto how =
+            swapped.error() == errc::not_found ? lockstep::rename_mode::no_replace : lockstep::rename_mode::replace;
+        return may_rename ? files_.rename(from, name, parent, target, how) : swapped;
+    }
+    // Ask for writers first: one that closes the file meanwhile has changed its stat result.
+    const bool is_open = has_writers(from, name);
+    const auto old = files_.status_at(from, name);
+    if (!is_open && old && old->inode == seen.inode && old->size == seen.size && old->mtime_ns == seen.mtime_ns)
+        return files_.remove_file(from, name);
+    LOCKSTEP_TRY(exchange());
+    return make_error_code(errc::busy);
+}
+
 lockstep::result<> guarded_directory::move_to(const std::string& path, const std::optional<old_entry>& old,
                                               const directory& from, std::string_view name) {
     const auto parent = parent_of(path, use::write);
     if (!parent) return parent.error();
     const auto how = old ? lockstep::rename_mode::replace : lockstep::rename_mode::no_replace;
-    const auto overwrite = [&] { return files_.rename(from, name, **parent, last_name(path), how); };
+    const auto overwrite = [&] {
+        return old && old->is_swapped ? swap_in(**parent, last_name(path), old->seen, from, name)
+                                      : files_.rename(from, name, **parent, last_name(path), how);
+    };
     if (old) LOCKSTEP_TRY(check_unchanged(path, old->seen));
     if (!old || old->retired_sha256.empty()) return overwrite();
     auto retired = retired_files_for(path);

@@ -26,6 +26,7 @@ public:
     struct old_entry {
         lockstep::file_status seen;
         std::string retired_sha256{};  ///< the hash of a file that the node is to keep; empty to delete the entry
+        bool is_swapped = false;       ///< for install(): look at the file again once no save can reach it by its name
     };
 
     /// Until this has succeeded, look() finds nothing, and nothing else may be called.
@@ -38,6 +39,8 @@ public:
     /// Whether the entry has the type and content of `item`. Reads all of a file.
     bool holds(const std::string& path, const lockstep::file_status& seen, const tree_item& item);
     lockstep::result<open_file> open_to_read(const std::string& path);
+    /// False if the kernel does not tell.
+    bool is_open_for_writing(const std::string& path);
     /// Whether this process may hand the file to the node. Not if `.lockstep` is another user's.
     bool can_retire(const std::string& path) { return control_of(path).has_value(); }
 
@@ -77,6 +80,9 @@ private:
     lockstep::result<retired_files> retired_files_for(const std::string& path);
     lockstep::result<> move_to(const std::string& path, const std::optional<old_entry>& old, const directory& from,
                                std::string_view name);
+    lockstep::result<> swap_in(const directory& parent, std::string_view target, const lockstep::file_status& seen,
+                               const directory& from, std::string_view name);
+    bool has_writers(const directory& parent, std::string_view name);
     lockstep::result<> enter_volume(const std::string& volume);
     void leave_volume();
     bool may_stage_in(const directory& control);

@@ -34,6 +34,7 @@ constexpr history_command all_history_commands[] = {
     {"why", print_why, "PATH"},
     {"conflicts", print_conflicts},
     {"resolve", resolve_conflict, "COPY"},
+    {"untrack", untrack_paths, "PATH"},
 };
 
 /// Returns what is wrong with the options, or nothing.
@@ -52,8 +53,9 @@ std::string check_history_options(const command_line& line) {
     if (given.deletes && given.to) return "--delete and --to exclude each other: no history has the files of DIR";
     if (given.deletes && !given.at) return "--delete needs --at";
     if (given.program && given.program->empty()) return "a program is required after --";
-    if (line.command == "resolve" && given.keep != "copy" && given.keep != "original")
-        return "--keep copy or --keep original is required";
+    if (given.merges && given.keep) return "--merge and --keep exclude each other";
+    if (line.command == "resolve" && !given.merges && given.keep != "copy" && given.keep != "original")
+        return "--merge, --keep copy or --keep original is required";
     return {};
 }
 
@@ -83,7 +85,7 @@ std::optional<int> run_history_command(const command_line& line, node_target tar
     if (!line.operands.empty()) target.path = line.operands.front();
     const auto place = find_local_node(target);
     if (!place) return 1;
-    if (line.command == "resolve" || (line.command == "restore" && !given.to))
+    if (line.command == "resolve" || line.command == "untrack" || (line.command == "restore" && !given.to))
         if (const std::string why = why_no_edits(target, *place); !why.empty()) return complain(why);
     const auto path = line.operands.empty() ? std::string() : tree_path(*place, line.operands.front());
     if (!path) return wrong_usage;
@@ -99,7 +101,9 @@ std::optional<int> run_history_command(const command_line& line, node_target tar
                                 .deletes = given.deletes,
                                 .is_dry = given.is_dry,
                                 .counts_own = given.counts_own,
-                                .keeps_copy = given.keep == "copy"};
+                                .keeps_copy = given.keep == "copy",
+                                .merges = given.merges,
+                                .takes_all = line.all};
     node_connection node(*place);
     const int code = given.follows ? follow_file(node, asked) : command->run(node, asked);
     return std::fflush(stdout) == 0 && std::ferror(stdout) == 0 ? code : complain("cannot write the output");

@@ -23,6 +23,7 @@ struct history_request {
     std::string to, cursor;            ///< paths on this machine; or empty
     std::vector<std::string> program;  ///< with its arguments
     bool json = false, deletes = false, is_dry = false, counts_own = false, keeps_copy = false;
+    bool merges = false, takes_all = false;
 };
 
 /// Returns nothing if `line` has another command.
@@ -39,6 +40,7 @@ int trim_history(node_connection& node, const history_request& asked);
 int purge_history(node_connection& node, const history_request& asked);
 int restore_paths(node_connection& node, const history_request& asked);
 int resolve_conflict(node_connection& node, const history_request& asked);
+int untrack_paths(node_connection& node, const history_request& asked);
 int watch_changes(node_connection& node, const history_request& asked);
 
 }  // namespace program

@@ -2,6 +2,7 @@
 #include "../printable.hpp"
 #include "history_client.hpp"
 #include "history_commands.hpp"
+#include "text_merge.hpp"
 #include "when.hpp"
 
 #include <lockstep/folder/history/path_names.hpp>
@@ -106,8 +107,10 @@ int print_conflicts(node_connection& node, const history_request& asked) {
     return status_of_answer(
         read_listing(node, "/conflicts", [&](std::string_view text, const boost::json::object& line) {
             if (asked.json) return print_line(text);
-            print_line(printable(get_path(line, "path")) + "  (an edit of " + printable(get_path(line, "original")) +
-                       " on " + hosts.node_text(number_of(line, "node")) + ", index " + text_of(line, "index") + ")");
+            const std::string copy = get_path(line, "path");
+            print_line(printable(copy) + "  (an edit of " + printable(get_path(line, "original")) + " on " +
+                       hosts.node_text(number_of(line, "node")) + ", index " + text_of(line, "index") + ")" +
+                       (looks_like_text(node.node().directory + "/" + copy) ? "  text: try `resolve --merge`" : ""));
         }));
 }
 

@@ -2,6 +2,7 @@
 #include "../client/node_user.hpp"
 #include "../printable.hpp"
 #include "history_commands.hpp"
+#include "merged_conflict.hpp"
 #include "restorer.hpp"
 
 #include <lockstep/folder/http/history_json.hpp>
@@ -145,6 +146,49 @@ void name_unreplicated(node_connection& node, const history_request& asked, cons
             complain(path + " is back on this node only: see `lockstep why`", 0);
 }
 
+/// The first conflict copy of `original` that was made after `index`. Empty if there is none.
+std::string conflict_since(node_connection& node, const std::string& original, std::uint64_t index) {
+    using lockstep::detail::get_path;
+    const std::string directory(lockstep::folder::split_last(original).first);
+    std::string copy;
+    read_listing(node, with_query("/conflicts", {{"path", directory}}),
+                 [&](std::string_view, const boost::json::object& line) {
+                     if (copy.empty() && get_path(line, "original") == original && number_of(line, "index") > index)
+                         copy = get_path(line, "path");
+                 });
+    return copy;
+}
+
+int merge_conflict(node_connection& node, const history_request& asked, const std::string& named_original) {
+    const std::string& copy = asked.path;
+    guarded_directory disk;
+    if (const int code = open_replicated(node.node(), disk)) return code;
+    merged_conflict merged;
+    if (const int code = merge_versions(node, copy, named_original, merged)) return code;
+    const std::string& original = merged.original_path;
+    if (const int code = check_unchanged(node, asked, original, merged.original)) return code;
+    if (const int code = check_unchanged(node, asked, copy, merged.copy)) return code;
+
+    const std::uint64_t index = merged.original.index;
+    merged.original.items.merge(merged.copy.items);
+    const history_request quiet;
+    restorer work(node, quiet, disk, std::move(merged.original.items));
+    const bool is_done = work.absorb(original, merged.text, copy);
+    if (work.finish().failed != 0 || !is_done) return 1;
+
+    if (asked.json) {
+        boost::json::object line{{"kept", "merged"}, {"undo_index", index}};
+        lockstep::detail::put_path(line, "path", original);
+        print_line(boost::json::serialize(line));
+    } else {
+        print_line("merged the copy into " + printable(original));
+        print_line("the history has both versions at index " + std::to_string(index));
+    }
+    if (const int code = replicate_edits(node)) return code;
+    const std::string later = conflict_since(node, original, index);
+    return later.empty() ? 0 : complain(original + " was edited again meanwhile: now resolve " + later);
+}
+
 }  // namespace
 
 int restore_paths(node_connection& node, const history_request& asked) {
@@ -199,6 +243,7 @@ int resolve_conflict(node_connection& node, const history_request& asked) {
                                     });
     if (!got.problem.empty() || got.status != 200) return complain_of(got);
     if (original.empty()) return complain(shown_path(copy) + " is no conflict copy: `lockstep conflicts` lists them");
+    if (asked.merges) return merge_conflict(node, asked, original);
     const std::string &winner = asked.keeps_copy ? copy : original, &loser = asked.keeps_copy ? original : copy;
     past_listing lost = list_tree(node, loser, "");
     if (!lost.is_known()) return complain_of(lost.got);

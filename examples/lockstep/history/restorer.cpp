@@ -9,7 +9,10 @@
 #include <lockstep/folder/spares/options.hpp>
 #include <lockstep/folder/tree/path.hpp>
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <filesystem>
 #include <set>
@@ -215,6 +218,35 @@ bool restorer::remove(const std::string& path) {
 bool restorer::move_over(const std::string& from, const std::string& to, const lockstep::file_status& seen) {
     const auto old = release(to, seen);
     return old && check(to, disk_.rename(from, to, old));
+}
+
+bool restorer::absorb(const std::string& path, std::string_view bytes, const std::string& copy) {
+    auto old = release_closed(path);
+    const auto old_copy = old ? release_closed(copy) : std::nullopt;
+    if (!old_copy) return false;
+    // Without the node's `.lockstep`, the new file would belong to this user.
+    if (old->seen.user != ::geteuid() && !disk_.can_retire(path))
+        return fail(path, "it would lose its owner, and stays: give the command as root or as the node's user");
+    old->is_swapped = true;
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    const tree_item item{.mode = old->seen.mode & mode_bits_of(lockstep::folder::entry_type::file),
+                         .size = bytes.size(),
+                         .mtime_ns = std::chrono::nanoseconds(now).count(),
+                         .sha256 = lockstep::sha256(lockstep::as_bytes(bytes)).to_string()};
+    const bool is_staged = check(path, disk_.stage(path, item)) && check(path, disk_.append(bytes)) &&
+                           check(path, disk_.seal()) && !is_stopped();
+    if (!is_staged || !check(path, disk_.install(path, old, {}))) return false;
+    if (check(copy, disk_.remove(copy, *old_copy))) return true;
+    return fail(path, "it has the merged text, but the copy stays: give the command again");
+}
+
+std::optional<restorer::old_entry> restorer::release_closed(const std::string& path) {
+    const auto seen = disk_.look(path);
+    if (!seen) check(path, seen.error());
+    else if (!*seen) fail(path, "the cluster has it, but this disk does not: see `lockstep status`");
+    else if (disk_.is_open_for_writing(path)) fail(path, "a program has it open for writing, and it stays");
+    else return release(path, **seen);
+    return std::nullopt;
 }
 
 /// A large file is retired even if it has a spare, since the node may drop that at any time.

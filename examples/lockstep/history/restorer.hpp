@@ -32,6 +32,9 @@ public:
     bool remove_all(const std::string& top);
     /// Renames a file or link over another in the same directory. Returns whether it did.
     bool move_over(const std::string& from, const std::string& to, const lockstep::file_status& seen);
+    /// Saves `bytes` as the file `path`, which keeps its mode and owner, and then removes the file `copy`. Does neither
+    /// if one of them has an edit that the cluster lacks. Returns whether it did both.
+    bool absorb(const std::string& path, std::string_view bytes, const std::string& copy);
     /// Counts and names an error. Returns whether there was none.
     bool check(const std::string& path, const lockstep::result<>& outcome);
     tally finish();
@@ -41,6 +44,8 @@ private:
     using path_set = std::set<std::string, std::less<>>;
 
     void remove_newer(const restore_plan& plan, path_set missing);
+    /// Like release(), for a file that no program may have open for writing.
+    std::optional<old_entry> release_closed(const std::string& path);
     /// Call before an entry is overwritten or removed. Complains, and returns nothing, if the history would lack it.
     std::optional<old_entry> release(const std::string& path, const lockstep::file_status& seen);
     bool is_in_history(const std::string& path, const lockstep::file_status& seen);

@@ -59,6 +59,7 @@ std::vector<std::string> command_for(const lockstep::page_edit& edit, const std:
     const std::string path = directory + "/" + edit.path, seen = std::to_string(edit.seen.value);
     if (edit.kind == kind::restore)
         return {"restore", path, "--at", std::to_string(edit.at.value), "--unchanged-since", seen};
+    if (edit.kind == kind::merge) return {"resolve", path, "--merge", "--unchanged-since", seen};
     return {"resolve", path, "--keep", edit.kind == kind::keep_copy ? "copy" : "original", "--unchanged-since", seen};
 }
 

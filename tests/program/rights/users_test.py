@@ -208,6 +208,24 @@ class Team(Host):
         until("the group finds the node again", lambda: admin.tries("lockstep status shared").returncode == 0)
 
 
+class Merges(Host):
+    def test_a_merged_file_keeps_its_owner_or_stays(self) -> None:
+        self.start_unit("shared")
+        ann.does("seq 9 >shared/plan; chmod 660 shared/plan")
+        options = f"anns {self.listen()} {self.join('shared')}"
+        away = self.start(ann, options)
+        ann.does("lockstep barrier anns")
+        away.stop()
+        ann.does("sed -i s/1/one/ shared/plan; sed -i s/9/nine/ anns/plan")
+        root.does("lockstep barrier shared")
+        self.start(ann, options)
+        ann.does("lockstep barrier anns")
+        admin.is_refused("lockstep resolve shared/plan.conflict-* --merge", "would lose its owner")
+        root.does("lockstep resolve shared/plan.conflict-* --merge")
+        self.assertEqual(root.does("stat -c '%u %g %a' shared/plan"), f"{ann.id} {TEAM_ID} 660\n")
+        self.assertEqual(ann.does("grep '[a-z]' anns/plan"), "one\nnine\n")
+
+
 class Locks(Host):
     def test_a_holder_hears_of_its_edits_that_the_node_cannot_read(self) -> None:
         self.start(ann, "anns")

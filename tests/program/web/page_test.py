@@ -322,6 +322,19 @@ with cluster() as nodes:
         shows("#toast", f"Kept the {keep}")
         assert (viewed.directory / name).read_text() == keep and not list(viewed.directory.glob("*.conflict-*"))
         until("the conflict is gone", lambda: "Conflict" not in browser.text("#attention"))
+
+    print("a person merges a conflict")
+    second.save("plan.txt", "one\n\ntwo\n")
+    second.barrier()
+    third.kill()
+    second.save("plan.txt", "ONE\n\ntwo\n")
+    second.barrier()
+    third.save("plan.txt", "one\n\nTWO\n")
+    third.start()
+    press("#attention", "Choose a version")
+    press("#choices", "Merge both")
+    shows("#toast", "Merged plan.txt")
+    assert (viewed.directory / "plan.txt").read_text() == "ONE\n\nTWO\n"
     open_page(viewed)
 
     print("long lists are cut")

@@ -36,6 +36,7 @@ struct admin_hooks {
     lock_service* locks = nullptr;  ///< without it, POST /lock is refused. It must outlive the server
     /// Without it, POST /verify is refused.
     unique_function<result<std::shared_ptr<verification>>(const std::string& path)> verify{};
+    unique_function<result<>(const std::string& path)> untrack{};  ///< without it, POST /untrack is refused
 };
 
 /// All hooks but `invite`, `invite_as` and `change_members`. `directory` is absolute. Stop the server before the node.
@@ -46,6 +47,7 @@ inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory)
     hooks.history = &node.history();
     hooks.locks = &node.locks();
     hooks.verify = [&node](const std::string& path) { return node.verify(path); };
+    hooks.untrack = [&node](const std::string& path) { return node.untrack(path); };
     hooks.why = [&node](std::string path, auto done) { node.why(std::move(path), std::move(done)); };
     hooks.status = [&node] {
         node.ask_peers();  // the peers' answers appear in the next status

@@ -3,6 +3,7 @@
 
 #include <lockstep/folder/http/admin_answer.hpp>
 #include <lockstep/folder/http/admin_hooks.hpp>
+#include <lockstep/folder/http/base_route.hpp>
 #include <lockstep/folder/http/bearer_token.hpp>
 #include <lockstep/folder/http/event_routes.hpp>
 #include <lockstep/folder/http/foreign_requests.hpp>
@@ -13,6 +14,7 @@
 #include <lockstep/folder/http/request_parameters.hpp>
 #include <lockstep/folder/http/status_json.hpp>
 #include <lockstep/folder/http/tree_routes.hpp>
+#include <lockstep/folder/http/untrack_route.hpp>
 #include <lockstep/folder/http/verify_route.hpp>
 #include <lockstep/folder/http/why_route.hpp>
 
@@ -45,6 +47,8 @@ public:
         add(history_routes(history_));
         add(tree_routes(history_));
         add(event_routes(history_));
+        routes_.push_back(base_route(history_));
+        routes_.push_back(untrack_route(hooks_));
         routes_.push_back(why_route(hooks_));
         routes_.push_back(verify_route(hooks_));
         routes_.push_back(locks_.route(hooks_.locks));
@@ -153,10 +157,10 @@ private:
     member_kind node_kind() const { return hooks_.kind ? hooks_.kind() : member_kind::data; }
     /// Only a data member edits files, and a witness knows none.
     bool is_for_kind(const std::string& path) const {
-        for (const char* edits : {"/accept-removals", "/history/purge", "/page-restore", "/page-resolve"})
+        for (const char* edits : {"/accept-removals", "/history/purge", "/page-restore", "/page-resolve", "/untrack"})
             if (path == edits) return node_kind() == member_kind::data;
         for (const char* reads : {"/restore-removals", "/history", "/history/trim", "/log", "/tree", "/conflicts",
-                                  "/file", "/copy", "/events", "/why", "/verify"})
+                                  "/base", "/file", "/copy", "/events", "/why", "/verify"})
             if (path == reads) return node_kind() != member_kind::witness;
         return true;
     }

@@ -13,7 +13,7 @@ namespace lockstep {
 
 /// What a person has asked for on the page.
 struct page_edit {
-    enum class what : std::uint8_t { restore, keep_copy, keep_original };
+    enum class what : std::uint8_t { restore, keep_copy, keep_original, merge };
     what kind = what::restore;
     std::string path;  ///< in the tree, and not its top: the path to restore, or the conflict copy
     log_index at;      ///< the version to restore
@@ -54,8 +54,9 @@ inline std::vector<admin_route> page_edit_routes(page_editor edit) {
     };
     auto resolve = [editor](const query& given, const http_request&) -> admin_reaction {
         const std::string keep = given.text("keep");
+        if (keep == "merged") return begin_edit(editor, what::merge, given);
         if (keep != "copy" && keep != "original")
-            return admin_answer::failure(http_status::bad_request, "keep must be copy or original");
+            return admin_answer::failure(http_status::bad_request, "keep must be copy, original or merged");
         return begin_edit(editor, keep == "copy" ? what::keep_copy : what::keep_original, given);
     };
     constexpr auto session = admin_route::access::session;

@@ -48,6 +48,7 @@ function conflictRow(copy, takesEdits) {
     copy.path,
     why,
     ...(mayEdit() && copy.original ? [settle] : []),
+    command(`lockstep resolve ${word(copy)} --merge`, "Merge both texts"),
     command(`lockstep resolve ${word(copy)} --keep copy`, "Keep this copy"),
     command(`lockstep resolve ${word(copy)} --keep original`, "Keep the original"),
   );

@@ -174,12 +174,18 @@ export const askToSettle = (conflict) =>
       version(`The copy, from node ${conflict.node}`, rawPath(conflict), seen),
     ]);
     if (!copy.entry) throw new Refusal("this conflict is settled already");
+    /** @type {(keep: string) => string} */
+    const targetFor = (keep) => `/page-resolve?path=${percentEncoded(copy.path)}&keep=${keep}&seen=${seen}`;
     const choices = (original.entry ? ["original", "copy"] : ["copy"]).map((keep) => ({
       label: `Keep the ${keep}`,
-      target: `/page-resolve?path=${percentEncoded(copy.path)}&keep=${keep}&seen=${seen}`,
+      target: targetFor(keep),
       success: `Kept the ${keep} of ${pathText(path)}`,
     }));
-    const effect = "The version that you keep has this name on every node. The other one stays in the history.";
+    let effect = "The version that you keep has this name on every node. The other one stays in the history.";
+    if (original.entry?.type === "file" && copy.entry.type === "file") {
+      choices.push({ label: "Merge both", target: targetFor("merged"), success: `Merged ${pathText(path)}` });
+      effect += " Two texts can be merged, unless their changes overlap.";
+    }
     return { title: "Which version do you keep?", path, versions: [original, copy], effect, choices };
   });
 )asset"};
