@@ -135,6 +135,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "commit-within",
                                           "arrive-within",
                                           "arrive-in-order",
+                                          "single-copies",
                                           "slow-lane",
                                           "close-time",
                                           "call-time",

@@ -280,7 +280,6 @@ bool provenance::amends_copy(const folder::command& command, const folder::tree&
     const auto& [file, path] = saved->second;
     edit_credits& credits = nodes_.at(command.session.node)->credits;
     if (command.what == folder::operation::remove) {
-        if (credits.find(command.path, aspect::departure, static_cast<std::uint64_t>(file_type::regular))) return false;
         for (const std::uint64_t earlier : contents_[file])
             if (const auto back = credits.find(path, aspect::content, earlier)) {
                 credits.spend(*back, path);
@@ -333,9 +332,13 @@ void provenance::applied(log_index index, const folder::command& command, const 
     const bool is_new_path = paths_.insert(command.path).second;
     if (after.find({command.session, command.sequence}) && command.what == folder::operation::write)
         saved_as_[{command.session, command.sequence}] = {command.entry, command.path};
-    if (amends_copy(command, before, after)) return;
+    // A new file that has become a conflict copy stands for the file that has its name.
+    if (const auto there = after.resolve(command.path);
+        there && command.what == folder::operation::create && after.find(command.entry) && *there != command.entry)
+        saved_as_[command.entry] = {*there, command.path};
     audit books(nodes_.at(id)->credits, command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) {
+        if (amends_copy(command, before, after)) return;
         if (!nodes_.at(id)->faults.overlap() || !books.is_harmless(is_new_path)) fail(change, command.path);
         return;
     }

@@ -79,7 +79,7 @@ private:
     std::map<entry_id, folder::entry> directories_;         ///< the last state of each, also after its removal
     std::map<entry_id, std::set<std::uint64_t>> contents_;  ///< all that each entry has had
     std::map<entry_id, std::string> temporary_names_;       ///< the last one of each entry that was moved from one
-    /// For each conflict copy that a write has made: the entry that it was meant for, and that file's path.
+    /// For each conflict copy: the entry against which it has lost, and the path at which it was saved.
     std::map<entry_id, std::pair<entry_id, std::string>> saved_as_;
 };
 

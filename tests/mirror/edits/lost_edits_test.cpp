@@ -99,9 +99,12 @@ TEST_CASE("a removed file that returns as it was makes no conflict copy") {
         CHECK(t.has_only({"theirs"}));
         CHECK(t.local("plan").id == t.log.at("plan").id);
     }
-    SECTION("but it does with new ones") {
+    SECTION("after it had other bytes meanwhile") {
         t.appears("plan", 11, "new");
         t.decide();
         CHECK(t.has_only({"theirs", "new"}));
+        t.changes("plan", 11, "base");
+        t.decide();
+        CHECK(t.has_only({"theirs"}));
     }
 }

@@ -12,12 +12,20 @@ namespace lockstep::sync {
 LOCKSTEP_DECL void edit_tracker::propose_save(folder::command save, const local_record& old,
                                               const known_record& moved_here, const folder::tree& committed,
                                               std::uint64_t generation) {
+    // After `mv b a`, the bytes may be the last copy of b, even if a once had them too.
+    const bool is_other_file = moved_here && moved_here->hash == save.hash;
+    const local_record now = *local_.find(old.id);
+    // A file that was removed and made anew has itself become the conflict copy of the removed one.
+    if (const auto removed = bases_.removed_like(save.path, now); removed && !is_other_file) {
+        const folder::entry* const self = committed.find(old.id);
+        if (self && self->content_version == old.content_version && committed.find(removed->id) &&
+            folder::original_name(committed, old.id) == old.where.name)
+            return amend_copy(std::move(save), *self, /*is_undone=*/true, committed, generation);
+    }
     const folder::entry* const copy = detail::own_conflict_copy(committed, session_.node, old, save.hash);
     if (!copy) bases_.overwritten(old);
     if (!copy || has_edit(copy->id) || gone_.find(old.id)) return propose(std::move(save), generation);
-    // After `mv b a`, the bytes may be the last copy of b, even if a once had them too.
-    const bool is_other_file = moved_here && moved_here->hash == save.hash;
-    amend_copy(std::move(save), *copy, bases_.is_base(*local_.find(old.id)) && !is_other_file, committed, generation);
+    amend_copy(std::move(save), *copy, bases_.is_base(now) && !is_other_file, committed, generation);
 }
 
 /// Proposes `save`, a write that builds on the bytes of this node's conflict copy, as an edit of that copy. If the file
