@@ -76,7 +76,7 @@ TEST_CASE("a rule names few paths at a time, and then the next ones") {
         t.add(std::to_string(number) + ".o");
     const auto first = t.warnings();
     REQUIRE(first.size() == rule_survey::named_per_rule_max);
-    CHECK(first.back().ends_with("There are more such paths"));
+    CHECK(first.back().ends_with("--dry-run` lists more such paths"));
     for (const std::string& text : first) t.tree.erase(t.tree.resolve(text.substr(0, text.find(' '))).value());
     CHECK(t.warnings().size() == 1);
 }

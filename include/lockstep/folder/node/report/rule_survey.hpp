@@ -62,7 +62,9 @@ public:
             for (const entry_id id : group.named)
                 if (texts.size() < warnings_max && line_of(committed, id) == line)
                     texts.push_back(warning_of(*committed.path_of(id), committed.is_directory(id), line));
-            if (group.has_more && texts.size() != before) texts.back() += ". There are more such paths";
+            if (group.has_more && texts.size() != before)
+                texts.back() += line == nested_file ? ". There are more such files"
+                                                    : ". `lockstep untrack . --all --dry-run` lists more such paths";
         }
         return texts;
     }
