@@ -10,7 +10,6 @@ from typing import Any
 from nodes import Cluster, Node, run_cases, until
 
 ELSEWHERE = "192.0.2.1:8001"  # reserved for documentation, so no machine has it
-REST_AFTER_S = 10
 
 
 def status(node: Node) -> Any:
@@ -33,8 +32,8 @@ def learner(nodes: Cluster, *options: str) -> Node:
 
 
 def refusal(node: Node, *words: str) -> str:
-    done = subprocess.run([os.environ["LOCKSTEP"], *words], cwd=node.directory, capture_output=True, text=True,
-                          timeout=60)
+    command = [os.environ["LOCKSTEP"], *words]
+    done = subprocess.run(command, cwd=node.directory, capture_output=True, text=True, timeout=60)
     assert done.returncode != 0 and done.stderr.count("\n") == 1, done
     return done.stderr
 
@@ -47,13 +46,15 @@ def expect_edits_to_flow(one: Node, other: Node, text: str) -> None:
     for author, receiver in ((one, other), (other, one)):
         author.save(f"by{author.number}", text)
         author.barrier()
-        until("the edit arrives", lambda: receiver.texts() == author.texts())  # noqa: B023
+        until("the edit arrives", lambda: receiver.texts() == author.texts())
 
 
 def only_a_learner_joins_without_an_address(nodes: Cluster) -> None:
     server = nodes.add()
     first, second = learner(nodes), learner(nodes)
     expect_edits_to_flow(first, second, "large" * 100_000)
+    until("the learners do not miss each other", lambda: all("In sync" in node.ask("status") for node in nodes.nodes))
+    assert "does not reach" not in server.ask("members")
     assert "no address" in refusal(server, "member", "promote", "2")
 
     first.stop()
@@ -88,9 +89,9 @@ def a_learner_at_rest_is_quiet_and_hears_of_troubles(nodes: Cluster) -> None:
     expect_edits_to_flow(laptop, server, "before")
 
     def is_quiet() -> bool:
-        before = status(laptop)["bytes_received"]
+        before = status(laptop)["counters"]["bytes_received"]
         time.sleep(4)
-        return bool(status(laptop)["bytes_received"] - before < 500)
+        return bool(status(laptop)["counters"]["bytes_received"] - before < 500)
 
     until("the link rests", is_quiet)
     for node in (server, laptop):
@@ -110,19 +111,25 @@ def a_limit_holds_for_all_peers_and_lets_a_note_pass(nodes: Cluster) -> None:
     others = nodes.add(), nodes.add()
     term = status(author)["term"]
     (author.directory / "film").write_bytes(os.urandom(20 << 20))
-    first = status(author)["bytes_sent"]
-    until("the upload runs", lambda: status(author)["bytes_sent"] > first + rate)
+    first = status(author)["counters"]["bytes_sent"]
+    until("the upload runs", lambda: status(author)["counters"]["bytes_sent"] > first + rate)
 
-    began, before = time.monotonic(), status(author)["bytes_sent"]
+    began, before = time.monotonic(), status(author)["counters"]["bytes_sent"]
     author.save("note")
     until("the note arrives", lambda: all((node.directory / "note").exists() for node in others))
     assert not any((node.directory / "film").exists() for node in others)
-    time.sleep(REST_AFTER_S)
+    time.sleep(10)
     after = status(author)
-    assert rate / 2 < (after["bytes_sent"] - before) / (time.monotonic() - began) < 1.25 * rate
+    assert rate / 2 < (after["counters"]["bytes_sent"] - before) / (time.monotonic() - began) < 1.25 * rate
     assert after["term"] == term
 
 
-run_cases([only_a_learner_joins_without_an_address, only_a_learner_starts_in_another_network,
-           a_learner_at_rest_is_quiet_and_hears_of_troubles, a_limit_holds_for_all_peers_and_lets_a_note_pass],
-          sys.argv[1:])
+CASES = [
+    only_a_learner_joins_without_an_address,
+    only_a_learner_starts_in_another_network,
+    a_learner_at_rest_is_quiet_and_hears_of_troubles,
+    a_limit_holds_for_all_peers_and_lets_a_note_pass,
+]
+
+if __name__ == "__main__":
+    run_cases(CASES, sys.argv[1:])

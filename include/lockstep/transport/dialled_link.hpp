@@ -37,7 +37,9 @@ public:
     /// The address of the connection, or of the last attempt.
     const std::string& address() const noexcept { return peer_.address; }
     /// Why the last attempt or connection ended.
-    std::string last_failure() const { return peer_.address.empty() ? "its address is not known" : last_failure_; }
+    std::string last_failure() const {
+        return peer_.address.empty() ? "it has not dialled this node, which knows no address of it" : last_failure_;
+    }
 
     /// Dials the peer, and redials whenever the connection breaks. Does nothing a second time.
     void start() {

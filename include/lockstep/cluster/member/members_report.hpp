@@ -119,7 +119,11 @@ members_status status_of_members(const membership& members, IsUp is_up, Standing
         if (record.kind != member_kind::reader && (node == known.own().node || is_up(node)))
             connected[node] = standing_of(node);
     if (known.own_kind() == member_kind::reader) detail::add_reported_witness(c, connected);
-    for (member_status& member : status.list) detail::describe_links(member, known.own().node, connected);
+    for (member_status& member : status.list) {
+        detail::describe_links(member, known.own().node, connected);
+        if (only_dials(c, member.id))
+            std::erase_if(member.unlinked, [&c](node_id other) { return only_dials(c, other); });
+    }
     status.may_fail = detail::judge_voters(c.voters, connected, status.list);
     if (c.is_joint())
         status.may_fail = std::min(status.may_fail, detail::judge_voters(c.outgoing, connected, status.list));

@@ -44,6 +44,11 @@ inline bool lists_learner(const raft::configuration& c, node_id node) {
     return !c.voters.empty() && c.is_of_kind(node, member_kind::data) && !c.is_voter(node);
 }
 
+/// Two such members have no link to each other, and that is no fault.
+inline bool only_dials(const raft::configuration& c, node_id node) {
+    return c.keyed && lists_learner(c, node) && c.members.at(node).address.empty();
+}
+
 /// The founders of a node that starts with the option `listed`. Once it has a cluster, its stored state decides.
 inline std::vector<peer_address> founders_at_start(const std::vector<peer_address>& listed,
                                                    const node_identity& identity, const member_files& files) {

@@ -220,7 +220,8 @@ inline std::string line_of(const cluster& all, const object& peer, wall_time now
     }
     if (is_a(member_kind::reader, peer)) return "away" + since(time_of(peer, "silent_ms"), now);
     const std::string why = reason_of(peer, "why_unreachable");
-    return "unreachable" + since(time_of(peer, "silent_ms"), now) + " (" + text_of(peer, "address") + ")" +
+    const std::string address = text_of(peer, "address");
+    return "unreachable" + since(time_of(peer, "silent_ms"), now) + (address.empty() ? "" : " (" + address + ")") +
            (why.empty() ? "" : ": " + why);
 }
 

@@ -54,8 +54,8 @@ private:
         if (is_reachable(peer) || peer.kind == member_kind::reader) return;
         const std::string name = "node " + std::to_string(peer.id.value);
         const std::string why = peer.why_unreachable.empty() ? "" : ": " + peer.why_unreachable;
-        see(name, now, {report::level::warning, name + " (" + peer.address + ") is unreachable" + why},
-            name + " is reachable again");
+        const std::string where = peer.address.empty() ? "" : " (" + peer.address + ")";
+        see(name, now, {report::level::warning, name + where + " is unreachable" + why}, name + " is reachable again");
     }
 
     /// A member that was removed while it was unreachable is not reachable again.

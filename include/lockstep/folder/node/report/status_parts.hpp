@@ -57,8 +57,12 @@ node_status status_of_member(const Member& member, const peer_disks& disks, time
     s.commit = member.log().commit_index();
     s.applied = member.log().applied_index();
     s.members = member.status_of_members();
+    // Without a link, this node cannot tell how a peer is doing. Readers leave each other out too.
+    const raft::configuration& members = member.members().known().newest();
+    const bool is_dialled = member.listens() && !only_dials(members, s.id);
     for (const auto& peer : member.members().known().peers())
-        s.peers.push_back(status_of_peer(member, peer, disks, now));
+        if (is_dialled || !only_dials(members, peer.node) || member.links().is_connected(peer.node))
+            s.peers.push_back(status_of_peer(member, peer, disks, now));
     const transport_counters net = member.links().transport().counters();
     s.bytes_sent = net.bytes_sent;
     s.bytes_received = net.bytes_received;

@@ -93,9 +93,10 @@ inline granted_request grant_add(const raft::configuration& c, const change_requ
                                  const progress_map& progress) {
     if (!c.keyed) return refuse_request("this cluster has no keys");
     if (owner_of(c, request.key) != no_node || request.seen != c.highest) return {};
-    const bool only_dials = request.role == newcomer_role::reader ||
-                            (request.role == newcomer_role::learner && request.address.empty() && !request.force);
-    if (request.key.empty() || (!has_address(request) && !only_dials)) return refuse_request(addressless_newcomer_text);
+    const bool needs_no_address = request.role == newcomer_role::reader ||
+                                  (request.role == newcomer_role::learner && request.address.empty() && !request.force);
+    if (request.key.empty() || (!has_address(request) && !needs_no_address))
+        return refuse_request(addressless_newcomer_text);
     node_id id = c.highest;
     if (request.force) return admit_successor(c, ++id, request, progress);
     return admit(request.raises_format() ? raised(c) : c, ++id,
