@@ -1,6 +1,7 @@
 """`lockstep resolve --merge` on real nodes: it finds the true base, and changes nothing if it cannot merge."""
 import json
 import os
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -74,6 +75,27 @@ def the_base_is_what_the_author_of_the_copy_had(nodes: Cluster) -> None:
     assert (after.st_mode, after.st_uid, after.st_gid) == (before.st_mode, before.st_uid, before.st_gid)
 
 
+def the_copy_of_several_offline_saves_is_merged(nodes: Cluster) -> None:
+    one, two, three = nodes.add(), nodes.add(), nodes.add()
+    until("all three vote", lambda: json.loads(one.ask("status", "--json"))["may_fail"] == 1)
+    commit(one, {"plan": text()})
+    one.stop()
+    two.stop()
+    until("the node has no leader", lambda: json.loads(three.ask("status", "--json"))["leader"] == 0)
+    three.save("plan", text(l9="first"))
+    until("the save is proposed", lambda: json.loads(three.ask("status", "--json"))["queue_depths"]["proposals"])
+    three.save("plan", text(l7="y", l9="z"))
+    assert three.process
+    three.process.send_signal(signal.SIGSTOP)
+    one.start()
+    two.start()
+    commit(one, {"plan": text(l1="a")})
+    three.process.send_signal(signal.SIGCONT)
+    three.barrier()
+    three.ask("resolve", copy_of(three, "plan"), "--merge")
+    assert one.texts() == {"plan": text(l1="a", l7="y", l9="z")}
+
+
 def texts_of_every_shape_are_merged(nodes: Cluster) -> None:
     one, _, three = nodes.add(), nodes.add(), nodes.add()
     shapes = {
@@ -144,6 +166,7 @@ def a_file_that_is_older_than_the_history_is_merged(nodes: Cluster) -> None:
 run_cases(
     [
         the_base_is_what_the_author_of_the_copy_had,
+        the_copy_of_several_offline_saves_is_merged,
         texts_of_every_shape_are_merged,
         what_cannot_be_merged_stays,
         a_save_during_the_merge_stays,
