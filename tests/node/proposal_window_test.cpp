@@ -35,7 +35,7 @@ struct endless_copy {
     }
     void rest() {
         while (!undecided.empty()) decide();
-        now += 1s;
+        now += 3s;
     }
 
     void propose() {
@@ -69,6 +69,15 @@ TEST_CASE("the window of proposals opens within three commits on a fast link") {
     endless_copy copy{10'000 * mbit, 20ms};
     copy.run(70ms);
     CHECK(copy.window.bytes_max(copy.now) >= files_max * file_bytes);
+}
+
+TEST_CASE("one pause of a node does not shrink the window of proposals") {
+    endless_copy copy{1000 * mbit, 5ms};
+    copy.run(1s);
+    const std::size_t before = copy.window.bytes_max(copy.now);
+    copy.now += 800ms;
+    while (!copy.undecided.empty()) copy.decide();
+    CHECK(copy.window.bytes_max(copy.now) == before);
 }
 
 TEST_CASE("a disk that becomes slow does not close the window of proposals") {

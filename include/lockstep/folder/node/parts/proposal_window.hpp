@@ -48,7 +48,7 @@ public:
 private:
     /// A traffic shaper lets a short burst pass at full speed. So a measurement vouches only for this multiple.
     static constexpr int growth_max = 8;
-    static constexpr duration rest = std::chrono::seconds(1);
+    static constexpr duration rest = std::chrono::seconds(3);
     static constexpr duration late_max = std::chrono::seconds(2);
 
     struct edit {
@@ -67,9 +67,10 @@ private:
         const auto percent = static_cast<std::uint64_t>(100 * allowed / std::max(taken, allowed / growth_max));
         const std::uint64_t bytes = e.bytes_before + e.bytes;
         const auto fits = static_cast<std::size_t>(std::min<std::uint64_t>(bytes * percent / 100, SIZE_MAX));
-        // An edit in time may have had too few before it to test the link.
-        bytes_ = std::max(fits, taken <= allowed ? bytes_ : bytes_min);
         if (taken <= allowed || bytes < bytes_min / 2) in_time_at_ = now;
+        // An edit in time may have had too few before it to test the link. And one pause of a busy node proves nothing.
+        const bool is_too_large = now - in_time_at_ > late_max / 2;
+        bytes_ = std::max(fits, is_too_large ? bytes_min : bytes_);
     }
 
     std::deque<edit> undecided_;
