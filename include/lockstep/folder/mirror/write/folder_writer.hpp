@@ -84,10 +84,11 @@ public:
             now->metadata == edit.metadata)
             backlog_.reached(edit.entry, context_.committed_index);
     }
-    /// All files below a delayed move are deferred. If they are many, only the timer retries them: planning them again
-    /// after each commit would take quadratic time.
+    /// All files below a directory are deferred while its move is delayed or undecided. If they are many, only the timer
+    /// retries them: planning them again after each commit would take quadratic time.
     void plan_deferred() {
-        if (tracker_.delayed().empty() || backlog_.deferred() <= options_.batch_actions_max) backlog_.ready_all();
+        const bool is_all_decided = tracker_.delayed().empty() && tracker_.proposals().empty();
+        if (is_all_decided || backlog_.deferred() <= options_.batch_actions_max) backlog_.ready_all();
     }
     /// Call when a scan of the path, or the read of a large file there, has ended.
     void was_read(const std::string& path) {
