@@ -74,7 +74,9 @@ def each_example_of_the_help_works(nodes: Cluster) -> None:
         node.barrier()
         (node.directory / "notes.txt").unlink()
         node.barrier()
-        output(*shlex.split(example.replace("~", str(node.directory.parent)).replace("plan.conflict-n2-15.txt", copy.name)))
+        output(
+            *shlex.split(example.replace("~", str(node.directory.parent)).replace("plan.conflict-n2-15.txt", copy.name))
+        )
         assert (node.directory / "notes.txt").exists() == (example == "restore ~/shared/notes.txt"), example
 
 
