@@ -108,9 +108,12 @@ int print_conflicts(node_connection& node, const history_request& asked) {
         read_listing(node, "/conflicts", [&](std::string_view text, const boost::json::object& line) {
             if (asked.json) return print_line(text);
             const std::string copy = get_path(line, "path");
+            // For git's own files, `status` has better advice.
+            const bool is_of_git = ("/" + copy).find("/.git/") != std::string::npos;
+            const bool may_merge = !is_of_git && looks_like_text(node.node().directory + "/" + copy);
             print_line(printable(copy) + "  (an edit of " + printable(get_path(line, "original")) + " on " +
                        hosts.node_text(number_of(line, "node")) + ", index " + text_of(line, "index") + ")" +
-                       (looks_like_text(node.node().directory + "/" + copy) ? "  text: try `resolve --merge`" : ""));
+                       (may_merge ? "  text: try `resolve --merge`" : ""));
         }));
 }
 

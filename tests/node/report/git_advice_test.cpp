@@ -20,6 +20,7 @@ TEST_CASE("each of git's files has its command") {
          {std::pair("app/.git/index.conflict-n2-17", "In app, run `git reset`"),
           {".git/.index.conflict-n2-17", "In the top directory, run `git reset`"},
           {"app/.git/modules/lib/index.conflict-n2-17", "In that submodule of app, run `git reset`"},
+          {"app/.git/refs/stash.conflict-n2-17", "`git stash store"},
           {"app/.git/HEAD.conflict-n2-17", "`git switch BRANCH`"},
           {"app/.git/refs/heads/index.conflict-n2-17", "--git-path refs/heads/index.conflict-n2-17)"},
           {"app/.git/refs/heads/it's$x.conflict-n2-17", R"(--git-path 'refs/heads/it'\''s$x.conflict-n2-17'))"},

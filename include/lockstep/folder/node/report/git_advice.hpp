@@ -22,13 +22,14 @@ namespace lockstep::detail {
 inline constexpr std::size_t git_advice_max = 10;
 
 /// In the order in which a user should mend them.
-enum class git_file : std::uint8_t { head, index, branch, packed_refs, remote_branch, other };
+enum class git_file : std::uint8_t { head, index, branch, stash, packed_refs, remote_branch, other };
 
 /// `path` is below the `.git`, and may lead into that of a submodule or a worktree.
 inline git_file git_file_at(std::string_view path) {
     const std::string whole = "/" + std::string(path);
     const auto has = [&](std::string_view part) { return whole.find(part) != whole.npos; };
     if (has("/logs/refs/") || whole.ends_with("/logs/HEAD") || whole.ends_with(".lock")) return git_file::other;
+    if (whole.ends_with("/refs/stash") && !has("/refs/heads/")) return git_file::stash;
     if (has("/refs/"))
         return whole.find("/refs/") == whole.find("/refs/remotes/") ? git_file::remote_branch : git_file::branch;
     if (whole.ends_with("/index")) return git_file::index;
@@ -53,6 +54,10 @@ inline std::string git_remedy(git_file file, std::string_view copy, log_index co
                    ", keep them with `git branch " + rescued + " $(cat \"$(git rev-parse --git-path " +
                    shell_operand(copy) + ")\")`, and remove the copy. `git stash -u && git merge " + rescued +
                    "` then joins both lines of work, and leaves uncommitted changes in the stash";
+        case git_file::stash:
+            return "two nodes have stashed changes, and one stash is only in the copy. In " + place +
+                   ", add it with `git stash store $(cat \"$(git rev-parse --git-path " + shell_operand(copy) +
+                   ")\")`, and remove the copy";
         case git_file::packed_refs:
             return "branches or tags may be missing or outdated. In " + place +
                    ", `git fsck --no-reflogs` lists commits that have lost their names, and `git branch NAME COMMIT` "
