@@ -277,23 +277,25 @@ void provenance::barrier_passed(node_id id, time_point asked) {
 bool provenance::amends_copy(const folder::command& command, const folder::tree& before, const folder::tree& after) {
     const auto saved = saved_as_.find(command.entry);
     if (saved == saved_as_.end() || command.entry.session.node != command.session.node) return false;
-    const auto& [file, path] = saved->second;
+    const entry_id file = saved->second.first;
     edit_credits& credits = nodes_.at(command.session.node)->credits;
-    if (command.what == folder::operation::remove) {
-        for (const std::uint64_t earlier : contents_[file])
-            if (const auto back = credits.find(path, aspect::content, earlier)) {
-                credits.spend(*back, path);
-                return true;
-            }
-        return false;
-    }
-    folder::command save = command;
-    save.path = path;
-    audit books(credits, save, before, after, has_old_formats_);
-    if (command.what != folder::operation::write || !books.unfounded_change().empty()) return false;
-    if (!books.unfounded_metadata().empty()) return false;
-    books.spend({});
-    return true;
+    const auto is_saved_at = [&](const std::string& path) {
+        if (command.what == folder::operation::remove)
+            return std::ranges::any_of(contents_[file], [&](std::uint64_t earlier) {
+                const auto back = credits.find(path, aspect::content, earlier);
+                if (back) credits.spend(*back, path);
+                return back.has_value();
+            });
+        folder::command save = command;
+        save.path = path;
+        audit books(credits, save, before, after, has_old_formats_);
+        if (command.what != folder::operation::write || !books.unfounded_change().empty()) return false;
+        if (!books.unfounded_metadata().empty()) return false;
+        books.spend({});
+        return true;
+    };
+    // The user may have renamed the file since the conflict.
+    return is_saved_at(saved->second.second) || (after.find(file) && is_saved_at(*after.path_of(file)));
 }
 
 void provenance::applied(log_index index, const folder::command& command, const folder::tree& after) {

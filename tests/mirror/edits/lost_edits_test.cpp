@@ -62,6 +62,18 @@ TEST_CASE("later saves replace the node's own conflict copy") {
     CHECK_FALSE(t.tracker.is_busy(t.log.at("plan").id));
 }
 
+TEST_CASE("a save replaces the node's own conflict copy also after the file was renamed") {
+    outdated_file t;
+    t.save("first");
+    t.moves("plan", "scheme");
+    t.decide();
+    t.changes("scheme", 10, "last");
+    t.decide();
+    CHECK(t.log.committed.size() == 2);
+    CHECK(t.log.at("scheme").hash == sha256(as_bytes("theirs")));
+    CHECK(t.log.at("plan.conflict-n1-5").hash == sha256(as_bytes("last")));
+}
+
 TEST_CASE("a conflict copy that somebody has changed is not replaced") {
     outdated_file t;
     t.save("first");

@@ -14,15 +14,22 @@
 namespace lockstep::sync::detail {
 
 /// The conflict copy that `node` has made of the bytes in `file`, if nobody has changed it since, and if a write of
-/// `next_bytes` over `file` would make another one. Null otherwise.
+/// `next_bytes` over `file` would make another one. Null otherwise. Unless the caller knows the copy as `made`, it is
+/// found by its name. A record without a version has bytes that may be torn, and their copy stays as it is.
 inline const folder::entry* own_conflict_copy(const folder::tree& committed, node_id node,
-                                              const folder::local_entry& file, const content_hash& next_bytes) {
+                                              const folder::local_entry& file, const content_hash& next_bytes,
+                                              entry_id made = root_entry) {
     const folder::entry* const winner = committed.find(file.id);
     if (!winner || winner->content_version == file.content_version || winner->hash == next_bytes) return nullptr;
-    const folder::entry* copy = nullptr;
+    if (file.content_version == folder::version{}) return nullptr;
+    const auto original_of = [&](const folder::entry& e) {
+        const bool has_bytes = e.hash == file.hash && e.type == file.type && e.content_version > file.content_version;
+        return has_bytes && e.id.session.node == node ? folder::original_name(committed, e.id) : std::string();
+    };
+    const folder::entry* copy = committed.find(made);
+    if (copy) return original_of(*copy).empty() ? nullptr : copy;
     committed.for_each_child(winner->where.parent, [&](const folder::entry& e) {
-        if (e.hash != file.hash || e.type != file.type || e.content_version <= file.content_version) return;
-        if (e.id.session.node == node && folder::original_name(committed, e.id) == winner->where.name) copy = &e;
+        if (original_of(e) == winner->where.name) copy = &e;
     });
     return copy;
 }
@@ -38,6 +45,12 @@ public:
         bases_[old.id] = {old, path};
         removed_from_[path] = old.id;
     }
+    /// Call when a write has become a conflict copy.
+    void lost(entry_id id, entry_id copy) {
+        if (const auto at = bases_.find(id); at != bases_.end()) at->second.copy = copy;
+    }
+    /// root_entry if none is known.
+    entry_id copy_of(entry_id id) const { return bases_.contains(id) ? bases_.at(id).copy : root_entry; }
     /// Call when the edit has won, or the cluster's version is on the disk.
     void forget(entry_id id) {
         const auto at = bases_.find(id);
@@ -63,6 +76,7 @@ private:
     struct base {
         folder::local_entry version;
         std::string path;  ///< empty unless the file was removed
+        entry_id copy{};
     };
 
     static bool is_like(const folder::local_entry& base, const folder::local_entry& now) {

@@ -42,7 +42,11 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
         if (outcome.kind == kind::invalid) skip_refused(proposal.saved_file);
         return;
     }
-    if (outcome.kind != kind::conflict_copy && outcome.kind != kind::refused) bases_.forget(command.entry);
+    if (outcome.kind == kind::conflict_copy && command.what == operation::write)
+        bases_.lost(command.entry, outcome.entry);
+    const bool changes_bytes = command.what == operation::write || command.what == operation::remove;
+    if (changes_bytes && outcome.kind != kind::conflict_copy && outcome.kind != kind::refused)
+        bases_.forget(command.entry);
     const bool was_untracking = untracking_.erase(command.entry) != 0;
     if (was_untracking && !committed.find(command.entry)) return untracked(command);
     if (command.what == operation::replace && !local_.find(command.entry) && !committed.find(command.entry))

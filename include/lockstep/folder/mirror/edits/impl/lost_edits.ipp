@@ -22,7 +22,8 @@ LOCKSTEP_DECL void edit_tracker::propose_save(folder::command save, const local_
             folder::original_name(committed, old.id) == old.where.name)
             return amend_copy(std::move(save), *self, /*is_undone=*/true, committed, generation);
     }
-    const folder::entry* const copy = detail::own_conflict_copy(committed, session_.node, old, save.hash);
+    const folder::entry* const copy =
+        detail::own_conflict_copy(committed, session_.node, old, save.hash, bases_.copy_of(old.id));
     if (!copy) bases_.overwritten(old);
     if (!copy || has_edit(copy->id) || gone_.find(old.id)) return propose(std::move(save), generation);
     amend_copy(std::move(save), *copy, bases_.is_base(now) && !is_other_file, committed, generation);
