@@ -514,7 +514,7 @@ private:
         purged_.applied(index, command);
         if (what_.tuned.arrive_in_order) order_.applied(index, command, tree);
         if (what_.tuned.arrive_in_order) releases_.applied(command, tree);
-        if (what_.tuned.single_copies) conflicts_.applied(index, tree);
+        if (what_.tuned.single_copies) conflicts_.applied(index, command, tree);
         if (may_have_old_files(command.session.node)) {
             locks_.edited_without_lock(index, command, history_);
             if (command.type == folder::entry_type::directory) history_.gave_mode(command.mode);
