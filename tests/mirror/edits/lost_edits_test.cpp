@@ -65,7 +65,8 @@ TEST_CASE("later saves replace the node's own conflict copy") {
 TEST_CASE("a save replaces the node's own conflict copy also after the file was renamed") {
     outdated_file t;
     t.save("first");
-    t.moves("plan", "scheme");
+    t.vanishes("plan", /*grace_over=*/false);
+    while (t.proposed().empty()) t.moves("plan", "scheme");
     t.decide();
     t.changes("scheme", 10, "last");
     t.decide();
