@@ -21,9 +21,9 @@ constexpr std::uint32_t chunk_bytes = 64 << 10;
 class upload {
 public:
     explicit upload(std::uint64_t bytes_a_second) : rate(bytes_a_second) {
-        for (const node_id server : {one, two, three})
+        for (const node_id id : {one, two, three})
             for (const node_id peer : {one, two, three, author})
-                if (peer != server) servers_[server].plan.reachable(peer);
+                if (peer != id) servers_[id].plan.reachable(peer);
     }
 
     void add_file(std::uint64_t bytes, bool may_be_relayed = true) {
