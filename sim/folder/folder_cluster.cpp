@@ -398,6 +398,7 @@ private:
         p->node.on_applied = [this, id](const raft::entry& e, const folder::tree& tree) {
             standings_.forget(id);
             applied(id, e, tree.digest());
+            last_applied_[id] = e.index;
             if (!has_files(id)) return;
             inspector_.applied(e.index);
             note_recovery(id);
@@ -417,6 +418,7 @@ private:
         };
         p->node.on_installed = [this, id](log_position at, const folder::tree& tree) {
             ++installed_;
+            provenance_.installed(id, std::exchange(last_applied_[id], at.index), at.index);
             installed(id, at, tree.digest());
             folders_.installed(id, tree);
         };
@@ -644,6 +646,7 @@ private:
     write_order order_{root_path};
     whole_releases releases_{root_path};
     single_copies conflicts_;
+    std::map<node_id, log_index> last_applied_;
     administrator admin_{site_, *faults_, what_};
     rollback_guard rollbacks_{site_, faults_->atlas(), restores_};
     started_copies copies_{site_, network_};

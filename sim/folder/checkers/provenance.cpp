@@ -238,6 +238,8 @@ struct provenance::watched_node {
     edit_credits credits;
     overlapping_faults faults;
     durable_proposals syncs;
+    std::map<log_index, std::string> moves;  ///< the new paths of its committed moves of files
+    std::set<std::string> moves_in_doubt;    ///< those of which it has learned only from a snapshot
 };
 
 provenance::provenance(world& w, std::string root) : world_(w), root_(std::move(root)) {}
@@ -271,6 +273,12 @@ void provenance::barrier_passed(node_id id, time_point asked) {
     if (!nodes_.contains(id)) return;
     nodes_.at(id)->credits.revoke_departures(asked);
     nodes_.at(id)->faults.barrier_passed();
+}
+
+void provenance::installed(node_id id, log_index applied, log_index last) {
+    if (!nodes_.contains(id)) return;
+    for (const auto& [index, path] : nodes_.at(id)->moves)
+        if (applied < index && index <= last) nodes_.at(id)->moves_in_doubt.insert(path);
 }
 
 /// Whether a user's save of a file explains this command for the node's own conflict copy of it. Uses up that call.
@@ -323,6 +331,7 @@ void provenance::applied(log_index index, const folder::command& command, const 
     if (!nodes_.contains(id)) return fail("an edit", command.path);
     if (command.what == folder::operation::move) {
         const folder::entry* const old = before.find(command.entry);
+        if (command.type != folder::entry_type::directory) nodes_.at(id)->moves[index] = command.path;
         // Two nodes may end the same temporary name. The second command changes nothing.
         const auto ended = temporary_names_.find(command.entry);
         if (ended != temporary_names_.end() && lasting_name(ended->second) == command.where.name &&
@@ -341,6 +350,7 @@ void provenance::applied(log_index index, const folder::command& command, const 
     audit books(nodes_.at(id)->credits, command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) {
         if (amends_copy(command, before, after)) return;
+        if (command.what == folder::operation::create && nodes_.at(id)->moves_in_doubt.erase(command.path) != 0) return;
         if (!nodes_.at(id)->faults.overlap() || !books.is_harmless(is_new_path)) fail(change, command.path);
         return;
     }

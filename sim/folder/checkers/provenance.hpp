@@ -6,6 +6,7 @@
 // - A command that changes nothing needs a call too, but does not use it up.
 // - After two overlapping faults, a node may make a conflict copy, or repeat a command without effect. A directory or an
 //   uncommitted file may return.
+// - A snapshot does not tell a node whether its move came before or after the file's removal. The file may then return.
 // - A removal is committed before the next barrier on its node passes, or never.
 // - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
 // - A new entry has an owner, ACLs and attributes that the author's disk had. A node changes none that it does not store,
@@ -60,6 +61,8 @@ public:
     std::function<bool(node_id)> may_miss_syncs;
     /// Optional. Gets the mode of each directory that a restarted node brings back.
     std::function<void(std::uint32_t)> returned_after_restart;
+    /// Call when a node has installed a snapshot, which replaces the entries after `applied` up to `last`.
+    void installed(node_id id, log_index applied, log_index last);
     /// Call whenever a node has applied a command.
     void applied(log_index index, const folder::command& command, const folder::tree& after);
 
