@@ -1,8 +1,10 @@
-// Tests the checkers of the order and the durability of the files that a node writes.
+// Tests the checkers of the order and the durability of the files that a node writes, and of conflict copies.
 #include <tests/catch.hpp>
 #include <tests/sim/checkers/disk_bench.hpp>
 
 #include <sim/folder/checkers/durable_arrivals.hpp>
+#include <sim/folder/checkers/single_copies.hpp>
+#include <sim/folder/checkers/whole_releases.hpp>
 #include <sim/folder/checkers/write_order.hpp>
 
 #include <lockstep/folder/tree/apply.hpp>
@@ -16,6 +18,7 @@ namespace {
 struct lagging_node : disk_bench {
     lagging_node() {
         order.watch(node_id(1), disk);
+        releases.watch(node_id(1), disk);
         commit({});
         for (const char* name : {"a", "b"}) {
             make("/data", name);
@@ -29,6 +32,8 @@ struct lagging_node : disk_bench {
         if (c.what == folder::operation::create) c.entry = {c.session, c.sequence};
         REQUIRE(folder::apply(tree, ++index, c).kind != folder::outcome_kind::invalid);
         order.applied(index, c, tree);
+        releases.applied(c, tree);
+        copies.applied(index, c, tree);
     }
     folder::command about(folder::operation what, const std::string& path, folder::entry_type type) const {
         const auto [above, name] = folder::split_last(path);
@@ -47,6 +52,16 @@ struct lagging_node : disk_bench {
             c.hash = sha256(c.content.view());
             c.size = c.content.size();
         }
+        commit(c);
+    }
+    /// A write without a base becomes a conflict copy.
+    void write_text(const std::string& path, std::string_view text, bool loses) {
+        folder::command c = about(folder::operation::write, path, folder::entry_type::file);
+        c.entry = tree.resolve(path).value();
+        if (!loses) c.content_base = tree.find(c.entry)->content_version;
+        c.content = shared_bytes::copy_of(text);
+        c.hash = sha256(c.content.view());
+        c.size = c.content.size();
         commit(c);
     }
     void point_current_at(const std::string& target) {
@@ -84,6 +99,8 @@ struct lagging_node : disk_bench {
     }
 
     write_order order{"/data"};
+    whole_releases releases{"/data"};
+    single_copies copies;
     folder::tree tree;
     log_index index;
 };
@@ -146,4 +163,33 @@ TEST_CASE("a node must sync a file before users see it, even if the power stays 
         b.rename("/data/.lockstep", "new", "/data", "f");
     });
     CHECK(b.failed_checker() == (is_synced ? "" : "durable_arrivals"));
+}
+
+TEST_CASE("the release that a link leads to must stay whole") {
+    lagging_node n;
+    n.create("a/1");
+    n.point_current_at("a");
+    n.arrives("a", "1");
+    n.link_arrives("a");
+    n.releases.after_event(n.w);
+    CHECK(n.verdict().empty());
+    n.as_node([&] { n.remove("/data/a", "1"); });
+    n.releases.after_event(n.w);
+    CHECK(n.verdict() == "current on node 1 leads to a, which lacks 1");
+    CHECK(n.failed_checker() == "whole_releases");
+}
+
+TEST_CASE("a node may make one conflict copy of a file, and it must have new bytes") {
+    lagging_node n;
+    n.create("a/1");
+    n.write_text("a/1", "theirs", /*loses=*/false);
+    SECTION("two copies") {
+        n.write_text("a/1", "first", /*loses=*/true);
+        n.copies.at_end(n.w);
+        CHECK(n.verdict().empty());
+        n.write_text("a/1", "last", /*loses=*/true);
+    }
+    SECTION("a copy of the old version") { n.write_text("a/1", "text", /*loses=*/true); }
+    n.copies.at_end(n.w);
+    CHECK(n.failed_checker() == "single_copies");
 }
