@@ -60,8 +60,9 @@ def only_a_learner_joins_without_an_address(nodes: Cluster) -> None:
     first.stop()
     first.options = ["--listen", nodes.free_address()]
     first.start()
-    until("the address is known", lambda: first.options[1] in server.ask("members"))
-    server.ask("member", "promote", "2")
+    # The node first has to announce its address through the log.
+    promote = [os.environ["LOCKSTEP"], "member", "promote", "2"]
+    until("it may vote", lambda: subprocess.run(promote, cwd=server.directory, timeout=60).returncode == 0)
 
     voter = newcomer(nodes, "--join", server.ask("invite").split()[-1])
     assert "--listen" in refused_start(voter)
