@@ -11,6 +11,9 @@
 namespace program {
 namespace {
 
+using lockstep::wording::number_of;
+using lockstep::wording::text_of;
+
 int refuse_merge(const std::string& copy, const std::string& why, int code = 1) {
     return complain("cannot merge " + copy + ": " + why + ". Nothing was changed", code);
 }
