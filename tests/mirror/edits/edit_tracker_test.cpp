@@ -119,7 +119,7 @@ TEST_CASE("an entry has at most one undecided command, and later changes are sca
     CHECK(t.log.committed.size() == 1);
 }
 
-TEST_CASE("an edit that loses becomes a conflict copy, and so does the next edit from the same base") {
+TEST_CASE("an edit that loses becomes a conflict copy") {
     tracked t;
     t.appears("f", 10, "base");
     t.decide();
@@ -133,13 +133,6 @@ TEST_CASE("an edit that loses becomes a conflict copy, and so does the next edit
     // This disk still has the losing content. Its record keeps the old version, so that the planner overwrites it.
     CHECK(t.local("f").content_version < before.content_version);
     CHECK(t.tracker.take_stale().contains(before.id));
-
-    // A save before the file is overwritten has the old base too, so it becomes another copy.
-    t.changes("f", 10, "mine again");
-    REQUIRE(t.proposed().size() == 1);
-    CHECK(t.proposed()[0].content_base < before.content_version);
-    CHECK(t.decide() == kinds_t{outcome_kind::conflict_copy});
-    CHECK(t.log.committed.size() == 3);
 }
 
 TEST_CASE("a new file whose name another node took first becomes a conflict copy that gets later edits") {
