@@ -281,6 +281,16 @@ void provenance::installed(node_id id, log_index applied, log_index last) {
         if (applied < index && index <= last) nodes_.at(id)->moves_in_doubt.insert(path);
 }
 
+void provenance::note_copy(const folder::command& command, const folder::tree& before, const folder::tree& after) {
+    const bool is_write = command.what == folder::operation::write;
+    const entry_id fresh{command.session, command.sequence};
+    if (is_write && after.find(fresh)) saved_as_[fresh] = {command.entry, command.path};
+    // A file that is new, or that the write brings back, has itself become the copy if another one has its name.
+    const auto there = after.resolve(command.path);
+    if (there && *there != command.entry && !before.find(command.entry) && after.find(command.entry))
+        saved_as_[command.entry] = {is_write ? command.entry : *there, command.path};
+}
+
 /// Whether a user's save of a file explains this command for the node's own conflict copy of it. Uses up that call.
 bool provenance::amends_copy(const folder::command& command, const folder::tree& before, const folder::tree& after) {
     const auto saved = saved_as_.find(command.entry);
@@ -341,12 +351,7 @@ void provenance::applied(log_index index, const folder::command& command, const 
     }
     if (command.what == folder::operation::remove && destroyed_.erase(command.path) != 0) return;
     const bool is_new_path = paths_.insert(command.path).second;
-    if (after.find({command.session, command.sequence}) && command.what == folder::operation::write)
-        saved_as_[{command.session, command.sequence}] = {command.entry, command.path};
-    // A new file that has become a conflict copy stands for the file that has its name.
-    if (const auto there = after.resolve(command.path);
-        there && command.what == folder::operation::create && after.find(command.entry) && *there != command.entry)
-        saved_as_[command.entry] = {*there, command.path};
+    note_copy(command, before, after);
     audit books(nodes_.at(id)->credits, command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) {
         if (amends_copy(command, before, after)) return;

@@ -69,6 +69,7 @@ public:
 private:
     struct watched_node;
 
+    void note_copy(const folder::command& command, const folder::tree& before, const folder::tree& after);
     bool amends_copy(const folder::command& command, const folder::tree& before, const folder::tree& after);
 
     world& world_;
