@@ -77,6 +77,8 @@ public:
     /// The entry cannot leave the backlog while such saves go on, but no barrier needs to wait for it.
     void proposed(const sync::undecided& proposal) {
         const folder::command& edit = proposal.command;
+        if (edit.what == folder::operation::move && edit.type == folder::entry_type::directory)
+            last_directory_move_ = edit.sequence;
         if (edit.what != folder::operation::write || !proposal.staged.empty() || proposal.saved_file != root_entry)
             return;
         const folder::entry* const now = committed_.find(edit.entry);
@@ -87,8 +89,8 @@ public:
     /// All files below a directory are deferred while its move is delayed or undecided. If they are many, only the timer
     /// retries them: planning them again after each commit would take quadratic time.
     void plan_deferred() {
-        const bool is_all_decided = tracker_.delayed().empty() && tracker_.proposals().empty();
-        if (is_all_decided || backlog_.deferred() <= options_.batch_actions_max) backlog_.ready_all();
+        const bool moves = !tracker_.delayed().empty() || tracker_.proposals().contains(last_directory_move_);
+        if (!moves || backlog_.deferred() <= options_.batch_actions_max) backlog_.ready_all();
     }
     /// Call when a scan of the path, or the read of a large file there, has ended.
     void was_read(const std::string& path) {
@@ -605,6 +607,7 @@ private:
     static constexpr duration publication_wait_max = std::chrono::seconds(10);
 
     sync::backlog backlog_;
+    std::uint64_t last_directory_move_ = 0;  ///< the sequence number of its proposal
     detail::write_turns<Context> turns_{context_, backlog_};
     sync::publications publications_{committed_, tracker_.local(), backlog_, context_.link_targets};
     detail::record_syncs<Context> records_{context_};
