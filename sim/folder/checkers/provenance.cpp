@@ -285,9 +285,10 @@ void provenance::note_copy(const folder::command& command, const folder::tree& b
     const bool is_write = command.what == folder::operation::write;
     const entry_id fresh{command.session, command.sequence};
     if (is_write && after.find(fresh)) saved_as_[fresh] = {command.entry, command.path};
-    // A file that is new, or that the write brings back, has itself become the copy if another one has its name.
+    // A file that is new, moved or brought back has itself become the copy if another one has its name.
     const auto there = after.resolve(command.path);
-    if (there && *there != command.entry && !before.find(command.entry) && after.find(command.entry))
+    const bool seeks_name = command.what == folder::operation::move || !before.find(command.entry);
+    if (there && *there != command.entry && seeks_name && after.find(command.entry))
         saved_as_[command.entry] = {is_write ? command.entry : *there, command.path};
 }
 
