@@ -22,7 +22,8 @@ namespace lockstep {
 template <class Member>
 class peer_standings {
 public:
-    /// A report may be lost, so it is repeated even if nothing has changed. A loss ends a rest, which needs no repetition.
+    /// A report may be lost, so it is repeated even if nothing has changed. At rest it is not: a loss ends the rest,
+    /// and each rest begins with a report, since the link may have been awake for less than this time.
     static constexpr duration repeat_after = std::chrono::seconds(5);
 
     explicit peer_standings(Member& member) : member_(member) {
@@ -48,7 +49,7 @@ public:
 
     void connected(const hello& peer) {
         if (peer.run == 0 || member_.options().log_format < members_log_format) return forget(peer.node);
-        if (peers_[peer.node].run != peer.run) peers_[peer.node] = {peer.run, std::nullopt};
+        if (peers_[peer.node].run != peer.run) peers_[peer.node] = {peer.run, std::nullopt, false};
         tell(peer.node, channel::control);  // ahead of all entries
     }
     void forget(node_id peer) { peers_.erase(peer); }
@@ -66,8 +67,9 @@ public:
         const bool is_due = has_changed || now >= repeat_at_;
         told_ = std::move(present);
         if (is_due) repeat_at_ = now + repeat_after;
-        for (const auto& [node, peer] : peers_) {
-            const bool is_owed = has_changed || !peer.said || (is_due && !member_.links().rests(node));
+        for (auto& [node, peer] : peers_) {
+            const bool has_rested = std::exchange(peer.rests, member_.links().rests(node));
+            const bool is_owed = has_changed || !peer.said || (peer.rests ? !has_rested : is_due);
             if (is_owed && member_.links().is_connected(node)) tell(node, channel::urgent);
         }
     }
@@ -76,6 +78,7 @@ private:
     struct reporting_peer {
         std::uint64_t run = 0;
         std::optional<member_standing> said{};
+        bool rests = false;  ///< its link, at the last turn
     };
 
     member_standing own() const {
