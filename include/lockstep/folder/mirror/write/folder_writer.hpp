@@ -461,7 +461,12 @@ private:
 
     batch_done materialised(const std::vector<sync::disk_action>& actions, const sync::disk_result& result) {
         if (result.root_error) {
-            for (const auto& action : actions) context_.unconfirmed.add_again(action);
+            for (const auto& action : actions) {
+                context_.unconfirmed.add_again(action);
+                // The next attempt builds the file anew. A draft is kept, since it may be this node's only copy.
+                if (!action.built.empty() && !action.built.starts_with(sync::draft_prefix))
+                    context_.sweeper.add_failed(volume_, action.built);
+            }
             return {.root_error = result.root_error};
         }
         context_.sweeper.add(volume_, result.left_in_staging);
