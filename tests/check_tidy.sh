@@ -23,7 +23,8 @@ if [ "${1:-}" = --all ]; then
 else
     base=$(base_commit "${1:-}")
     mapfile -t files < <(changed_sources "$base" "${places[@]}")
-    mapfile -t tests < <(changed_sources "$base" tests bench | grep '\.cpp$')
+    # tests/protobuf includes a header that only the build generates.
+    mapfile -t tests < <(changed_sources "$base" tests bench | grep '\.cpp$' | grep -v '^tests/protobuf/')
 fi
 
 work=$(mktemp -d)

@@ -1,20 +1,21 @@
 # write_code_blocks(DIRECTORY): writes the code blocks of the manual into files, so that the tests build exactly what the
-# pages show. A block begins with "```cpp FILE" or "```cmake FILE". The blocks of one file are joined in order. A FILE
-# with a slash marks an excerpt of that source, which tests/program/docs_test.cpp compares.
+# pages show. A block begins with "```cpp FILE", or with cmake or proto in place of cpp. The blocks of one file are
+# joined in order. A FILE with a slash marks an excerpt of that source, which tests/program/docs_test.cpp
+# compares.
 #
 # As a script: cmake -DTO=DIRECTORY -P code_blocks.cmake
 
 cmake_policy(VERSION 3.25)
 set(manual_pages README.md docs/library.md docs/installing.md docs/calls.md docs/concepts/replicable.md
     docs/running_a_service.md docs/concepts/README.md docs/library_layers.md docs/stored_machines.md docs/groups.md
-    docs/simulating_a_service.md)
+    docs/simulating_a_service.md docs/concepts/operations.md)
 list(TRANSFORM manual_pages PREPEND ${CMAKE_CURRENT_LIST_DIR}/../../)
 
 function(write_code_blocks directory)
     set(files "")
     foreach(page IN LISTS manual_pages)
         file(READ ${page} rest)
-        while(rest MATCHES "\n```(cpp|cmake) ?([^\n]*)\n(.*)")
+        while(rest MATCHES "\n```(cpp|cmake|proto) ?([^\n]*)\n(.*)")
             set(file "${CMAKE_MATCH_2}")
             set(rest "${CMAKE_MATCH_3}")
             string(FIND "${rest}" "```" end)

@@ -1,4 +1,4 @@
-// Runs the recipe "An encrypted cluster" of docs/running_a_service.md, in an empty working directory.
+// Runs the recipe "Encryption with invitations" of docs/concepts/operations.md, in an empty working directory.
 #include <manual/secure.hpp>
 
 #include <tests/free_address.hpp>
