@@ -212,6 +212,14 @@ add_library(lockstep_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/sta
 target_compile_definitions(lockstep_standard_cluster INTERFACE LOCKSTEP_COMPILED)
 target_link_libraries(lockstep_standard_cluster PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
 
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_tls_cluster.cpp @ONLY
+    CONTENT "#include <lockstep/cluster/embed/impl/standard_tls_cluster.ipp>\n")
+add_library(lockstep_standard_tls_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_tls_cluster.cpp)
+target_compile_definitions(lockstep_standard_tls_cluster
+    INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_CLUSTER)
+target_link_libraries(lockstep_standard_tls_cluster
+    PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
+
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_groups.cpp @ONLY
     CONTENT "#include <lockstep/cluster/groups/embed/impl/standard_groups.ipp>\n")
 add_library(lockstep_standard_groups STATIC ${PROJECT_BINARY_DIR}/generated/standard_groups.cpp)
