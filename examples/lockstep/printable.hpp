@@ -1,7 +1,7 @@
 // Text for a terminal: the library's wording, which the program shares with the page, and words for a shell.
 #pragma once
 
-#include <lockstep/folder/http/wording/escapes.hpp>
+#include <lockstep/admin/escapes.hpp>
 
 #include <string>
 #include <string_view>

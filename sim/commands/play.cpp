@@ -5,8 +5,8 @@
 #include <sim/commands/play/page_connection.hpp>
 #include <sim/commands/view_page.hpp>
 
+#include <lockstep/admin/foreign_requests.hpp>
 #include <lockstep/folder/http/bearer_token.hpp>
-#include <lockstep/folder/http/foreign_requests.hpp>
 #include <lockstep/os/new_secret.hpp>
 
 #include <cstdio>

@@ -152,9 +152,9 @@ std::string area_of(std::string_view path) {
 
 wing wing_of(std::string_view path) {
     static const names base = {
-        "base/",      "concepts/", "content/",    "storage/", "transport/",           "watch/",
-        "os/",        "testing/",  "version.hpp", "fwd.hpp",  "default_policies.hpp", "default_tls_policies.hpp",
-        "tls_src.hpp"};
+        "base/",       "concepts/", "content/",    "storage/", "transport/",           "watch/",
+        "os/",         "testing/",  "version.hpp", "fwd.hpp",  "default_policies.hpp", "default_tls_policies.hpp",
+        "tls_src.hpp", "admin/"};
     static const names library = {"raft/",           "cluster/",     "cluster.hpp",      "group_host.hpp",
                                   "feed.hpp",        "gatherer.hpp", "steady_timer.hpp", "standard_policies.hpp",
                                   "tls_policies.hpp"};
@@ -199,6 +199,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"transport", {{"base", "concepts"}, {}}},
         {"watch", {{"base", "concepts"}, {}}},
         {"os", {{"base", "concepts"}, {"boost/asio", "boost/system"}, false}},
+        {"admin", {{"base", "os"}, {"boost/"}, false}},
         {"testing", {{"base", "concepts"}, {}, false}},
         // The Raft library.
         {"raft", {{"base"}, {}}},
@@ -215,6 +216,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
           {"cereal/"}}},
         {"cluster/node", {below_cluster, {}}},
         {"cluster/embed", {with(below_cluster, {"cluster/node", "os"}), {"boost/asio"}, false}},
+        {"cluster/http", {{"base", "admin", "cluster/member", "cluster/node", "cluster/embed"}, {"boost/json"}, false}},
         {"cluster/groups", {with(below_cluster, {"cluster/node"}), {}}},
         {"cluster/groups/embed",
          {with(below_cluster, {"cluster/node", "cluster/groups", "os", "cluster/embed"}), {}, false}},
@@ -242,7 +244,8 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"folder/node", {below_node, {}}},
         {"folder/embed", {with(below_node, {"folder/node", "os", "cluster/embed"}), {"boost/asio"}, false}},
         {"folder/http",
-         {{"base", "concepts", "folder/tree", "folder/history", "cluster/member", "folder/node", "os"},
+         {{"base", "concepts", "folder/tree", "folder/history", "cluster/member", "folder/node", "os", "admin",
+           "cluster/http"},
           {"boost/"},
           false}},
         // These use both wings.
@@ -250,11 +253,12 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         // It notices the threads of the user's code.
         {"sim/service", {with(simulated, {"sim", "cluster/embed"}), {"boost/asio"}, false}},
         {"commands",
-         {with(simulated, {"sim", "os", "folder/http"}),
+         {with(simulated, {"sim", "os", "admin", "folder/http"}),
           {"CLI/", "boost/asio", "boost/beast", "boost/json", "boost/locale"},
           false}},
         {"",
-         {with(simulated, {"os", "cluster/embed", "cluster/groups/embed", "folder/embed", "folder/http"}),
+         {with(simulated,
+               {"os", "cluster/embed", "cluster/groups/embed", "folder/embed", "admin", "cluster/http", "folder/http"}),
           {"boost/system", "boost/asio"},
           false}},
     };

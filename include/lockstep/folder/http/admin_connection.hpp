@@ -1,9 +1,9 @@
 // One connection of the admin server: reads HTTP/1.1 requests, and sends their answers in order.
 #pragma once
 
+#include <lockstep/admin/answer_text.hpp>
 #include <lockstep/base/errc.hpp>
 #include <lockstep/folder/http/admin_routes.hpp>
-#include <lockstep/folder/http/answer_text.hpp>
 
 #include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/write.hpp>

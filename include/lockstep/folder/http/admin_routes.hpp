@@ -1,17 +1,18 @@
 // Decides what the admin server answers to each request. Does no I/O. API: docs/http_api.md.
 #pragma once
 
-#include <lockstep/folder/http/admin_answer.hpp>
+#include <lockstep/admin/admin_request.hpp>
+#include <lockstep/admin/foreign_requests.hpp>
+#include <lockstep/admin/request_parameters.hpp>
 #include <lockstep/folder/http/admin_hooks.hpp>
+#include <lockstep/folder/http/admin_route.hpp>
 #include <lockstep/folder/http/base_route.hpp>
 #include <lockstep/folder/http/bearer_token.hpp>
 #include <lockstep/folder/http/event_routes.hpp>
-#include <lockstep/folder/http/foreign_requests.hpp>
 #include <lockstep/folder/http/history_routes.hpp>
 #include <lockstep/folder/http/lock_route.hpp>
 #include <lockstep/folder/http/metrics_text.hpp>
 #include <lockstep/folder/http/page_sessions.hpp>
-#include <lockstep/folder/http/request_parameters.hpp>
 #include <lockstep/folder/http/status_json.hpp>
 #include <lockstep/folder/http/tree_routes.hpp>
 #include <lockstep/folder/http/untrack_route.hpp>
@@ -26,16 +27,6 @@
 #include <vector>
 
 namespace lockstep::detail {
-
-/// How a connection has reached the server.
-enum class admin_caller : std::uint8_t {
-    network,     ///< a port on an address other than loopback
-    loopback,    ///< a port on a loopback address
-    viewer,      ///< the loopback port that was opened for the page
-    monitor,     ///< a port that answers only metrics and health
-    owner,       ///< the Unix socket, as the node's user, as root, or as a user that the server allows
-    other_user,  ///< the Unix socket, as anybody else
-};
 
 class admin_routes {
 public:
@@ -115,27 +106,6 @@ public:
 
 private:
     using access = admin_route::access;
-
-    static bool is_probe(const std::string& path) { return path == "/healthz" || path == "/readyz"; }
-
-    static admin_answer bad_request(const std::string& why) {
-        return admin_answer::failure(http_status::bad_request, why);
-    }
-
-    static admin_answer with_header(admin_answer answer, const char* name, const char* value) {
-        answer.headers.emplace_back(name, value);
-        return answer;
-    }
-
-    static bool is_method(const http_request& asked, http_verb wanted) {
-        return asked.method() == wanted || (wanted == http_verb::get && asked.method() == http_verb::head);
-    }
-
-    static admin_answer wrong_method(http_verb wanted) {
-        const bool is_get = wanted == http_verb::get;
-        return with_header(admin_answer::failure(http_status::method_not_allowed, is_get ? "use GET" : "use POST"),
-                           "Allow", is_get ? "GET, HEAD" : "POST");
-    }
 
     static reaction follow(const admin_route& route, const http_request& asked, const std::string& text) {
         if (!is_method(asked, route.method)) return wrong_method(route.method);

@@ -2,8 +2,8 @@
 // docs/http_api.md lists the routes, their answers, and who may use them.
 #pragma once
 
-#include <lockstep/base/result.hpp>
 #include <lockstep/folder/http/admin_connection.hpp>
+#include <lockstep/base/result.hpp>
 #include <lockstep/folder/http/admin_hooks.hpp>
 #include <lockstep/folder/http/overview_json.hpp>
 #include <lockstep/folder/http/page_edits.hpp>

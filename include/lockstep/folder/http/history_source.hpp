@@ -3,7 +3,7 @@
 
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/folder/history/reader.hpp>
-#include <lockstep/folder/http/admin_answer.hpp>
+#include <lockstep/folder/http/admin_route.hpp>
 #include <lockstep/folder/http/time_text.hpp>
 
 #include <boost/json/serialize.hpp>

@@ -1,8 +1,8 @@
 // The lines in which a node tells the events of a lock, after POST /lock. API: docs/http_api.md.
 #pragma once
 
+#include <lockstep/admin/escapes.hpp>
 #include <lockstep/folder/http/query.hpp>
-#include <lockstep/folder/http/wording/escapes.hpp>
 #include <lockstep/folder/node/locks/lock_service.hpp>
 
 #include <algorithm>

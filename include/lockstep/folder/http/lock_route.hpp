@@ -2,7 +2,7 @@
 // Also the two routes that serve it: POST /unlock and POST /replaced.
 #pragma once
 
-#include <lockstep/folder/http/admin_answer.hpp>
+#include <lockstep/folder/http/admin_route.hpp>
 #include <lockstep/folder/http/lock_lines.hpp>
 #include <lockstep/folder/tree/locks.hpp>
 

@@ -1,7 +1,7 @@
 // POST /page-restore and POST /page-resolve: the only requests that edit files. API: docs/http_api.md.
 #pragma once
 
-#include <lockstep/folder/http/admin_answer.hpp>
+#include <lockstep/folder/http/admin_route.hpp>
 
 #include <cstdint>
 #include <memory>

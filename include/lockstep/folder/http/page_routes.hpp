@@ -1,7 +1,7 @@
 // The files of the page, and GET /overview, which the page asks every second. See docs/operating/monitoring.md.
 #pragma once
 
-#include <lockstep/folder/http/admin_answer.hpp>
+#include <lockstep/folder/http/admin_route.hpp>
 #include <lockstep/folder/http/page/attention_script.hpp>
 #include <lockstep/folder/http/page/changes_script.hpp>
 #include <lockstep/folder/http/page/dom_script.hpp>

@@ -1,10 +1,10 @@
 // The query of a request whose values are bytes, such as "path=a%20b&at=17". API: docs/http_api.md.
 #pragma once
 
+#include <lockstep/admin/url_text.hpp>
 #include <lockstep/folder/tree/tree_path.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -13,45 +13,6 @@
 #include <string_view>
 
 namespace lockstep::detail {
-
-/// Accepts only decimal digits.
-inline std::optional<std::uint64_t> parse_number(std::string_view text) {
-    std::uint64_t number = 0;
-    const char* const end = text.data() + text.size();
-    const auto parsed = std::from_chars(text.data(), end, number);
-    if (parsed.ec != std::errc{} || parsed.ptr != end) return std::nullopt;
-    return number;
-}
-
-inline std::string percent_encoded(std::string_view bytes) {
-    static constexpr char digits[] = "0123456789ABCDEF";
-    std::string text;
-    for (const char c : bytes) {
-        const auto byte = static_cast<unsigned char>(c);
-        const bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '-' && c <= ':') || c == '_';
-        if (is_plain) text += c;
-        else text += {'%', digits[byte >> 4], digits[byte & 15]};
-    }
-    return text;
-}
-
-/// "+" is a space, as browsers write it.
-inline std::optional<std::string> percent_decoded(std::string_view text) {
-    std::string bytes;
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        if (text[i] != '%') {
-            bytes += text[i] == '+' ? ' ' : text[i];
-            continue;
-        }
-        if (text.size() - i < 3) return std::nullopt;
-        const char* const digits = text.data() + i + 1;
-        unsigned char byte = 0;
-        if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return std::nullopt;
-        bytes += static_cast<char>(byte);
-        i += 2;
-    }
-    return bytes;
-}
 
 /// A parameter with an empty value counts as left out.
 class query {

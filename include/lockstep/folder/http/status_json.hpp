@@ -2,7 +2,9 @@
 // These functions are inline even with separate compilation, so that only a program that calls them needs Boost.JSON.
 #pragma once
 
-#include <lockstep/folder/http/wording/escapes.hpp>
+#include <lockstep/admin/escapes.hpp>
+#include <lockstep/admin/json_text.hpp>
+#include <lockstep/cluster/http/members_json.hpp>
 #include <lockstep/folder/node/status.hpp>
 
 #include <boost/json/array.hpp>
@@ -17,18 +19,11 @@
 namespace lockstep {
 namespace detail {
 
-/// Converts bytes to UTF-8. Invalid bytes are shown as \xNN.
-inline std::string json_text(std::string_view bytes) { return wording::escaped(bytes, /*keeps_controls=*/true); }
-
 inline boost::json::array to_json_array(const named_paths& paths) {
     boost::json::array out;
     for (const auto& skipped : paths.first)
         out.push_back(boost::json::object{{"path", json_text(skipped.path)}, {"why", json_text(skipped.why)}});
     return out;
-}
-
-inline std::int64_t milliseconds(duration d) {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(d).count();
 }
 
 inline boost::json::array to_json_array(const std::vector<conflict_copy>& copies) {
@@ -39,27 +34,6 @@ inline boost::json::array to_json_array(const std::vector<conflict_copy>& copies
                                           {"node", copy.node.value},
                                           {"index", copy.index.value},
                                           {"age_ms", milliseconds(copy.age)}});
-    }
-    return out;
-}
-
-inline boost::json::array to_json_array(const std::vector<member_status>& members) {
-    boost::json::array out;
-    for (const auto& one : members) {
-        boost::json::array unlinked;
-        for (const node_id other : one.unlinked) unlinked.emplace_back(other.value);
-        out.push_back(boost::json::object{{"id", one.id.value},
-                                          {"address", json_text(one.address)},
-                                          {"key", one.key.empty() ? std::string() : one.key.to_string()},
-                                          {"kind", to_string(one.kind)},
-                                          {"voter", one.voter},
-                                          {"counts", one.counts},
-                                          {"joining", one.joining},
-                                          {"leaving", one.leaving},
-                                          {"replaces", one.replaces.value},
-                                          {"follows", one.follows.value},
-                                          {"needed", one.needed},
-                                          {"unlinked", std::move(unlinked)}});
     }
     return out;
 }
@@ -227,22 +201,6 @@ inline std::string to_json(const barrier_result& result, std::optional<log_index
                             {"not_waited_for", std::move(not_waited_for)}};
     if (index && (result.ok || result.why != barrier_failure::late)) out["index"] = index->value;
     return boost::json::serialize(out);
-}
-
-inline std::string to_json(const invite_result& result) {
-    return boost::json::serialize(boost::json::object{{"invitation", detail::json_text(result.invitation)}});
-}
-
-inline std::string to_json(const change_result& result) {
-    const bool is_done = result.outcome == change_result::what::done;
-    boost::json::object out{{"ok", is_done}, {"waiting_for", is_done ? std::string() : detail::json_text(result.text)}};
-    if (is_done && !result.text.empty()) out["warning"] = detail::json_text(result.text);
-    return boost::json::serialize(out);
-}
-
-/// The answer to a request that failed.
-inline std::string error_json(const std::string& why) {
-    return boost::json::serialize(boost::json::object{{"error", detail::json_text(why)}});
 }
 
 /// The bytes of a path that the status shows as `text`, with \xNN for bytes that are not UTF-8. Returns `text` itself if

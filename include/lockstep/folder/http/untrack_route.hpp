@@ -1,8 +1,8 @@
 // POST /untrack: stops replicating the paths that an ignore rule matches. API: docs/http_api.md.
 #pragma once
 
-#include <lockstep/folder/http/admin_answer.hpp>
 #include <lockstep/folder/http/admin_hooks.hpp>
+#include <lockstep/folder/http/admin_route.hpp>
 
 #include <utility>
 

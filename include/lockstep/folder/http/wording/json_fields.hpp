@@ -1,7 +1,7 @@
 // Reads fields of a node's JSON answers, where a node of an earlier release may leave some out.
 #pragma once
 
-#include <lockstep/folder/http/wording/escapes.hpp>
+#include <lockstep/admin/escapes.hpp>
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>

@@ -1,7 +1,7 @@
 // Reads the parameters of an admin request from a query or a JSON body. API: docs/http_api.md.
 #pragma once
 
-#include <lockstep/folder/http/query.hpp>
+#include <lockstep/admin/url_text.hpp>
 
 #include <algorithm>
 #include <cstdint>

@@ -1,7 +1,7 @@
 // The bytes that carry an answer of the admin server.
 #pragma once
 
-#include <lockstep/folder/http/admin_answer.hpp>
+#include <lockstep/admin/admin_answer.hpp>
 
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/write.hpp>

@@ -1,9 +1,8 @@
-// An answer of the admin server, and the description of a route that gives one.
+// An answer of the admin server, and the wait for one.
 #pragma once
 
+#include <lockstep/admin/json_text.hpp>
 #include <lockstep/base/unique_function.hpp>
-#include <lockstep/folder/http/query.hpp>
-#include <lockstep/folder/http/status_json.hpp>
 
 #include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/beast/http/message.hpp>
@@ -12,7 +11,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -57,20 +55,5 @@ using answer_taker = unique_function<void(admin_answer)>;
 /// early, which may be empty.
 using admin_wait = unique_function<unique_function<void()>(answer_taker)>;
 using admin_reaction = std::variant<admin_answer, admin_wait>;
-
-/// The server checks the method, the token and the names of the parameters before it calls `react`.
-struct admin_route {
-    enum class access : std::uint8_t {
-        anybody,
-        token,    ///< on a port, the request needs the token. For every answer with contents or history
-        socket,   ///< no port answers it
-        session,  ///< only a page that has traded its ticket. The token does not count
-    };
-    std::string_view path;
-    http_verb method = http_verb::get;  ///< GET also allows HEAD
-    access needs = access::token;
-    std::vector<std::string_view> parameters{};
-    unique_function<admin_reaction(const query&, const http_request&)> react{};
-};
 
 }  // namespace lockstep::detail

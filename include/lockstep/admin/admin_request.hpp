@@ -1,0 +1,42 @@
+// Who has sent a request to an admin server, and the checks and refusals that all routes share.
+#pragma once
+
+#include <lockstep/admin/admin_answer.hpp>
+
+#include <cstdint>
+#include <string>
+
+namespace lockstep::detail {
+
+/// How a connection has reached the server.
+enum class admin_caller : std::uint8_t {
+    network,     ///< a port on an address other than loopback
+    loopback,    ///< a port on a loopback address
+    viewer,      ///< the loopback port that was opened for the page
+    monitor,     ///< a port that answers only metrics and health
+    owner,       ///< the Unix socket, as the node's user, as root, or as a user that the server allows
+    other_user,  ///< the Unix socket, as anybody else
+};
+
+inline bool is_probe(const std::string& path) { return path == "/healthz" || path == "/readyz"; }
+
+inline admin_answer bad_request(const std::string& why) {
+    return admin_answer::failure(http_status::bad_request, why);
+}
+
+inline admin_answer with_header(admin_answer answer, const char* name, const char* value) {
+    answer.headers.emplace_back(name, value);
+    return answer;
+}
+
+inline bool is_method(const http_request& asked, http_verb wanted) {
+    return asked.method() == wanted || (wanted == http_verb::get && asked.method() == http_verb::head);
+}
+
+inline admin_answer wrong_method(http_verb wanted) {
+    const bool is_get = wanted == http_verb::get;
+    return with_header(admin_answer::failure(http_status::method_not_allowed, is_get ? "use GET" : "use POST"),
+                       "Allow", is_get ? "GET, HEAD" : "POST");
+}
+
+}  // namespace lockstep::detail
