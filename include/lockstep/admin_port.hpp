@@ -34,22 +34,10 @@ struct admin_port {
         server->set_token(*token);
         server->serve_status_page();
         for (const std::string& name : hosts) server->allow_host(name);
-        if (!address.empty()) LOCKSTEP_TRY(listen(*server));
+        if (!address.empty()) LOCKSTEP_TRY(detail::listen_at_ip(*server, address, insecure));
         LOCKSTEP_TRY(server->listen_in(place.state_directory));
         node.server = server;
         return access{address.empty() ? std::uint16_t{0} : server->port(), *token};
-    }
-
-private:
-    /// Takes no host name, since resolving one would block the node's loop.
-    result<> listen(admin_server& server) const {
-        const auto parts = split_address(address);
-        if (!parts) return parts.error();
-        error_code error;
-        const auto ip = boost::asio::ip::make_address(parts->host, error);
-        if (error) return make_error_code(errc::address_invalid);
-        if (!insecure && !detail::is_loopback(ip)) return make_error_code(errc::permission_denied);
-        return server.listen(parts->host, std::to_string(parts->port));
     }
 };
 

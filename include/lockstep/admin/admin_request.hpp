@@ -18,11 +18,22 @@ enum class admin_caller : std::uint8_t {
     other_user,  ///< the Unix socket, as anybody else
 };
 
+inline constexpr const char* other_user_refusal = "only the node's user and root may use its socket";
+
+struct request_target {
+    std::string path;
+    std::string parameters;  ///< the text after "?"
+};
+
+inline request_target split_target(const http_request& asked) {
+    const std::string target(asked.target());
+    const auto mark = target.find('?');
+    return {target.substr(0, mark), mark == std::string::npos ? std::string() : target.substr(mark + 1)};
+}
+
 inline bool is_probe(const std::string& path) { return path == "/healthz" || path == "/readyz"; }
 
-inline admin_answer bad_request(const std::string& why) {
-    return admin_answer::failure(http_status::bad_request, why);
-}
+inline admin_answer bad_request(const std::string& why) { return admin_answer::failure(http_status::bad_request, why); }
 
 inline admin_answer with_header(admin_answer answer, const char* name, const char* value) {
     answer.headers.emplace_back(name, value);
@@ -35,8 +46,8 @@ inline bool is_method(const http_request& asked, http_verb wanted) {
 
 inline admin_answer wrong_method(http_verb wanted) {
     const bool is_get = wanted == http_verb::get;
-    return with_header(admin_answer::failure(http_status::method_not_allowed, is_get ? "use GET" : "use POST"),
-                       "Allow", is_get ? "GET, HEAD" : "POST");
+    return with_header(admin_answer::failure(http_status::method_not_allowed, is_get ? "use GET" : "use POST"), "Allow",
+                       is_get ? "GET, HEAD" : "POST");
 }
 
 }  // namespace lockstep::detail

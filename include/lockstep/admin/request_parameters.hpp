@@ -12,6 +12,8 @@
 namespace lockstep::detail {
 
 struct request_parameters {
+    static constexpr std::uint64_t timeout_ms_max = 24 * 3600 * 1000ull;
+
     std::uint64_t timeout_ms = 30000;
     std::uint64_t node = 0;
     std::uint64_t replace = 0;

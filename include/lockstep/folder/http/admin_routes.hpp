@@ -4,6 +4,7 @@
 #include <lockstep/admin/admin_request.hpp>
 #include <lockstep/admin/foreign_requests.hpp>
 #include <lockstep/admin/request_parameters.hpp>
+#include <lockstep/cluster/http/member_routes.hpp>
 #include <lockstep/folder/http/admin_hooks.hpp>
 #include <lockstep/folder/http/admin_route.hpp>
 #include <lockstep/folder/http/base_route.hpp>
@@ -31,7 +32,7 @@ namespace lockstep::detail {
 class admin_routes {
 public:
     using reaction = admin_reaction;
-    static constexpr std::uint64_t timeout_ms_max = 24 * 3600 * 1000ull;
+    static constexpr std::uint64_t timeout_ms_max = request_parameters::timeout_ms_max;
 
     explicit admin_routes(admin_hooks hooks) : hooks_(std::move(hooks)) {
         *history_ = {hooks_.history, hooks_.directory};
@@ -64,9 +65,7 @@ public:
     /// An `admin_wait` refers to this object.
     reaction react(const http_request& asked, admin_caller caller) {
         using verb = boost::beast::http::verb;
-        const std::string target(asked.target());
-        const std::string path = target.substr(0, target.find('?'));
-        const std::string parameters = target == path ? std::string() : target.substr(path.size() + 1);
+        const auto [path, parameters] = split_target(asked);
         if (caller == admin_caller::monitor && path != "/metrics" && !is_probe(path))
             return admin_answer::failure(http_status::not_found, "no such page; use /metrics, /healthz or /readyz");
         const auto route = std::ranges::find(routes_, path, &admin_route::path);
@@ -91,16 +90,15 @@ public:
             return path == "/status" ? admin_answer{http_status::ok, to_json(hooks_.status())} : health();
         }
         const bool accepts = path == "/accept-removals", restores = path == "/restore-removals";
-        if (path != "/barrier" && !accepts && !restores && path != "/invite" && !change_at(path))
+        if (path != "/barrier" && !accepts && !restores && !member_routes::has(path))
             return admin_answer::failure(
                 http_status::not_found,
                 "no such page; use /status, /healthz, /barrier, /accept-removals or /restore-removals");
         if (!is_method(asked, verb::post)) return wrong_method(verb::post);
         if (path == "/barrier") return barrier(parameters, asked.body());
-        if (path == "/invite") return invite(parameters, asked.body());
-        if (const auto kind = change_at(path)) return change(*kind, parameters, asked.body());
+        if (member_routes::has(path)) return members_.react(path, parameters, asked.body());
         // Ignoring "?path=x" would decide all paths.
-        if (target != path) return bad_request(path + " takes no query: send the path as the body");
+        if (asked.target() != path) return bad_request(path + " takes no query: send the path as the body");
         return decide_removals(asked.body(), accepts ? removal_choice::accept : removal_choice::restore);
     }
 
@@ -112,16 +110,6 @@ private:
         query given;
         if (const std::string wrong = given.read(text, route.parameters); !wrong.empty()) return bad_request(wrong);
         return route.react(given, asked);
-    }
-
-    static std::optional<member_change::what> change_at(const std::string& path) {
-        if (path == "/add-member") return member_change::what::add;
-        if (path == "/remove-member") return member_change::what::remove;
-        if (path == "/promote-member") return member_change::what::promote;
-        if (path == "/demote-member") return member_change::what::demote;
-        if (path == "/secure") return member_change::what::secure;
-        if (path == "/transfer") return member_change::what::transfer;
-        return std::nullopt;
     }
 
     member_kind node_kind() const { return hooks_.kind ? hooks_.kind() : member_kind::data; }
@@ -151,7 +139,7 @@ private:
     std::string refusal(const http_request& asked, const std::string& path, admin_caller caller, access needs) {
         namespace http = boost::beast::http;
         if (caller == admin_caller::owner) return {};
-        if (caller == admin_caller::other_user) return "only the node's user and root may use its socket";
+        if (caller == admin_caller::other_user) return other_user_refusal;
         const bool is_for_page =
             is_method(asked, http_verb::get) || path == "/page-session" || needs == access::session;
         if (caller == admin_caller::viewer && !is_for_page) return "this port serves the page, and takes no commands";
@@ -222,59 +210,8 @@ private:
         });
     }
 
-    admin_answer invite(const std::string& parameters, const std::string& body) {
-        request_parameters given;
-        if (!given.read(body, {"replace", "role"}) || !given.read(parameters, {"replace", "role"}))
-            return bad_request("replace must be the id of a member");
-        using enum newcomer_role;
-        constexpr newcomer_role roles[] = {member, learner, reader, witness};
-        const auto* const role =
-            std::ranges::find_if(roles, [&](newcomer_role one) { return given.role == to_string(one); });
-        if (role == std::end(roles) || (*role != member && given.replace != 0))
-            return bad_request("role must be learner, reader or witness, and excludes replace");
-        if (*role == member ? !hooks_.invite : !hooks_.invite_as) return bad_request("this node cannot invite");
-        const invite_result made = *role == member ? hooks_.invite(node_id(given.replace)) : hooks_.invite_as(*role);
-        if (made.is_early && *role != member)
-            return admin_answer::failure(http_status::service_unavailable, made.refusal);
-        if (made.invitation.empty()) return admin_answer::failure(http_status::conflict, made.refusal);
-        return {http_status::ok, to_json(made)};
-    }
-
-    reaction change(member_change::what kind, const std::string& parameters, const std::string& body) {
-        request_parameters given;
-        const bool adds = kind == member_change::what::add;
-        const bool secures = kind == member_change::what::secure;
-        const auto read = [&](const std::string& text) {
-            if (secures) return given.read(text, {"timeout_ms"});
-            return adds ? given.read(text, {"node", "address", "replace", "timeout_ms"})
-                        : given.read(text, {"node", "force", "timeout_ms"});
-        };
-        const bool is_read = read(body) && read(parameters) && given.timeout_ms <= timeout_ms_max;
-        if (secures && !is_read) return bad_request("timeout_ms must be a number of milliseconds");
-        const bool needs_node = !secures && kind != member_change::what::transfer;
-        if (!is_read || (needs_node && given.node == 0) || (adds && given.address.empty()))
-            return bad_request(std::string("node must be the id of a node, timeout_ms a number of milliseconds, ") +
-                               (adds ? "address a HOST:PORT, and replace an id" : "and force true or false"));
-        if (!hooks_.change_members) return bad_request("this node cannot change members");
-        const member_change wanted{given.replace == 0 ? kind : member_change::what::replace, node_id(given.node),
-                                   given.force, given.address, node_id(given.replace)};
-        const duration timeout = std::chrono::milliseconds(given.timeout_ms);
-        return admin_wait([this, wanted, timeout](unique_function<void(admin_answer)> answer) {
-            hooks_.change_members(wanted, timeout, [send = std::move(answer)](const change_result& ended) mutable {
-                send(answer_to(ended));
-            });
-            return unique_function<void()>();
-        });
-    }
-
-    static admin_answer answer_to(const change_result& ended) {
-        if (ended.outcome == change_result::what::refused)
-            return admin_answer::failure(http_status::conflict, ended.text);
-        const bool is_done = ended.outcome == change_result::what::done;
-        return {is_done ? http_status::ok : http_status::gateway_timeout, to_json(ended)};
-    }
-
-    admin_hooks hooks_;
+    admin_hooks hooks_;  ///< without those that `members_` has taken
+    member_routes members_{{std::move(hooks_.invite), std::move(hooks_.invite_as), std::move(hooks_.change_members)}};
     std::vector<std::string> host_names_;
     std::string token_;
     page_sessions sessions_;

@@ -1,9 +1,9 @@
 // One connection of the admin server: reads HTTP/1.1 requests, and sends their answers in order.
 #pragma once
 
+#include <lockstep/admin/admin_request.hpp>
 #include <lockstep/admin/answer_text.hpp>
 #include <lockstep/base/errc.hpp>
-#include <lockstep/folder/http/admin_routes.hpp>
 
 #include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/write.hpp>
@@ -20,14 +20,16 @@
 namespace lockstep::detail {
 
 class admin_connection;
+using request_handler = unique_function<admin_reaction(const http_request&, admin_caller)>;
 
 /// What the connections of one server share. It lives until the last of them has ended.
 struct admin_connections {
     static constexpr std::size_t waits_max = 256;
 
-    explicit admin_connections(admin_hooks hooks) : routes(std::move(hooks)) {}
+    admin_connections(request_handler handler, const char* waiting) : react(std::move(handler)), waits_name(waiting) {}
 
-    admin_routes routes;
+    request_handler react;
+    const char* waits_name;             ///< what waits, for a message
     std::list<admin_connection*> open;  ///< in the order of their last answers
     std::size_t waits = 0;              ///< requests that wait for the node, and streamed answers
     bool stopped = false;
@@ -96,7 +98,7 @@ private:
         knows_chunks_ = asked.version() >= 11;
         header_only_ = asked.method() == boost::beast::http::verb::head;
         if (all_->stopped) return fail(http_status::service_unavailable, "the node is stopping");
-        auto reaction = all_->routes.react(asked, caller_);
+        auto reaction = all_->react(asked, caller_);
         if (auto* answer = std::get_if<admin_answer>(&reaction)) return respond(std::move(*answer));
         wait(std::get<admin_wait>(reaction));
     }
@@ -104,7 +106,8 @@ private:
     /// Answers with an error if too many requests wait already.
     bool begin_waiting() {
         if (all_->waits >= admin_connections::waits_max) {
-            fail(http_status::service_unavailable, "too many barriers are open: wait for one to end");
+            fail(http_status::service_unavailable,
+                 std::string("too many ") + all_->waits_name + " are open: wait for one to end");
             return false;
         }
         stream_.expires_never();
