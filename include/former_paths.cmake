@@ -59,6 +59,7 @@ moved_headers(embed folder/embed folder_directories folder_option_checks hosted_
 moved_headers(member cluster/member/changes change_desk grant invitations inviter member_changes member_progress
     next_move open_changes)
 moved_headers(http admin admin_connection answer_text foreign_requests request_parameters)
+moved_headers(node/report cluster/member/changes awaited_role)
 moved_headers(http/wording admin escapes)
 merged_headers(folder/http/admin_route http/admin_answer)
 moved_headers(member cluster/member/commands command_origin outbox proposal_receipts session_table undecided_commands)

@@ -5,8 +5,8 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/cluster/member/changes/awaited_role.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
-#include <lockstep/folder/node/report/awaited_role.hpp>
 
 #include <algorithm>
 #include <cstdint>

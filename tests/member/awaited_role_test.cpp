@@ -1,7 +1,7 @@
 // Which members still wait for a vote.
 #include <tests/catch.hpp>
 
-#include <lockstep/folder/node/report/awaited_role.hpp>
+#include <lockstep/cluster/member/changes/awaited_role.hpp>
 
 using namespace lockstep;
 
