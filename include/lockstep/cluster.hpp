@@ -191,6 +191,25 @@ public:
             std::forward<Token>(token));
     }
 
+    /// Opens a `cluster_port` (cluster_port.hpp) until the node ends. If the node is starting, the call waits for that.
+    /// Completes with `(error_code, cluster_port::access)`. After an error, nothing listens, and the node goes on.
+    ///
+    /// errc::address_invalid: the address is not "IP:PORT". errc::permission_denied: it is not a loopback address, and
+    /// `insecure` is not set. errc::already_exists: the port is open already. errc::unsupported: the node is simulated.
+    template <class Port, class Token>
+    auto async_serve(Port port, Token&& token) {
+        using access = typename Port::access;
+        auto begin = [wanted = std::move(port)](embed::node_host& host, embed::hosted_cluster& node,
+                                                const embed::call_ptr<access>& c) {
+            host.watch(c, [wanted, &host, &node, c] {
+                if (!host.has_started()) return;
+                if (auto opened = wanted.open(node)) c->complete({}, std::move(*opened));
+                else c->fail(opened.error());
+            });
+        };
+        return on_node<void(error_code, access), access>(std::move(begin), std::forward<Token>(token));
+    }
+
 private:
     friend detail::feed_wait;
 

@@ -55,7 +55,8 @@ std::string foreign_root_of(std::string_view include) {
 const std::map<std::string, names>& folder_table() {
     static const names member_values = {"member_options.", "member_change.", "start_result.",   "node_names.",
                                         "newer_format.",   "roster.",        "member_concepts."};
-    static const names cluster_values = {"cluster_options.", "cluster_status.", "cluster_events.", "cluster_metrics."};
+    static const names cluster_values = {"cluster_options.", "cluster_status.", "cluster_events.", "cluster_metrics.",
+                                         "cluster_overview."};
     static const names node_values = {"options.", "status.", "folder_changes.", "path_explanation."};
     static const std::map<std::string, names> table = {
         {"cluster/member/commands/", {"member_concepts."}},
@@ -155,9 +156,9 @@ wing wing_of(std::string_view path) {
         "base/",       "concepts/", "content/",    "storage/", "transport/",           "watch/",
         "os/",         "testing/",  "version.hpp", "fwd.hpp",  "default_policies.hpp", "default_tls_policies.hpp",
         "tls_src.hpp", "admin/"};
-    static const names library = {"raft/",           "cluster/",     "cluster.hpp",      "group_host.hpp",
-                                  "feed.hpp",        "gatherer.hpp", "steady_timer.hpp", "standard_policies.hpp",
-                                  "tls_policies.hpp"};
+    static const names library = {
+        "raft/",    "cluster/",     "cluster.hpp",      "cluster_port.hpp",      "group_host.hpp",
+        "feed.hpp", "gatherer.hpp", "steady_timer.hpp", "standard_policies.hpp", "tls_policies.hpp"};
     constexpr std::string_view root = "include/lockstep/";
     if (!path.starts_with(root)) return wing::directory;
     path.remove_prefix(root.size());

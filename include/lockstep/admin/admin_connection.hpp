@@ -74,7 +74,24 @@ public:
         stream_.close();
     }
 
+    /// Closes the connection without the event loop, which may not run again. A request that waits first gets its answer,
+    /// or else an error. Precondition: the server has stopped.
+    void dismiss() {
+        if (waiting_ && out_.empty() && !pieces_) {
+            const admin_answer answer = awaited_ ? std::move(*awaited_) : stopping_answer();
+            const std::string text = header_text(answer, /*keep_alive=*/false, /*is_chunked=*/false) + answer.body;
+            error_code ignored;
+            stream_.socket().non_blocking(true, ignored);
+            stream_.socket().write_some(boost::asio::buffer(text) + (first_byte_sent_ ? 1 : 0), ignored);
+        }
+        stream_.close();
+    }
+
 private:
+    static admin_answer stopping_answer() {
+        return admin_answer::failure(http_status::service_unavailable, "the node is stopping");
+    }
+
     /// Has room for the longest path, with every byte percent-encoded.
     static constexpr std::uint32_t header_bytes_max = 16 * 1024;
 
@@ -97,7 +114,7 @@ private:
         keep_alive_ = asked.keep_alive();
         knows_chunks_ = asked.version() >= 11;
         header_only_ = asked.method() == boost::beast::http::verb::head;
-        if (all_->stopped) return fail(http_status::service_unavailable, "the node is stopping");
+        if (all_->stopped) return respond(stopping_answer());
         auto reaction = all_->react(asked, caller_);
         if (auto* answer = std::get_if<admin_answer>(&reaction)) return respond(std::move(*answer));
         wait(std::get<admin_wait>(reaction));

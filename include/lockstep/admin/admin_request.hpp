@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 namespace lockstep::detail {
 
@@ -34,6 +35,16 @@ inline request_target split_target(const http_request& asked) {
 inline bool is_probe(const std::string& path) { return path == "/healthz" || path == "/readyz"; }
 
 inline admin_answer bad_request(const std::string& why) { return admin_answer::failure(http_status::bad_request, why); }
+
+/// The answer of /healthz or /readyz. `awaited` ends the sentence "this node waits for …", or is empty.
+inline admin_answer probe_answer(const std::string& awaited) {
+    if (awaited.empty()) return {http_status::ok, R"({"ok":true})"};
+    return admin_answer::failure(http_status::service_unavailable, "waiting for " + awaited);
+}
+
+inline admin_answer metrics_answer(std::string text) {
+    return {http_status::ok, std::move(text), "text/plain; version=0.0.4"};
+}
 
 inline admin_answer with_header(admin_answer answer, const char* name, const char* value) {
     answer.headers.emplace_back(name, value);

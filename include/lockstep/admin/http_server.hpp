@@ -79,6 +79,11 @@ public:
         if (socket_) socket_->remove();
         socket_.reset();
     }
+    /// Like stop(), and also closes all connections. For a node that will answer no request that waits.
+    void stop_and_dismiss() {
+        stop();
+        for (admin_connection* connection : all_->open) connection->dismiss();
+    }
 
 private:
     template <class Protocol>

@@ -8,15 +8,26 @@
 #include <lockstep/cluster/node/cluster_events.hpp>
 #include <lockstep/cluster/node/cluster_metrics.hpp>
 #include <lockstep/cluster/node/cluster_options.hpp>
+#include <lockstep/cluster/node/cluster_overview.hpp>
 #include <lockstep/cluster/node/cluster_status.hpp>
 
 #include <cstdint>
+#include <memory>
+#include <string>
 
 namespace lockstep::embed {
+
+struct cluster_place {
+    asio_runtime* runtime = nullptr;  ///< null in the simulator
+    std::string directory{};
+};
 
 /// Each function that takes a call completes it, and lets the user cancel it.
 class hosted_cluster : public hosted_node {
 public:
+    cluster_place place;
+    std::shared_ptr<void> server;  ///< of cluster::async_serve(); destroyed before the node stops
+
     virtual void apply(machine_command command, duration timeout, call_ptr<machine_answer> pending) = 0;
     virtual void read(read_kind kind, machine_reader reader, duration timeout, call_ptr<> pending) = 0;
     virtual void snapshot(call_ptr<log_index> pending) = 0;
@@ -25,6 +36,7 @@ public:
     virtual void deposed(term mine, call_ptr<> pending) = 0;
     virtual cluster_status status() = 0;
     virtual cluster_metrics metrics() = 0;
+    virtual lockstep::detail::cluster_overview overview() = 0;
 };
 
 /// A node that was compiled beforehand serves all machines.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/errc.hpp>
+#include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/cluster/member/member_change.hpp>
 #include <lockstep/concepts/observer.hpp>
@@ -45,8 +46,9 @@ public:
 /// A member of a cluster.
 class hosted_node : public hosted_service {
 public:
-    /// Has no time limit. Returns a number for give_up_change().
-    virtual std::uint64_t change_members(const member_change& change, unique_function<void(change_result)> done) = 0;
+    /// Returns a number for give_up_change().
+    virtual std::uint64_t change_members(const member_change& change, duration timeout,
+                                         unique_function<void(change_result)> done) = 0;
     virtual void give_up_change(std::uint64_t number) = 0;
     virtual invite_result invite(node_id replaces, newcomer_role role) = 0;
 };

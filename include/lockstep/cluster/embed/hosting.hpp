@@ -56,8 +56,9 @@ public:
     void stop() override { node().stop(); }
     error_code failure() const override { return parts_.node.failure(); }
 
-    std::uint64_t change_members(const member_change& change, unique_function<void(change_result)> done) override {
-        return node().change_members(change, duration::max(), std::move(done));
+    std::uint64_t change_members(const member_change& change, duration timeout,
+                                 unique_function<void(change_result)> done) override {
+        return node().change_members(change, timeout, std::move(done));
     }
     void give_up_change(std::uint64_t number) override { node().give_up_change(number); }
     invite_result invite(node_id replaces, newcomer_role role) override { return node().invite(replaces, role); }

@@ -47,7 +47,9 @@ made_node make_cluster(asio_runtime& rt, report_handler reports, const cluster_o
         if (auto wrong = check_options(options, traits_of<Policies>); !wrong.empty())
             return {nullptr, std::move(wrong)};
         using node_type = real_cluster<cluster_parts<Policies, TakesStores>>;
-        return {std::make_unique<node_type>("founders", rt, std::move(reports), options, kind)};
+        auto node = std::make_unique<node_type>("founders", rt, std::move(reports), options, kind);
+        node->place = {&rt, options.directory};
+        return {std::move(node)};
     } else {
         return {};
     }

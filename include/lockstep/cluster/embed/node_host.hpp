@@ -42,6 +42,8 @@ public:
 
     /// Null unless the node starts or runs.
     hosted_service* node() const noexcept { return phase_ == phase::running ? node_.get() : nullptr; }
+    /// Whether the node runs, and its start has ended. It has then locked its directory.
+    bool has_started() const noexcept { return phase_ == phase::running && !starter_; }
 
     /// Hands `d` over, together with the others of this turn of the loop. `to` is a part of `d`, and equals the executor
     /// of the node's handle.

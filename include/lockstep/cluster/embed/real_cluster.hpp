@@ -45,6 +45,11 @@ public:
     }
     cluster_status status() override { return node().status(); }
     cluster_metrics metrics() override { return node().metrics(); }
+    lockstep::detail::cluster_overview overview() override { return node().overview(); }
+    void stop() override {
+        this->server.reset();
+        node().stop();
+    }
     void listen_to_events(unique_function<void()> listener) override { node().listen_to_events(std::move(listener)); }
     void abandon_calls() override { node().abandon_calls(); }
 

@@ -5,6 +5,8 @@
 #include <lockstep/cluster/member/member_change.hpp>
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/cluster/member/start/membership.hpp>
+#include <lockstep/concepts/transport.hpp>
+#include <lockstep/raft/core.hpp>
 
 #include <algorithm>
 #include <bit>
@@ -15,6 +17,23 @@
 #include <vector>
 
 namespace lockstep {
+
+inline std::string role_text(const raft::core* core) {
+    if (!core || core->state_role() == raft::role::follower) return "follower";
+    return core->state_role() == raft::role::leader ? "leader" : "candidate";
+}
+
+/// The peers whose condition a lockstep::member can tell. Two members that both only dial have no link.
+template <class Member>
+std::vector<peer_address> observable_peers(const Member& member) {
+    const raft::configuration& members = member.members().known().newest();
+    const bool is_dialled = member.listens() && !only_dials(members, member.id());
+    std::vector<peer_address> peers;
+    for (const auto& peer : member.members().known().peers())
+        if (is_dialled || !only_dials(members, peer.node) || member.links().is_connected(peer.node))
+            peers.push_back(peer);
+    return peers;
+}
 
 /// A line for the log, such as "nodes 1, 2 and 3 vote, and node 4 is a learner".
 inline std::string roles_text(const raft::configuration& c) {

@@ -237,6 +237,7 @@ public:
         m.status = status();
         return m;
     }
+    detail::cluster_overview overview() const { return overview_of(member_); }
     /// Calls `listener` after each change that is an event. It may call status().
     void listen_to_events(unique_function<void()> listener) { events_.set_listener(std::move(listener)); }
     /// Why the node has stopped by itself. The observer has received the message.

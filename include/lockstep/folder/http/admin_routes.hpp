@@ -84,8 +84,7 @@ public:
         if (route != routes_.end()) return follow(*route, asked, parameters);
         if (path == "/status" || is_probe(path) || path == "/metrics") {
             if (!is_method(asked, verb::get)) return wrong_method(verb::get);
-            if (path == "/metrics")
-                return admin_answer{http_status::ok, metrics_text(hooks_.status()), "text/plain; version=0.0.4"};
+            if (path == "/metrics") return metrics_answer(metrics_text(hooks_.status()));
             if (path == "/readyz") return readiness();
             return path == "/status" ? admin_answer{http_status::ok, to_json(hooks_.status())} : health();
         }
@@ -170,8 +169,7 @@ private:
     admin_answer readiness() {
         const node_status s = hooks_.status();
         if (!s.works() || (s.leader == no_node && s.kind != member_kind::reader)) return health();
-        if (s.can_stand_in()) return {http_status::ok, R"({"ok":true})"};
-        return admin_answer::failure(http_status::service_unavailable, "waiting for " + s.stand_in_waits_for);
+        return probe_answer(s.stand_in_waits_for);
     }
 
     admin_answer decide_removals(const std::string& path, removal_choice choice) {

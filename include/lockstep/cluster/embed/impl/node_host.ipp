@@ -103,7 +103,7 @@ LOCKSTEP_DECL void node_host::change_members(hosted_node& member, const member_c
         if (is_transfer && !r.text.empty()) observe({report::level::warning, r.text});
         changed->complete({});
     };
-    const auto number = member.change_members(change, std::move(ended));
+    const auto number = member.change_members(change, duration::max(), std::move(ended));
     changed->on_cancel = [&member, number] { member.give_up_change(number); };
 }
 

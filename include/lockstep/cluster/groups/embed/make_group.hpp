@@ -73,8 +73,14 @@ public:
             this->end_start(r, tell);
         });
     }
-    void stop() override { this->parts().group.stop(); }
-    void end(task ended) override { this->parts().group.end(std::move(ended)); }
+    void stop() override {
+        this->server.reset();
+        this->parts().group.stop();
+    }
+    void end(task ended) override {
+        this->server.reset();
+        this->parts().group.end(std::move(ended));
+    }
     error_code failure() const override { return this->parts().group.failure(); }
     bool has_started() const override { return has_started_; }
     cluster_metrics metrics() override {
@@ -92,7 +98,9 @@ made_node make_group(lent_parts& host, group_id group, report_handler reports, c
                      const machine_kind& kind) {
     if (auto wrong = check_group(host.options, group, options); !wrong.empty()) return {nullptr, std::move(wrong)};
     using node_type = real_group<group_parts<Policies, TakesStores>>;
-    return {std::make_unique<node_type>("founders", host, group, std::move(reports), options, kind)};
+    auto node = std::make_unique<node_type>("founders", host, group, std::move(reports), options, kind);
+    node->place = {&host.rt, lockstep::detail::group_path(host.options.directory, group)};
+    return {std::move(node)};
 }
 
 #ifdef LOCKSTEP_COMPILED_GROUPS

@@ -1,8 +1,11 @@
-// Describes the members of a cluster for a cluster_status. `Member` is a lockstep::member.
+// Describes the members of a cluster for a cluster_status and a cluster_overview. `Member` is a lockstep::member.
 #pragma once
 
+#include <lockstep/cluster/member/changes/awaited_role.hpp>
 #include <lockstep/cluster/member/member_change.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
+#include <lockstep/cluster/member/members_report.hpp>
+#include <lockstep/cluster/node/cluster_overview.hpp>
 #include <lockstep/cluster/node/cluster_status.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/raft/core.hpp>
@@ -38,6 +41,19 @@ void add_addresses(const Member& member, std::vector<member_info>& brief) {
     static_assert(detail::offers_monitors<Member>);
     members_status full = member.status_of_members();
     for (std::size_t i = 0; i < brief.size(); ++i) brief[i].address = std::move(full.list.at(i).address);
+}
+
+template <class Member>
+detail::cluster_overview overview_of(const Member& member) {
+    static_assert(detail::offers_core<Member> && detail::offers_storage<Member> && detail::offers_monitors<Member>);
+    detail::cluster_overview all{role_text(member.core()), {}, member.status_of_members(), {}};
+    if (member.core())
+        all.awaited_role = awaited_role(member.core()->committed_configuration().value, member.id(),
+                                        member.records().identity().disk, /*listed_names=*/0);
+    for (const peer_address& peer : observable_peers(member))
+        all.peers.push_back({peer.node, peer.address, member.links().is_connected(peer.node),
+                             member.condition().why_unreachable(peer.node), member.links().silence_of(peer.node)});
+    return all;
 }
 
 }  // namespace lockstep

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/cluster/member/member_concepts.hpp>
+#include <lockstep/cluster/member/members_report.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/concepts/watcher.hpp>
 #include <lockstep/folder/node/report/peer_disks.hpp>
@@ -13,11 +14,6 @@
 #include <vector>
 
 namespace lockstep {
-
-inline std::string role_text(const raft::core* core) {
-    if (!core || core->state_role() == raft::role::follower) return "follower";
-    return core->state_role() == raft::role::leader ? "leader" : "candidate";
-}
 
 template <class Member>
 peer_status status_of_peer(const Member& member, const peer_address& peer, const peer_disks& disks, time_point now) {
@@ -57,12 +53,8 @@ node_status status_of_member(const Member& member, const peer_disks& disks, time
     s.commit = member.log().commit_index();
     s.applied = member.log().applied_index();
     s.members = member.status_of_members();
-    // Without a link, this node cannot tell how a peer is doing. Readers leave each other out too.
-    const raft::configuration& members = member.members().known().newest();
-    const bool is_dialled = member.listens() && !only_dials(members, s.id);
-    for (const auto& peer : member.members().known().peers())
-        if (is_dialled || !only_dials(members, peer.node) || member.links().is_connected(peer.node))
-            s.peers.push_back(status_of_peer(member, peer, disks, now));
+    for (const peer_address& peer : observable_peers(member))
+        s.peers.push_back(status_of_peer(member, peer, disks, now));
     const transport_counters net = member.links().transport().counters();
     s.bytes_sent = net.bytes_sent;
     s.bytes_received = net.bytes_received;
