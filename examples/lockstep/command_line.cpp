@@ -189,6 +189,8 @@ void add_file_commands(CLI::App& app, command_line& line) {
     status.add_flag("--verbose", line.verbose,
                     "also print the node's role, Raft state, queue lengths and counters, one per line");
     status.add_flag("--json", line.json, "print everything as JSON");
+    status.footer("DIR may also be the directory of a state machine with a cluster_port.\n"
+                  "So it may for members, member, transfer and invite.");
 
     add_operand(add_request(app, "page", "print the address of a live page for the browser", line), "[DIR]",
                 directory_help);

@@ -8,6 +8,7 @@
 #include "recover.hpp"
 #include "state_place.hpp"
 
+#include <algorithm>
 #include <cstdio>
 #include <optional>
 #include <string>
@@ -147,6 +148,21 @@ int request_command(const command_line& line, const node_target& node) {
     return misused("a command is required, such as run, status or barrier (see lockstep --help)");
 }
 
+/// The refusal of a command that needs files, if its node replicates a state machine. Otherwise empty.
+std::string refusal_for_machine(const command_line& line, const node_target& node) {
+    const std::string& command = line.command;
+    const bool needs_no_files = command.empty() || command == "status" || command == "invite" ||
+                                command == "transfer" || command.starts_with("member");
+    // Without -C, an absolute PATH or --admin names the node, wherever the command is given.
+    const auto is_absolute = [](const std::string& operand) { return operand.starts_with('/'); };
+    const bool is_elsewhere = !node.directory && (line.admin || std::ranges::any_of(line.operands, is_absolute));
+    if (needs_no_files || is_elsewhere) return {};
+    const auto directory = machine_directory_of(node);
+    if (!directory) return {};
+    return "the node in " + *directory + " replicates a state machine, and `" + command +
+           "` is for a replicated directory. Use status, members, member, transfer or invite";
+}
+
 int execute(const command_line& line) {
     if (line.directories.size() > 1)
         return misused("two directories are given, " + line.directories[0] + " and " + line.directories[1]);
@@ -155,6 +171,8 @@ int execute(const command_line& line) {
         return complain(lack, runs ? needs_person : 1);
     node_target node;
     if (!line.directories.empty()) node.directory = line.directories.front();
+    if (const std::string refusal = refusal_for_machine(line, node); !refusal.empty())
+        return complain(refusal, runs ? needs_person : 1);
     if (runs) return run_command(line, node.directory);
     if (node.directory && node.directory->empty()) return misused("DIR is empty: name a directory");
     if (line.command == "leave")

@@ -5,6 +5,7 @@
 
 #include <lockstep/base/sha256.hpp>
 #include <lockstep/cluster/node/state/member_files.hpp>
+#include <lockstep/cluster/node/state/member_state.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/node/state/known_root.hpp>
 #include <lockstep/os/file_error.hpp>
@@ -255,8 +256,9 @@ std::string found_state::problem() const {
             return directory + " is a copy of " + original + ", which uses the state in " + state +
                    ". To use the copy by itself, run " + leave_command(directory);
         case what::unreadable:
-            return state + ": permission denied. Run the command as the node's user, as root, or as a member of its "
-                           "--admin-group";
+            return (is_forbidden(directory) ? directory : state) +
+                   ": permission denied. Run the command as the node's user, as root, or as a member of its "
+                   "--admin-group";
         case what::foreign:
             return control_of(directory).string() + " belongs to " + user_text(user) + ", but another user controls " +
                    state + ", which it names as the state. Check both with `namei -l`";
@@ -280,6 +282,10 @@ lockstep::result<std::string> real_directory(const std::string& path) {
 }
 
 bool holds_state(const fs::path& place) { return holds_file(place, "identity"); }
+
+bool holds_machine_state(const fs::path& place) {
+    return holds_state(place) && is_there(place / lockstep::machine_file_name);
+}
 
 bool is_service_state(const fs::path& place) { return place.parent_path() == service_states_home; }
 

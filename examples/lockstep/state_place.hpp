@@ -50,6 +50,8 @@ struct found_state {
 lockstep::result<std::string> real_directory(const std::string& path);
 
 bool holds_state(const std::filesystem::path& place);
+/// Whether this is the directory of a node that replicates a state machine.
+bool holds_machine_state(const std::filesystem::path& place);
 bool holds_key(const std::filesystem::path& place);
 /// Whether the system's unit has made this directory.
 bool is_service_state(const std::filesystem::path& place);

@@ -35,6 +35,14 @@ foreach(path locks/locks spares/spares spares/spares_room spares/verify spares/l
     add_to_suites(long program_${name} NEEDS lockstep_main)
 endforeach()
 
+# The commands for a service that replicates a state machine.
+add_executable(program_counter service_main.cpp)
+target_link_libraries(program_counter PRIVATE lockstep_standard_tls_cluster lockstep_warnings lockstep_quickest_build)
+add_test(NAME program_cluster_port COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/cluster_port_test.py)
+set_tests_properties(program_cluster_port PROPERTIES TIMEOUT 600 LABELS program COST 1900
+    ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>;SERVICE=$<TARGET_FILE:program_counter>")
+add_to_suites(long program_cluster_port NEEDS lockstep_main program_counter)
+
 add_test(NAME program_owner_cuts COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/disks/owner_cuts_test.py)
 add_test(NAME rights_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../released/with_program.sh rights_upgrade a4af00e9
     ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/upgrade_test.py)

@@ -1,6 +1,7 @@
 #include "admin_client.hpp"
 
 #include "../printable.hpp"
+#include "machine_text.hpp"
 #include "node_user.hpp"
 
 #include <lockstep/folder/http/history_json.hpp>
@@ -124,7 +125,7 @@ bool is_status(const boost::json::object& body) {
     // A node that waits for the names of its --cluster has no id yet.
     const bool is_node = number_of(body, "id") != 0 || text_of(body, "state") == "waiting";
     return is_node && has(body, "role", kind::string) && has(body, "state", kind::string) &&
-           has(body, "peers", kind::array) && has(body, "queue_depths", kind::object);
+           has(body, "peers", kind::array) && (has(body, "queue_depths", kind::object) || replicates_machine(body));
 }
 
 }  // namespace
@@ -146,7 +147,8 @@ answer ask_settled_status(const node_target& node) {
     const auto give_up_at = steady_clock::now() + std::chrono::seconds(1);
     for (;;) {
         answer got = ask_status(node);
-        if (!got.problem.empty() || !view::is_catching_up(got.body) || steady_clock::now() >= give_up_at) return got;
+        const bool is_settled = replicates_machine(got.body) || !view::is_catching_up(got.body);
+        if (!got.problem.empty() || is_settled || steady_clock::now() >= give_up_at) return got;
         wait_for(std::chrono::milliseconds(100));
     }
 }
@@ -158,10 +160,15 @@ std::string ask_directory(const local_node& node) {
 
 std::string unreachable_text(const local_node& node, const error_code& why) {
     const std::string socket = node.state + "/" + lockstep::admin_socket::name;
+    if (node.is_of_machine && why == lockstep::errc::connection_refused)
+        return "nothing listens on " + socket + ": the node does not run, or its program has opened no cluster_port";
+    if (node.is_of_machine && why == lockstep::errc::permission_denied)
+        return socket + ": permission denied. Run the command as the node's user or as root";
     if (why == lockstep::errc::connection_refused)
         return "no node is running on " + node.directory + ": nothing listens on " + socket;
     if (why == lockstep::errc::foreign_owner)
-        return "the user who listens on " + socket + " does not own the node's state and .lockstep";
+        return "the user who listens on " + socket + " does not own the node's " +
+               (node.is_of_machine ? "directory" : "state and .lockstep");
     return "the node of " + node.directory + " does not answer: " + why.message();
 }
 

@@ -97,6 +97,8 @@ node_search search_upwards(const std::string& start, const node_target& target, 
     }
     // A first start writes the marker a moment before it names the state.
     if (found.kind != found_state::what::none) return {.problem = found.problem(), .is_hopeless = !found.state.empty()};
+    if (holds_machine_state(start))
+        if (const auto user = owner_of(start)) return {local_node{start, start, start, *user, /*is_of_machine=*/true}};
     if (target.directory && holds_state(start))
         if (const auto user = owner_of(start)) return {node_of_state(start, *user)};
     // The first start of a node may be under way in a directory that the user has named.
@@ -121,6 +123,14 @@ node_search search_local_node(const node_target& target, bool takes_admin) {
     if (of_path.node) of_path.node->here = here.string();
     // If only the current directory has a node, tree_path() will say that the path is outside of it.
     return of_path.node || !of_start.node ? of_path : of_start;
+}
+
+std::optional<std::string> machine_directory_of(const node_target& target) {
+    const auto start = start_directory(target);
+    if (!start || !holds_machine_state(*start)) return std::nullopt;
+    // A replicated directory may hold the backup of such a node.
+    if (find_state_upwards(*start).kind != found_state::what::none) return std::nullopt;
+    return *start;
 }
 
 std::optional<local_node> find_local_node(const node_target& target) {

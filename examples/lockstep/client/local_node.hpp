@@ -14,8 +14,9 @@ namespace program {
 struct local_node {
     std::string directory;  ///< the replicated directory
     std::string state;
-    std::string here;  ///< where the user's paths start: the current directory, or that of -C
-    ::uid_t user = 0;  ///< who must listen on the socket in `state`
+    std::string here;            ///< where the user's paths start: the current directory, or that of -C
+    ::uid_t user = 0;            ///< who must listen on the socket in `state`
+    bool is_of_machine = false;  ///< the node replicates a state machine, and all three paths are its directory
 };
 
 struct node_search {
@@ -26,6 +27,9 @@ struct node_search {
 /// `target` may also name a state directory. If its node does not answer, `directory` may be that state directory.
 /// `takes_admin`: the command has the option --admin, so the problem may suggest it.
 node_search search_local_node(const node_target& target, bool takes_admin);
+
+/// The directory that `target` names, if it is that of a node that replicates a state machine. The node need not run.
+std::optional<std::string> machine_directory_of(const node_target& target);
 
 /// Complains if there is none; the exit status is then 1. The node need not be running.
 std::optional<local_node> find_local_node(const node_target& target);

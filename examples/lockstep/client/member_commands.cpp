@@ -3,6 +3,7 @@
 #include "../printable.hpp"
 #include "admin_client.hpp"
 #include "lost_undo.hpp"
+#include "machine_text.hpp"
 #include "members_text.hpp"
 
 #include <lockstep/folder/http/query.hpp>
@@ -99,8 +100,9 @@ void warn_of_few_voters(const node_target& node) {
     const answer got = ask_status(node);
     const auto voters =
         std::ranges::count_if(list_of(got.body, "members"), [](const auto* one) { return is_true(*one, "voter"); });
-    if (voters == 1) complain("one voter is left: edits stop if it fails");
-    if (voters == 2) complain("two voters are left: edits stop if either of them fails");
+    const std::string changes = replicates_machine(got.body) ? "commands" : "edits";
+    if (voters == 1) complain("one voter is left: " + changes + " stop if it fails");
+    if (voters == 2) complain("two voters are left: " + changes + " stop if either of them fails");
 }
 
 /// For a transfer that has ended without the new leader's answer, which would have had the warning.
@@ -109,6 +111,24 @@ void warn_of_preference(const node_target& node) {
     const std::uint64_t preferred = number_of(got.body, "preferred_leader");
     if (preferred != 0 && preferred != number_of(got.body, "leader"))
         complain("this transfer may not last: node " + std::to_string(preferred) + " is the preferred leader");
+}
+
+/// Standard output has only the invitation, so that a script can pass it on.
+int report_machine_invitation(const answer& got, lockstep::node_id replaces) {
+    const std::string newcomer = replaces == lockstep::no_node
+                                     ? "the new node"
+                                     : "the node that replaces node " + std::to_string(replaces.value);
+    std::fprintf(stderr, "Start %s with this as its option `join`. It works once, while this node runs:\n",
+                 newcomer.c_str());
+    std::printf("%s\n", text_of(got.body, "invitation").c_str());
+    return 0;
+}
+
+/// A cluster of state machines without keys has open links or certificates.
+int refuse_machine_invitation(lockstep::node_id replaces) {
+    const std::string command = replaces == lockstep::no_node ? "add" : "replace " + std::to_string(replaces.value);
+    return complain("this cluster takes no invitations. Start the new node with a new id, and run `lockstep member " +
+                    command + " ID=HOST:PORT`");
 }
 
 int report_keys(const node_target& node) {
@@ -149,6 +169,11 @@ int print_members(const node_target& node, bool json) {
 int invite(const node_target& node, lockstep::node_id replaces, lockstep::newcomer_role role) {
     const std::string id = std::to_string(replaces.value);
     await_start(node);
+    const answer status = ask_status(node);
+    const bool is_machine = replicates_machine(status.body);
+    const auto members = list_of(status.body, "members");
+    if (is_machine && !members.empty() && text_of(*members.front(), "key").empty())
+        return refuse_machine_invitation(replaces);
     if (replaces != lockstep::no_node && lacks_leader(node))
         return complain("no member can be replaced while there is no leader: see `lockstep status`");
     const answer got = ask_for_invitation(node, replaces, role);
@@ -156,6 +181,7 @@ int invite(const node_target& node, lockstep::node_id replaces, lockstep::newcom
     if (got.status == 400 && role != lockstep::newcomer_role::member)
         return complain("the node runs an earlier release, which has no roles: upgrade it");
     if (got.status != 200) return complain(unexpected_answer_text(node, got));
+    if (is_machine) return report_machine_invitation(got, replaces);
     const bool is_reader =
         role == lockstep::newcomer_role::reader || has_kind(node, replaces, lockstep::member_kind::reader);
     const bool listens = !is_reader && role != lockstep::newcomer_role::learner;

@@ -2,6 +2,7 @@
 
 #include "../printable.hpp"
 #include "host_names.hpp"
+#include "machine_text.hpp"
 #include "status_text.hpp"
 
 #include <lockstep/cluster/member/node_names.hpp>
@@ -50,7 +51,8 @@ std::int64_t may_fail(const object& status) {
 
 std::string failures_text(const cluster& all) {
     const std::int64_t spare = may_fail(all.status);
-    if (spare < 0) return "Too few voters are reachable, so edits wait.";
+    const std::string changes = replicates_machine(all.status) ? "commands" : "edits";
+    if (spare < 0) return "Too few voters are reachable, so " + changes + " wait.";
     if (spare > 0) return counted(static_cast<std::uint64_t>(spare), "voter", "voters") + " may fail.";
     return all.size() < 3 ? "No voter may fail: that takes three members." : "No voter may fail.";
 }
@@ -84,7 +86,7 @@ const object& node_with(const cluster& all, std::uint64_t id) {
 
 std::string members_text(const object& status, wall_time now) {
     const cluster all(status);
-    auto progress = progress_of_nodes(all, now);
+    auto progress = lines_of_nodes(all, now);
     for (const auto* reader : all.readers) progress[number_of(*reader, "id")].text = line_of(all, *reader, now);
     std::vector<table_row> rows{table_row{"id", "role", "address", "lag"}};
     const host_names hosts(status);
@@ -109,8 +111,13 @@ std::string members_json(const object& status) {
         object one = *member;
         one["role"] = role_of(all, *member);
         one["reachable"] = &node == &status || standing_of(node) != standing::unreachable;
-        one["lag"] = all.lacks(node);
-        one["behind_ms"] = number_of(node, "behind_ms");
+        if (replicates_machine(status)) {
+            one["lag"] = node.contains("lag") ? node.at("lag") : boost::json::value();
+            if (&node == &status && one["role"] == "leader") one["lag"] = 0;
+        } else {
+            one["lag"] = all.lacks(node);
+            one["behind_ms"] = number_of(node, "behind_ms");
+        }
         members.push_back(std::move(one));
     }
     return boost::json::serialize(object{{"id", number_of(status, "id")},

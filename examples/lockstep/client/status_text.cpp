@@ -2,6 +2,7 @@
 
 #include "../printable.hpp"
 #include "host_names.hpp"
+#include "machine_text.hpp"
 
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/folder/http/wording/summary.hpp>
@@ -29,6 +30,9 @@ std::string recovery_advice(const cluster& all) {
     // machine of a cluster is a learner only for want of a third, and may be the only survivor.
     if (all.is_learner() && (is_true(all.status, "stays_learner") || all.voters() > 1)) return {};
     const std::string cause = "\nThere is no majority without " + lockstep::nodes_text(all.needed()) + ".\n";
+    if (replicates_machine(all.status))
+        return cause + "If it is lost for good, restart the survivor with the newest log with the option found_anew.\n"
+                       "The lost machines must then stay away: they could go on as a second cluster.\n";
     if (!is_a(lockstep::member_kind::data, all.status))
         return cause + "A " + text_of(all.status, "kind") +
                " cannot bring it back: see `lockstep status` on a data member.\n"
@@ -135,7 +139,7 @@ std::string role_notes(const cluster& all, std::uint64_t id, const std::string& 
 std::string node_lines(const cluster& all, wall_time now) {
     const host_names hosts(all.status);
     std::string text;
-    for (const auto& [id, line] : progress_of_nodes(all, now))
+    for (const auto& [id, line] : lines_of_nodes(all, now))
         text += "node " + std::to_string(id) + role_notes(all, id, hosts.of(id)) + ": " + line.text + "\n";
     for (const std::string& note : shape_notes(all)) text += note + "\n";
     const bool may_be_new = all.status.contains("members") && all.is(lockstep::node_state::waiting);
@@ -143,7 +147,7 @@ std::string node_lines(const cluster& all, wall_time now) {
         return text + "\nA node that is new to a running cluster waits for `lockstep member add ID=HOST:PORT`.\n";
     if (all.members.empty()) return text;
     const object& self = all.member(number_of(all.status, "id"));
-    const bool has_key = is_true(all.status, "encrypted") && self.contains("key");
+    const bool has_key = is_true(all.status, "encrypted") && !reason_of(self, "key").empty();
     return text + "\n" + preference_text(all.status) + links_text(all.status) +
            (has_key ? " This node's key is " + text_of(self, "key") + "." : "") + "\n";
 }
@@ -201,6 +205,23 @@ std::string details_of(const object& status) {
     return text;
 }
 
+std::string machine_status_text(const cluster& all, wall_time now, bool with_details) {
+    std::string problems;
+    if (all.has_leader()) add_lost_votes(problems, all);
+    if (number_of(all.status, "diverged") != 0)
+        add_line(problems, "diverged",
+                 "the states of the members have differed at entry " + text_of(all.status, "diverged"));
+    std::string text = machine_summary(all) + "\n" + recovery_advice(all) + (problems.empty() ? "" : "\n" + problems) +
+                       "\n" + node_lines(all, now);
+    if (!all.members.empty()) text += machine_log_text(all.status);
+    if (!with_details) return text;
+    text += "\n";
+    for (const auto& field : all.status)
+        if (const std::string value = text_of(all.status, field.key()); field.value().is_primitive() && !value.empty())
+            add_line(text, field.key(), value);
+    return text;
+}
+
 }  // namespace
 
 std::string links_text(const object& status) {
@@ -220,6 +241,7 @@ std::string preference_text(const object& status) {
 
 std::string status_text(const object& status, wall_time now, bool with_details) {
     const cluster all(status);
+    if (replicates_machine(status)) return machine_status_text(all, now, with_details);
     const summary first = summary_of(all, now);
     std::string text = first.headline + ": " + first.detail + "\n" + recovery_advice(all);
     std::string problems;

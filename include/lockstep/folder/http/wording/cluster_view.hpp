@@ -35,14 +35,14 @@ enum class standing : std::uint8_t {
     behind,
     waiting,  ///< the peer cannot replicate, for example because its directory is gone
     unreachable,
-    unknown,  ///< the queried node runs an earlier release, which does not report the progress of peers
+    unknown,  ///< the queried node does not report the progress of peers, as in an earlier release
 };
 
 inline standing standing_of(const object& peer) {
     if (!is_true(peer, "connected")) return standing::unreachable;
+    if (peer.contains("reachable") && !is_true(peer, "reachable")) return standing::unreachable;
     if (!peer.contains("synced")) return standing::unknown;
-    if (peer.contains("reachable") ? !is_true(peer, "reachable") : time_of(peer, "silent_ms") > silence_max)
-        return standing::unreachable;
+    if (!peer.contains("reachable") && time_of(peer, "silent_ms") > silence_max) return standing::unreachable;
     if (!reason_of(peer, "waiting_for").empty()) return standing::waiting;
     // A node that lacks a file since its start has reached no log index yet.
     if (number_of(peer, "synced") == 0)
