@@ -65,6 +65,7 @@ const std::map<std::string, names>& folder_table() {
         {"cluster/node/state/", cluster_values},
         {"cluster/node/report/", cluster_values},
         {"cluster/node/parts/", cluster_values},
+        {"cluster/node/rewind/", {"state/"}},
         {"folder/node/locks/", {}},
         {"folder/node/state/", node_values},
         {"folder/node/report/", node_values},
@@ -157,8 +158,8 @@ wing wing_of(std::string_view path) {
         "os/",         "testing/",  "version.hpp", "fwd.hpp",  "default_policies.hpp", "default_tls_policies.hpp",
         "tls_src.hpp", "admin/"};
     static const names library = {
-        "raft/",    "cluster/",     "cluster.hpp",      "cluster_port.hpp",      "group_host.hpp",
-        "feed.hpp", "gatherer.hpp", "steady_timer.hpp", "standard_policies.hpp", "tls_policies.hpp"};
+        "raft/",        "cluster/",       "cluster.hpp",      "cluster_port.hpp",      "group_host.hpp",  "feed.hpp",
+        "gatherer.hpp", "log_reader.hpp", "steady_timer.hpp", "standard_policies.hpp", "tls_policies.hpp"};
     constexpr std::string_view root = "include/lockstep/";
     if (!path.starts_with(root)) return wing::directory;
     path.remove_prefix(root.size());

@@ -81,16 +81,19 @@ public:
 
     /// On success, everything recovered is durable. Errors: corrupt, newer_format, and errors of the file system.
     storage_error run() {
-        if (auto error = find_segments(); error.code) return error;
-        for (std::uint64_t s = first_segment_; s < first_segment_ + segment_count_; ++s) {
-            if (auto error = scan(s); error.code) return error;
-        }
-        if (auto error = find_beginning(); error.code) return error;
+        if (auto error = find_segments(/*tidies=*/true); error.code) return error;
+        if (auto error = scan_all(); error.code) return error;
         if (shared_ && wal_.log.last_index < shared_->durable) return ends_early();
         if (auto error = cut(); error.code) return error;
         wal_.current = stop_.segment;
         wal_.offset = stop_.offset;
         return make_durable();
+    }
+
+    /// Call instead of run() to find the same records, and change nothing on the disk.
+    storage_error inspect() {
+        if (auto error = find_segments(/*tidies=*/false); error.code) return error;
+        return scan_all();
     }
 
     recovered_wal& recovered() noexcept { return wal_; }
@@ -128,12 +131,13 @@ private:
         return corruption(stop_.segment, stop_.bad, "the log ends here, but it was longer");
     }
 
-    storage_error find_segments() {
+    storage_error find_segments(bool tidies) {
         const auto items = fs_.list(dir_);
         if (!items) return {items.error(), "cannot list " + path_};
         std::vector<std::uint64_t> sequences;
         for (const auto& item : *items) {
-            if (item.name == wal_unfinished_name || (!shared_ && item.name.starts_with(wal_spare_prefix))) {
+            const bool is_spare = !shared_ && item.name.starts_with(wal_spare_prefix);
+            if (tidies && (item.name == wal_unfinished_name || is_spare)) {
                 if (auto removed = fs_.remove_file(dir_, item.name); !removed) {
                     return {removed.error(), "cannot remove " + path_ + "/" + item.name};
                 }
@@ -174,6 +178,13 @@ private:
         header = *decoded;
         wal_.segments.push_back({header, bytes.size()});
         return {};
+    }
+
+    storage_error scan_all() {
+        for (std::uint64_t s = first_segment_; s < first_segment_ + segment_count_; ++s) {
+            if (auto error = scan(s); error.code) return error;
+        }
+        return find_beginning();
     }
 
     storage_error scan(std::uint64_t s) {

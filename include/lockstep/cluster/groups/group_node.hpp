@@ -50,6 +50,7 @@ struct borrowed_policies {
 inline machine_tuning group_tuning(const cluster_options& options) {
     constexpr std::size_t mib = 1 << 20;
     machine_tuning t;
+    t.offers_rewind = false;
     t.turn_interval = std::clamp<duration>(options.raft.heartbeat_interval, t.turn_interval, std::chrono::seconds(1));
     t.note_interval = std::chrono::seconds(2);
     t.snapshots.store.pack_bytes = 4 * mib;

@@ -87,6 +87,13 @@ public:
 
     /// Applies consecutive entries. After a failure, the state must not be used any more.
     LOCKSTEP_DECL applied_batch apply(std::vector<raft::entry> entries, node_id self, const stop_flag& stop);
+    /// Applies the next entry outside a node. Lets the exceptions of the user's code pass.
+    result<> replay(const raft::entry& e) {
+        applied_batch unused;
+        return apply_entry(e, no_node, unused);
+    }
+    /// For a rewind. The last answer of a session may be older than the one that its client has got.
+    void end_client_sessions() { tables_.clients = {}; }
     LOCKSTEP_LAZY_DECL frozen_state freeze() const;
     /// A machine on disk gets no trial, since that would copy it.
     void begin_trial() {
@@ -103,7 +110,7 @@ public:
     LOCKSTEP_DECL storage_error reopen();
     /// Call before the first log entry. Later bookmarks name this cluster.
     void set_origin(const cluster_origin& origin) noexcept { origin_ = origin; }
-    /// For a backup that founds a cluster: the entries up to `at` are never applied.
+    /// For a backup or a rewind that founds a cluster: the entries up to `at` are never applied.
     void skip_to(log_position at) noexcept { at_ = at; }
     /// After a failure, the state must not be used any more.
     LOCKSTEP_LAZY_DECL storage_error commit(bool durable);

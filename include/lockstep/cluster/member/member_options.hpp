@@ -66,6 +66,9 @@ struct member_start {
     kept_verdict verdict{};
     detail::log_evidence evidence{};
     bool is_log_doubted = false;  ///< the log may have lost writes, even if `evidence` proves nothing
+    /// If set, `found_anew` calls it once the former members are refused, with the configuration of the new cluster. It
+    /// may store another snapshot, and gives its handler the position of the one that the log continues from.
+    std::function<void(const raft::configuration&, unique_function<void(log_position)>)> has_left{};
 };
 
 struct member_options {

@@ -58,6 +58,9 @@ struct cluster_options {
     /// The voter that should lead; the same on every node. Another leader hands over once that voter has kept up for
     /// 5 to 15 s. An id that names no voter has no effect.
     node_id preferred_leader{};
+    /// With `found_anew`: the new cluster has the state at this index, and no client sessions. 0 keeps the whole log.
+    /// The later entries move to a file in `directory`. Not for a machine on disk, or a group.
+    log_index found_anew_at{};
 };
 
 }  // namespace lockstep

@@ -21,6 +21,7 @@
 #include <lockstep/cluster/node/report/cluster_event_feed.hpp>
 #include <lockstep/cluster/node/report/machine_members.hpp>
 #include <lockstep/cluster/node/report/machine_meter.hpp>
+#include <lockstep/cluster/node/rewind/machine_rewind.hpp>
 #include <lockstep/cluster/node/state/founding_guard.hpp>
 #include <lockstep/cluster/node/state/machine_directory.hpp>
 #include <lockstep/cluster/node/state/node_start.hpp>
@@ -69,6 +70,7 @@ public:
                   {options_.directory, tuning.snapshots.cuts, tuning.snapshots.piece_bytes,
                    [this](error_code why) { fail_snapshot_calls(why); }, tuning.checkpoint_keep_time},
                   callbacks_for_keeper()),
+          rewind_(member_, machine_, keeper_.snapshots(), rt, fs, options_.found_anew_at, tuning.offers_rewind),
           store_(member_, machine_, keeper_, rt, tuning.commit_interval),
           marks_(member_, kind, tuning.window_time_max, tuning.resend_after), time_(member_, rt, kind),
           digests_(member_, machine_, rt, tuning.withhold_time_max),
@@ -91,6 +93,7 @@ public:
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
         for (const std::string& text : ignored_members_) observer_.observe({report::level::warning, text});
+        if (start_result why = rewind_.check_options(); why.code) return member_.life().refuse_start(std::move(why));
         founding_.check(founding_rules_of(options_, options_.directory), [this](start_result why) {
             if (why.code) member_.life().refuse_start(std::move(why));
             else identify();
@@ -102,6 +105,7 @@ public:
         alive_.end();
         founding_.stop();
         start_.stop();
+        rewind_.stop();
         commands_.stop();
         reads_.stop();
         time_.stop();
@@ -319,6 +323,7 @@ private:
         callbacks.room_changed = [this](bool has_room) {
             keep_log_space(has_room ? options_.log_bytes_max : 0);
             if (!has_room) fail_snapshot_calls(errc::no_space);
+            if (!has_room) rewind_.lacks_room();
             const std::string disk = "the disk of " + options_.directory;
             observer_.observe(has_room ? report{report::level::info, disk + " has room for snapshots again"}
                                        : report{report::level::error, disk + " has no room for a snapshot"});
@@ -370,9 +375,10 @@ private:
         notes_.open(opened.state, with.committed);
         if (const auto& founding = opened.state->identity().founding)
             reads_.note_shown_with(notes_.shown_in(founding->cluster));
+        rewind_.prepare(with, opened.snapshot, opened.writer());
         opening_.template begin<TakesStores>(std::move(with), opened.snapshot, opened.writer(),
                                              [this](const member_start& ready) {
-                                                 can_read_ = true;
+                                                 can_read_ = !rewind_.is_due();
                                                  member_.start(ready);
                                              });
     }
@@ -383,6 +389,7 @@ private:
     }
 
     void begun() {
+        can_read_ = true;
         if constexpr (bypasses_page_cache<typename P::log_storage>) member_.log_storage().bypass_page_cache();
         keep_log_space(options_.log_bytes_max);
         const log_index committed = member_.log().commit_index();
@@ -432,9 +439,13 @@ private:
         if (!batch.entries.empty()) notes_.advance(machine_.applied());
         follow(std::move(batch.marks), batch.version_reached);
         if (!commands_.applied(std::move(batch.own))) return superseded();
-        if (batch.failure.code) return member_.life().fail(marks_.explained(batch.failure), batch.failure.code);
+        if (batch.failure.code) return member_.life().fail(explained(batch.failure), batch.failure.code);
         for (const digest_report& digest : batch.digests) member_.divergence().share(digest);
         for (const ended_window& window : batch.windows) digests_.share(window);
+    }
+
+    std::string explained(const storage_error& failure) const {
+        return marks_.explained(failure) + rewind_.advice(failure.code);
     }
 
     void follow(mark_state marks, std::uint32_t version_reached) {
@@ -519,6 +530,7 @@ private:
     machine_type machine_;
     keeper_type keeper_;
     machine_opening<member_type, runtime_type, keeper_type> opening_{member_, machine_, keeper_};
+    detail::machine_rewind<member_type, runtime_type, file_system_type, snapshots_type> rewind_;
     store_keeper<member_type, runtime_type, keeper_type> store_;
     mark_proposer<member_type> marks_;
     time_proposer<member_type, runtime_type> time_;

@@ -196,7 +196,16 @@ private:
         records_.configure();
         const peer_address self{options_.id, address, is_keyed ? key_ : public_key{}};
         write_cluster(random_id<cluster_id>(),
-                      [this, sole = sole_configuration(self, identity().disk, former)] { force(sole); });
+                      [this, sole = sole_configuration(self, identity().disk, former)] { has_left(sole); });
+    }
+
+    void has_left(const raft::configuration& sole) {
+        if (!with_.has_left) return force(sole);
+        with_.has_left(sole, alive_.guard([this, sole](log_position snapshot) {
+            if (snapshot != with_.snapshot) with_.configuration = {snapshot.index, sole};
+            with_.snapshot = snapshot;
+            force(sole);
+        }));
     }
 
     former_cluster describe_cluster() const {

@@ -32,6 +32,7 @@ struct machine_tuning {
     duration checkpoint_keep_time = std::chrono::seconds(60);  ///< after the last member has asked for it
 
     duration note_interval = std::chrono::milliseconds(150);  ///< between two writes of the file `applied`
+    bool offers_rewind = true;  ///< the message of a failed machine advises `found_anew_at`
 };
 
 /// Not the group of a `replicated`, so that the two kinds of node never share a log.

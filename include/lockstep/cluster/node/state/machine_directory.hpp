@@ -12,7 +12,9 @@
 
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 namespace lockstep {
 
@@ -20,6 +22,25 @@ template <file_system FileSystem>
 struct machine_directory : member_state<FileSystem>::opened {
     detail::noted_positions noted{};  ///< by an earlier run
 };
+
+namespace detail {
+
+inline bool has_item(const std::vector<directory_item>& items, std::string_view name) {
+    return std::ranges::any_of(items, [name](const directory_item& item) { return item.name == name; });
+}
+
+/// Refuses the state of another kind of node. `items` are those of the directory `path`.
+inline start_result check_kind_of_state(const std::vector<directory_item>& items, const std::string& path,
+                                        bool takes_bytes) {
+    if (has_item(items, machine_file_name)) return {};
+    if (has_item(items, applied_file_name)) return {};  // only a machine has notes, so the file was lost
+    if (has_item(items, chunks_directory_name))
+        return {errc::wrong_cluster, path + " holds the state of a shared folder"};
+    if (takes_bytes) return {};
+    return {errc::unsupported, path + " was written by `replicated`: the machine's command must be shared_bytes"};
+}
+
+}  // namespace detail
 
 /// `takes_bytes`: the machine can apply the log of a `replicated`.
 template <file_system FileSystem>
@@ -34,17 +55,13 @@ machine_directory<FileSystem> open_machine_directory(FileSystem& fs, const clust
     if (!directory) return failed(directory.error());
     const auto items = fs.list(*directory);
     if (!items) return failed(items.error());
-    const auto has = [&](std::string_view name) {
-        return std::ranges::any_of(*items, [name](const directory_item& item) { return item.name == name; });
-    };
+    const auto has = [&](std::string_view name) { return detail::has_item(*items, name); };
     request.check = [&, check = request.check](const node_identity& stored) -> start_result {
         // machine_opening decides whether this is the backup of a machine on disk.
         if (!stored.founding && !options.found_anew.empty() && has(store_directory_name)) return {};
-        if (!stored.founding || has(machine_file_name)) return check(stored);
-        if (has(applied_file_name)) return check(stored);  // only a machine has notes, so the file was lost
-        if (has(chunks_directory_name)) return {errc::wrong_cluster, path + " holds the state of a shared folder"};
-        if (takes_bytes) return check(stored);
-        return {errc::unsupported, path + " was written by `replicated`: the machine's command must be shared_bytes"};
+        if (stored.founding)
+            if (auto why = detail::check_kind_of_state(*items, path, takes_bytes); why.code) return why;
+        return check(stored);
     };
     machine_directory<FileSystem> out{member_state<FileSystem>::open(fs, options, request, /*is_of_machine=*/true)};
     if (out.failure.code) {

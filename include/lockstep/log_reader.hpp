@@ -1,0 +1,59 @@
+// Prints the commands in the directory of a stopped `cluster` node, and gives the state at any of them:
+// docs/reference.md.
+#pragma once
+
+#include <lockstep/cluster/embed/log_replays.hpp>
+#include <lockstep/cluster/machine/replicable.hpp>
+
+#include <concepts>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <utility>
+
+namespace lockstep {
+
+/// Reads the snapshot and the log of a node whose machine is in memory. It never writes, so the directory may be
+/// read-only. The last entries of a log may be uncommitted.
+///
+/// Each function throws std::system_error, with a line that names the cause, if the files cannot be read or are damaged.
+/// All of them block. Use a reader in one thread at a time. It holds no lock once it is constructed, and may fail after
+/// a node has run on the directory.
+template <replicable Machine>
+class log_reader {
+public:
+    using command = typename Machine::command;
+
+    /// `path` is the directory of a stopped node, a copy of it, or a file `dropped-log-N` that a rewind has left there.
+    /// Also throws for a running node (errc::busy), and for another kind of directory.
+    explicit log_reader(const std::filesystem::path& path) : log_(path.string(), kind_of<Machine>()) {}
+
+    /// The index of the snapshot, or 0 if there is none.
+    log_index first_index() const noexcept { return log_.first_index(); }
+    /// The index of the last entry, or first_index() if none follows it.
+    log_index last_index() const noexcept { return log_.last_index(); }
+
+    /// Calls `f(index, command)` for each command after first_index() that a node would apply, oldest first. So it
+    /// leaves out repeated requests and the cluster's own entries. Never calls apply(). Lets exceptions of `f` pass.
+    template <std::invocable<log_index, const command&> F>
+    void for_each(F f) const {
+        log_.list([&f](log_index index, const shared_bytes& bytes, std::uint32_t version) {
+            auto decoded = command();
+            archives::read_value(bytes, decoded, version);
+            std::invoke(f, index, std::as_const(decoded));
+        });
+    }
+
+    /// The state after the entry at `index`, which must be from first_index() to last_index() (errc::invalid_argument).
+    /// Each call loads the snapshot and replays the log as a node does. Lets exceptions of apply() and on_time() pass.
+    Machine state_at(log_index index) const {
+        const machine_state state = log_.state_at(index);
+        // Nothing else refers to the machine, which was not created const.
+        return std::move(*const_cast<Machine*>(static_cast<const Machine*>(state.machine())));
+    }
+
+private:
+    detail::log_replays log_;
+};
+
+}  // namespace lockstep
