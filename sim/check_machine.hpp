@@ -13,10 +13,21 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
 namespace lockstep::sim {
+
+/// One step of the machine: a command, or a call of on_time(). It is valid only within the check that gets it.
+template <class Machine>
+struct transition {
+    const Machine& before;
+    const Machine& after;
+    apply_context at;
+    const typename Machine::command* command = nullptr;  ///< null for on_time()
+    const typename Machine::answer* answer = nullptr;    ///< null for on_time()
+};
 
 template <lockstep::detail::names_commands Machine>
 struct machine_test {
@@ -38,6 +49,8 @@ struct machine_test {
         check_step{};
     /// Optional. Reads a part of the state, as a client would. All copies of the machine must give the same text.
     std::function<std::string(const Machine&, random_generator&)> read{};
+    /// Optional. Like `check_step`, but it also judges on_time(), and gets the log index and the cluster's time.
+    std::function<judgement(const transition<Machine>&)> check_transition{};
 };
 
 inline constexpr const char* without_draw_text = "machine_test::draw is not set";
@@ -65,6 +78,14 @@ machine_subject subject_of_test(const machine_test<M>& test) {
                                const void* after) {
             return test.check_step(typed(before), *static_cast<const typename M::command*>(c.original.get()),
                                    decoded<typename M::answer>(answer, version_of_machine<M>()), typed(after));
+        };
+    if (test.check_transition)
+        s.check_transition = [&test](const void* before, const apply_context& at, const drawn_command* c,
+                                     const shared_bytes& encoded_answer, const void* after) {
+            if (!c) return test.check_transition({typed(before), typed(after), at});
+            const auto* const command = static_cast<const typename M::command*>(c->original.get());
+            const auto answer = decoded<typename M::answer>(encoded_answer, version_of_machine<M>());
+            return test.check_transition({typed(before), typed(after), at, command, std::addressof(answer)});
         };
     if (test.read) s.read = [&test](const void* m, random_generator& random) { return test.read(typed(m), random); };
     else if constexpr (!lockstep::detail::has_digest<M>) s.compare_fields = &compare_fields<M>;

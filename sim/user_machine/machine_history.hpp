@@ -36,11 +36,12 @@ public:
     /// `seed` selects the reads by which states are compared.
     explicit machine_history(const machine_subject& subject, std::uint64_t seed = 0)
         : subject_(subject), seed_(seed), reference_(subject.kind.make()),
-          before_(subject.check_step ? subject.kind.make() : nullptr), has_equality_(static_cast<bool>(subject.equal)),
-          due_(reference_->next_due()) {}
+          before_(subject.check_step || subject.check_transition ? subject.kind.make() : nullptr),
+          has_equality_(static_cast<bool>(subject.equal)), due_(reference_->next_due()) {}
 
     /// Returns false if the answer does not survive its serialize().
     bool append(history_step next) {
+        if (before_ && !steps_.empty()) advance_before();
         next.commands = commands_before(size()) + (next.is_timer ? 0 : 1);
         history_step& step = steps_.emplace_back(std::move(next));
         byte_sink answer;
@@ -56,16 +57,15 @@ public:
         commit_if_due(*reference_);
         return survives;
     }
-    /// Asks `check_step` about the last step. Call once after each append().
-    judgement check_last_step() {
-        if (!before_) return true;
-        judgement result;
-        if (!last().is_timer)
-            result = subject_.check_step(before_->get(), last().command, last().answer, reference_->get());
-        byte_sink answer;
-        last().give_original_to(*before_, answer);
-        commit_if_due(*before_);
-        return result;
+    // These ask `check_step` and `check_transition` about the last step.
+    judgement check_last_step() const {
+        if (!subject_.check_step || last().is_timer) return true;
+        return subject_.check_step(before_->get(), last().command, last().answer, reference_->get());
+    }
+    judgement check_last_transition() const {
+        if (!subject_.check_transition) return true;
+        const drawn_command* const command = last().is_timer ? nullptr : &last().command;
+        return subject_.check_transition(before_->get(), last().at, command, last().answer, reference_->get());
     }
     drawn_command draw(random_generator& random) {
         return subject_.draw_from ? subject_.draw_from(random, reference_->get(), recent_) : subject_.draw(random);
@@ -133,6 +133,7 @@ public:
         if (m.digest() != reference_->digest()) return "digest() returns another value";
         if (subject_.kind.open)  // equal states may have different files
             return has_equality_ && !subject_.equal(m.get(), reference_->get()) ? "operator== tells the two apart" : "";
+        if (std::string how = difference_in_feeds(m); !how.empty()) return how;
         // Loading may bring a state into a normal form.
         if (fingerprint(m) != fingerprint(*reference_) &&
             fingerprint(*reloaded(m)) != fingerprint(*reloaded(*reference_)))
@@ -179,6 +180,22 @@ private:
 
     void commit_if_due(any_machine& m) const {
         if (size() % steps_per_commit == 0) m.commit(shared_bytes::copy_of("a bookmark"), /*durable=*/false);
+    }
+
+    void advance_before() {
+        byte_sink answer;
+        last().give_original_to(*before_, answer);
+        commit_if_due(*before_);
+    }
+
+    /// Followers read a feed, so it is never a cache, and counts whatever else the user compares.
+    std::string difference_in_feeds(const any_machine& m) const {
+        if (!subject_.difference_in_feeds) return {};
+        const std::string how = subject_.difference_in_feeds(m.get(), reference_->get());
+        // An event's operator== that compares pointers tells all copies apart.
+        const bool is_real =
+            !how.empty() && how != subject_.difference_in_feeds(reloaded(m)->get(), reloaded(m)->get());
+        return is_real ? how : "";
     }
 
     const char* cause_between_versions() {
@@ -236,7 +253,7 @@ private:
     const machine_subject& subject_;
     std::uint64_t seed_;
     std::unique_ptr<any_machine> reference_;
-    std::unique_ptr<any_machine> before_;  ///< a second reference, one step behind; only for `check_step`
+    std::unique_ptr<any_machine> before_;  ///< a second reference, one step behind; only for the checks of steps
     detail::recent_answers recent_;
     std::deque<history_step> steps_;
     bool has_equality_;

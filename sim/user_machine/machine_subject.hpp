@@ -62,6 +62,11 @@ struct machine_subject {
     std::function<judgement(const void*, const drawn_command&, const shared_bytes& answer, const void*)> check_step{};
     std::function<std::string(const void*, random_generator&)> read{};
     std::function<void(const void* got, const void* wanted, detail::field_findings&)> compare_fields{};
+    std::function<std::string(const void* got, const void* wanted)> difference_in_feeds{};
+    /// The command is null for on_time().
+    std::function<judgement(const void*, const apply_context&, const drawn_command*, const shared_bytes& answer,
+                            const void*)>
+        check_transition{};
 
     // Where runs leave what they have seen. Both may be null.
     detail::machine_findings* findings = nullptr;
@@ -167,6 +172,11 @@ machine_subject subject_of(std::function<typename M::command(random_generator&)>
     if (holds) s.holds = [test = std::move(holds)](const void* m) { return test(*static_cast<const M*>(m)); };
     if constexpr (std::equality_comparable<M>)
         s.equal = [](const void* a, const void* b) { return *static_cast<const M*>(a) == *static_cast<const M*>(b); };
+    if constexpr (detail::holds_feed<M>)
+        s.difference_in_feeds = [](const void* got, const void* wanted) {
+            return detail::state_comparison::difference_in_feeds(*static_cast<const M*>(got),
+                                                                 *static_cast<const M*>(wanted));
+        };
     return s;
 }
 

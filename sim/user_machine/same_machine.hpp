@@ -142,6 +142,7 @@ private:
                           "serialize() leaves out a field of the answer.");
         ask("holds", [&] { return history_.holds(history_.reference()); });
         ask("check_step", [&] { return history_.check_last_step(); });
+        ask("check_transition", [&] { return history_.check_last_transition(); });
         if (subject_.findings && !world_.failed()) note(history_.last(), *subject_.findings);
     }
 

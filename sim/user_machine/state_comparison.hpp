@@ -2,8 +2,11 @@
 // lost field. It also lists the fields that it cannot see into. Any type compiles.
 #pragma once
 
+#include <sim/user_machine/feed_holders.hpp>
 #include <sim/user_machine/field_printer.hpp>
 #include <sim/user_machine/value_comparison.hpp>
+
+#include <lockstep/base/random.hpp>
 
 #include <iterator>
 #include <map>
@@ -43,11 +46,22 @@ class state_comparison {
 public:
     template <class T>
     static void run(const T& got, const T& wanted, field_findings& found) {
-        state_comparison(found, {type_name<T>(), 0}).compare(got, wanted);
+        state_comparison(found, {type_name<T>(), 0}, scope::all).compare(got, wanted);
+    }
+    /// Compares only the feeds, which no operator== of their owners excuses. Empty if they are equal.
+    template <class T>
+    static std::string difference_in_feeds(const T& got, const T& wanted) {
+        field_findings found;
+        state_comparison(found, {type_name<T>(), 0}, scope::feeds).compare(got, wanted);
+        if (found.differing.empty()) return {};
+        const auto& [name, example] = *found.differing.begin();
+        return "a feed differs, in " + name + (example.empty() ? "" : ": " + example);
     }
 
 private:
     static constexpr std::size_t pointers_max = 1024;  ///< pointers may form a cycle
+
+    enum class scope : std::uint8_t { all, feeds };
 
     struct field {
         std::string_view owner;
@@ -58,11 +72,14 @@ private:
         }
     };
 
-    state_comparison(field_findings& found, field at) : found_(found), at_(at) {}
+    state_comparison(field_findings& found, field at, scope wanted) : found_(found), at_(at), scope_(wanted) {}
 
     template <class T>
     void compare([[maybe_unused]] const T& a, [[maybe_unused]] const T& b) {
+        if (scope_ == scope::feeds && !holds_feed<T>) return;
         if constexpr (refers_elsewhere<T> || std::is_empty_v<T>) return;
+        else if constexpr (is_feed<T>) compare_feeds(a, b);
+        else if constexpr (std::same_as<T, random_generator>) compare_plain(T(a)(), T(b)());
         else if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T> || std::same_as<T, std::string>)
             compare_plain(a, b);
         else if constexpr (ordered_items<T>) compare_in_order(a, b);
@@ -83,6 +100,15 @@ private:
         if constexpr (std::floating_point<T>)
             if (std::isnan(a) && std::isnan(b)) return;
         if (a != b) differs(field_printer::text_of(a) + " instead of " + field_printer::text_of(b));
+    }
+    template <class Event>
+    void compare_feeds(const feed<Event>& a, const feed<Event>& b) {
+        if (a.is_on() != b.is_on()) return differs(a.is_on() ? "on instead of off" : "off instead of on");
+        if (a.cursor() != b.cursor())
+            return differs("cursor " + std::to_string(a.cursor()) + " instead of " + std::to_string(b.cursor()));
+        const scope outer = std::exchange(scope_, scope::all);
+        compare_in_order(events_in(a), events_in(b));
+        scope_ = outer;
     }
     template <class T>
     bool have_equal_sizes(const T& a, const T& b) {
@@ -133,7 +159,7 @@ private:
     void compare_structs(const T& a, const T& b) {
         auto differing = apart([&] { compare_fields(a, b); });
         if constexpr (equality<>::compiles<T>())
-            if (!differing.empty() && a == b) return;
+            if (!differing.empty() && scope_ == scope::all && a == b) return;
         found_.differing.merge(differing);
     }
     template <class T>
@@ -173,6 +199,7 @@ private:
 
     field_findings& found_;
     field at_;
+    scope scope_;
     std::size_t pointers_ = 0;
 };
 
