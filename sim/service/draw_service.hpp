@@ -2,11 +2,14 @@
 #pragma once
 
 #include <sim/core/scenario.hpp>
+#include <sim/service/service_faults.hpp>
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <iterator>
+#include <string>
+#include <utility>
 #include <vector>
 
 namespace lockstep::sim {
@@ -15,22 +18,22 @@ struct service_drawing {
     std::uint64_t nodes = 3;
     duration faulty = std::chrono::seconds(20);
     duration calm = std::chrono::seconds(120);
+    std::vector<std::string> leave_out{};  ///< names of faults
 };
 
 namespace detail {
 
 /// Some seeds get few faults, so that the service gets far.
 inline std::vector<fault> draw_process_faults(const world& w, const service_drawing& how) {
-    using enum fault_kind;
-    constexpr fault_kind wanted[] = {crash, crash_loop, cut, pause, drift, stall_clock};
     fault_rates rates;
     rates.aimed_one_in = 3;
     rates.at_call_one_in = 0;  // a report should show when a node crashes
     std::vector<fault> faults = fault_drawer(w, how.nodes, how.faulty, rates).draw();
     random_generator random = w.fork("kept faults");
     const std::uint64_t kept_one_in = random.between(1, 3);
-    std::erase_if(
-        faults, [&](const fault& f) { return std::ranges::count(wanted, f.kind) == 0 || !random.one_in(kept_one_in); });
+    std::erase_if(faults, [&](const fault& f) {
+        return std::ranges::count(service_fault_kinds, f.kind) == 0 || !random.one_in(kept_one_in);
+    });
     return faults;
 }
 
@@ -74,7 +77,7 @@ inline scenario draw_service_scenario(std::uint64_t seed, const service_drawing&
     for (fault& f : s.faults)  // reports show them
         for (duration* time : {&f.at, &f.lasts}) *time = std::chrono::floor<std::chrono::milliseconds>(*time);
     order_by_time(s.faults);
-    return s;
+    return detail::without_faults(std::move(s), how.leave_out);
 }
 
 }  // namespace lockstep::sim

@@ -30,24 +30,24 @@ public:
         ++count_;
         const std::uint64_t hash = checksum(c.bytes.view());
         world_.trace(trace_kind::user, node, hash);
-        const std::uint64_t open = steps_.add({what::open_call, node, [this, c] { return text_of(c) + " ..."; }, hash});
+        const std::uint64_t open = steps_.begin_call(
+            node, [this, c] { return text_of(c); }, hash);
         return [this, node, c, hash, open](error_code error, const machine_answer& answer) {
             if (!error && loses_answer()) error = errc::outcome_unknown;
             const auto text = [this, c, error, answer] {
-                return text_of(c) + " -> " + (error ? text_of(error) : text_of(c, answer));
+                return text_of(c) + " -> " + (error ? text_of_error(error) : text_of(c, answer));
             };
-            steps_.remove(open);
-            steps_.add({error ? what::failed_call : what::call, node, text, hash});
+            steps_.end_call(open, {error ? what::failed_call : what::call, node, text, hash});
             return error;
         };
     }
 
-    unique_function<void(error_code, const std::string&)> begin(node_id node, std::string_view name) {
+    unique_function<void(error_code, const std::string&)> begin(node_id node, const std::string& name) {
         ++count_;
-        const std::uint64_t open = steps_.add({what::open_call, node, [name] { return std::string(name) + " ..."; }});
+        const std::uint64_t open = steps_.begin_call(node, [name] { return name; });
         return [this, node, name, open](error_code error, const std::string& value) {
-            steps_.remove(open);
-            steps_.add(kind_of_end(name, error), node, std::string(name) + " -> " + (error ? text_of(error) : value));
+            const auto text = [name, error, value] { return name + " -> " + (error ? text_of_error(error) : value); };
+            steps_.end_call(open, {kind_of_end(name, error), node, text});
         };
     }
 
@@ -63,13 +63,6 @@ private:
         return name == "async_lead" ? what::leadership : what::call;
     }
 
-    /// The usual errors have the names that the user's code has for them.
-    static std::string text_of(error_code error) {
-        if (error == errc::outcome_unknown) return "outcome_unknown";
-        if (error == errc::timed_out) return "timed_out";
-        if (error == errc::not_leader) return "not_leader";
-        return error == boost::asio::error::operation_aborted ? "operation_aborted" : "error: " + error.message();
-    }
     std::string text_of(const machine_command& c) const {
         using kind = machine_command::what;
         if (c.kind == kind::open_session) return "async_open_session";

@@ -24,6 +24,8 @@ public:
     static constexpr const char* name = "service_checks";
     /// The kind of a failure whose run cannot be repeated.
     static constexpr const char* escape = "escape";
+    /// The kind of the failure of `eventually`.
+    static constexpr const char* stuck = "eventually";
 
     service_checks(world& w, const service_subject& subject, const void* outside, service_steps& steps)
         : world_(w), subject_(subject), outside_(outside), steps_(steps), reference_(subject.kind.make()) {}
@@ -53,7 +55,7 @@ public:
     void look_at(node_id node, process_loop& loop) {
         if (loop.has_seen_thread())
             return world_.fail(exit_class::correctness,
-                               "another thread uses " + name_of(node) +
+                               "another thread uses " + name_of_process(node) +
                                    " or its executor.\nA simulated service has one thread. Run that work on the "
                                    "node's executor, or replace it by a model in `Outside`.",
                                escape);
@@ -61,10 +63,13 @@ public:
         if (loop.has_real_io())
             return world_.fail(
                 exit_class::correctness,
-                name_of(node) + " uses a real timer, socket, resolver or signal set of Asio.\nUse "
-                                "lockstep::steady_timer for a timer, and replace the others by a model in `Outside`.",
+                name_of_process(node) +
+                    " uses a real timer, socket, resolver or signal set of Asio.\nUse "
+                    "lockstep::steady_timer for a timer, and replace the others by a model in `Outside`.",
                 escape);
-        if (loop.exception()) guarded("the service on " + name_of(node), [&] { rethrow_first(loop.exception()); });
+        if (loop.exception())
+            guarded((is_client(node) ? "" : "the service on ") + name_of_process(node),
+                    [&] { rethrow_first(loop.exception()); });
         check_holds(node);
     }
 
@@ -79,11 +84,10 @@ public:
         if (!world_.failed()) steps_.focus_on(last.reason());
         world_.fail(exit_class::liveness,
                     "`eventually` is still false " + sim::to_text(limit) + " after the faults" + reason_of(last),
-                    "eventually");
+                    stuck);
     }
 
 private:
-    static std::string name_of(node_id node) { return "node " + std::to_string(node.value); }
     static std::string reason_of(const judgement& r) { return r.reason().empty() ? "" : ": " + r.reason(); }
 
     /// If one operand of `&&` throws, Asio cancels the other. It then keeps only the exception of the left one.
@@ -112,7 +116,8 @@ private:
         const judgement verdict = ask("`holds`", subject_.holds);
         if (verdict) return;
         steps_.focus_on(verdict.reason());
-        const std::string cause = node == no_node ? "a step of the state machine" : "a handler of " + name_of(node);
+        const std::string cause =
+            node == no_node ? "a step of the state machine" : "a handler of " + name_of_process(node);
         world_.fail(exit_class::correctness,
                     "`holds` is false at " + in_seconds(world_.now()) + ", after " + cause + reason_of(verdict),
                     "holds");

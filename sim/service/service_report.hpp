@@ -1,4 +1,4 @@
-// Words the result of a simulated service. The report of a failure has fewer than 20 lines.
+// Words the result of a simulated service. The report of a failure has about 20 lines, and more if calls are stuck.
 #pragma once
 
 #include <sim/core/expectation.hpp>

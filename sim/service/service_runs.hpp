@@ -7,14 +7,16 @@
 #include <sim/user_machine/machine_report.hpp>
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 namespace lockstep::sim::detail {
 
 /// Stops at the first seed that fails, and shrinks its scenario.
 LOCKSTEP_DECL machine_report check_service_seeds(const service_subject& subject, const service_drawing& how,
                                                  std::uint64_t first, std::uint64_t count);
-LOCKSTEP_DECL machine_report check_service_scenario(const service_subject& subject, const scenario& what,
-                                                    const run_hooks& hooks);
+LOCKSTEP_DECL machine_report check_service_scenario(const service_subject& subject, const scenario& given,
+                                                    const std::vector<std::string>& leave_out, const run_hooks& hooks);
 
 }  // namespace lockstep::sim::detail
 

@@ -2,6 +2,11 @@
 #pragma once
 
 #include <sim/core/world.hpp>
+#include <sim/service/process.hpp>
+
+#include <lockstep/base/errc.hpp>
+
+#include <boost/asio/error.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -13,6 +18,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace lockstep::sim::detail {
 
@@ -30,6 +36,15 @@ struct service_step {
 inline std::string in_seconds(time_point at) {
     const auto ms = std::chrono::floor<std::chrono::milliseconds>(at.time_since_epoch()).count();
     return std::to_string(ms / 1000) + "." + std::to_string(1000 + ms % 1000).substr(1) + "s";
+}
+
+/// The usual errors have the names that the user's code has for them.
+inline std::string text_of_error(error_code error) {
+    if (error == errc::outcome_unknown) return "outcome_unknown";
+    if (error == errc::timed_out) return "timed_out";
+    if (error == errc::not_leader) return "not_leader";
+    if (error == errc::no_leader) return "no_leader";
+    return error == boost::asio::error::operation_aborted ? "operation_aborted" : "error: " + error.message();
 }
 
 /// Each word with a digit, together with the word before it, such as "order 8".
@@ -52,6 +67,7 @@ class service_steps {
 public:
     static constexpr std::size_t kept_max = 65'536;
     static constexpr std::size_t shown_max = 12;
+    static constexpr std::size_t shown_calls_max = 30;
 
     /// `log` gets each step, and may be empty.
     service_steps(const world& w, std::function<void(std::string)> log) : world_(w), log_(std::move(log)) {}
@@ -68,7 +84,25 @@ public:
     void add(service_step::what kind, node_id node, std::string text) {
         add({kind, node, [line = std::move(text)] { return line; }});
     }
-    void remove(std::uint64_t number) { steps_.erase(number); }
+    /// Adds the step of a call that has not ended. Returns its number for end_call().
+    std::uint64_t begin_call(node_id caller, std::function<std::string()> name, std::uint64_t command = 0) {
+        const std::uint64_t number =
+            add({service_step::what::open_call, caller, [name] { return name() + " ..."; }, command});
+        open_calls_.try_emplace(number,
+                                service_step{service_step::what::open_call, caller, std::move(name), 0, world_.now()});
+        return number;
+    }
+    /// Replaces that step by `result`.
+    void end_call(std::uint64_t number, service_step result) {
+        steps_.erase(number);
+        open_calls_.erase(number);
+        add(std::move(result));
+    }
+    /// The calls of the node keep their steps, but nobody waits for them any more.
+    void add_crash(node_id node) {
+        add(service_step::what::lifetime, node, "crashes");
+        std::erase_if(open_calls_, [node](const auto& call) { return call.second.node == node; });
+    }
     /// Makes text() prefer the notes that share a numbered name with the reason of a failed check.
     void focus_on(std::string_view reason) { focus_ = numbered_names(reason); }
 
@@ -77,17 +111,34 @@ public:
         if (steps_.empty()) return {};
         const std::set<std::uint64_t> shown = choose();
         std::string lines = shown.size() == steps_.size() ? "\nAll steps:" : "\nThe last steps, and some earlier ones:";
-        const std::size_t width = 2 + in_seconds(steps_.rbegin()->second.at).size();
-        for (const std::uint64_t number : shown) {
-            const std::string time = in_seconds(steps_.at(number).at);
-            lines += "\n" + std::string(width - time.size(), ' ') + time + "  " + said(steps_.at(number));
+        for (const std::uint64_t number : shown) lines += line_of_step(steps_.at(number));
+        return lines;
+    }
+    /// Equal calls of one process share a line, so that a thousand idle followers hide no other call.
+    std::string text_of_open_calls() const {
+        if (open_calls_.empty()) return "\nAll calls have ended.";
+        std::vector<const service_step*> distinct;
+        std::map<std::string, std::size_t> counts;
+        for (const auto& [number, call] : open_calls_)
+            if (++counts[said(call)] == 1) distinct.push_back(&call);
+        std::string lines = "\nThe calls that have not ended, oldest first:";
+        for (std::size_t i = 0; i < std::min(distinct.size(), shown_calls_max); ++i) {
+            const std::size_t count = counts.at(said(*distinct[i]));
+            lines += line_of_step(*distinct[i]) + (count == 1 ? "" : ", " + std::to_string(count) + " times");
         }
+        if (distinct.size() > shown_calls_max)
+            lines += "\n  and " + std::to_string(distinct.size() - shown_calls_max) + " later ones";
         return lines;
     }
 
 private:
     static std::string said(const service_step& step) {
-        return (step.node == no_node ? "state:  " : "node " + std::to_string(step.node.value) + ": ") + step.text();
+        return (step.node == no_node ? "state:  " : name_of_process(step.node) + ": ") + step.text();
+    }
+    std::string line_of_step(const service_step& step) const {
+        const std::size_t width = 2 + in_seconds(steps_.rbegin()->second.at).size();
+        const std::string time = in_seconds(step.at);
+        return "\n" + std::string(width - time.size(), ' ') + time + "  " + said(step);
     }
 
     bool is_in_focus(const service_step& step) const {
@@ -128,6 +179,7 @@ private:
     const world& world_;
     std::function<void(std::string)> log_;
     std::map<std::uint64_t, service_step> steps_;
+    std::map<std::uint64_t, service_step> open_calls_;  ///< apart from `steps_`, which forgets old ones
     std::uint64_t last_number_ = 0;
     std::set<std::string> focus_;
 };

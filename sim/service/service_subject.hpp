@@ -2,6 +2,7 @@
 #pragma once
 
 #include <sim/service/process.hpp>
+#include <sim/service/remote_link.hpp>
 #include <sim/user_machine/judgement.hpp>
 
 #include <lockstep/cluster/embed/node_host.hpp>
@@ -20,6 +21,8 @@ namespace lockstep::sim::detail {
 struct service_subject {
     using printer = std::string (*)(const shared_bytes&, std::uint32_t version);
     using check = std::function<judgement(const void* machine, const void* outside)>;
+    /// `handle` is a `cluster` or a `remote`.
+    using coroutine = std::function<boost::asio::awaitable<void>(void* handle, void* outside, process&)>;
 
     machine_kind kind;
     printer command_text = nullptr;
@@ -27,9 +30,13 @@ struct service_subject {
     std::shared_ptr<void> (*make_outside)() = nullptr;
     /// Makes the `cluster` that `run` gets.
     std::shared_ptr<void> (*make_handle)(std::shared_ptr<embed::node_host>, boost::asio::any_io_executor) = nullptr;
-    std::function<boost::asio::awaitable<void>(void* handle, void* outside, process&)> run{};
+    coroutine run{};
     check holds{};
     check eventually{};
+    /// Makes the `remote` that `client` gets.
+    std::shared_ptr<void> (*make_remote)(remote_link&, node_id client) = nullptr;
+    coroutine client{};
+    std::uint64_t clients = 0;  ///< 0 without `client`
 };
 
 }  // namespace lockstep::sim::detail

@@ -17,8 +17,10 @@ class simulated_host final : public embed::node_host {
 public:
     using node_maker = unique_function<std::unique_ptr<tapped_node>(const report_handler&)>;
 
-    simulated_host(sim_runtime& runtime, std::shared_ptr<process_loop> loop, node_maker make, report_handler reports)
-        : node_host(std::move(reports)), runtime_(runtime), loop_(std::move(loop)), make_(std::move(make)) {}
+    simulated_host(sim_runtime& runtime, std::shared_ptr<process_loop> loop, node_maker make, report_handler reports,
+                   wait_tap tap)
+        : node_host(std::move(reports)), runtime_(runtime), loop_(std::move(loop)), make_(std::move(make)),
+          tap_(std::move(tap)) {}
 
     /// The taps of the node get the result.
     void start_node() { start(std::make_shared<unheard_call>()); }
@@ -32,6 +34,18 @@ public:
         destroy_node();
     }
     void close() override { finish(); }
+
+    /// A wait for a status never reaches the node and its taps, so it is tapped here.
+    void watch_status(std::shared_ptr<embed::call> waiting, task_type look) override {
+        look();
+        if (waiting->is_done()) return;
+        const auto ended = std::make_shared<wait_tap::result_type>(tap_("async_wait_status"));
+        waiting->on_cancel = [ended] { (*ended)(boost::asio::error::operation_aborted, {}); };
+        node_host::watch_status(waiting, [ended, call = waiting.get(), look_again = std::move(look)] {
+            look_again();
+            if (call->is_done()) (*ended)({}, "done");
+        });
+    }
 
 private:
     class unheard_call final : public embed::completion<> {
@@ -54,6 +68,7 @@ private:
     sim_runtime& runtime_;
     const std::shared_ptr<process_loop> loop_;
     node_maker make_;
+    wait_tap tap_;
     bool has_stopped_ = false;
 };
 

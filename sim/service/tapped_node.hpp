@@ -15,6 +15,8 @@
 
 namespace lockstep::sim::detail {
 
+using wait_tap = std::function<unique_function<void(error_code, const std::string& result)>(const std::string& name)>;
+
 /// All must be set.
 struct node_taps {
     std::function<void(const start_result&)> started;
@@ -23,7 +25,7 @@ struct node_taps {
 
     // These see a call begin. The returned function sees it end, and that of a command may change the error.
     std::function<unique_function<error_code(error_code, const machine_answer&)>(const machine_command&)> command;
-    std::function<unique_function<void(error_code, const std::string& result)>(const char* name)> wait;
+    wait_tap wait;
 };
 
 class tapped_node : public embed::hosted_cluster {

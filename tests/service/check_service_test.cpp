@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <map>
+#include <regex>
 #include <string>
 #include <thread>
 #include <vector>
@@ -165,6 +166,72 @@ TEST_CASE("a report shows the last of many faults") {
     const sim::machine_report told = check_service(test, scenario_of(lines));
     CHECK(says(told, "the last:\n  at 3s pause"));
     CHECK(says(told, "at 7s pause"));
+}
+
+TEST_CASE("the report of a stuck service lists the calls that have not ended, oldest first") {
+    sums_test test;
+    test.run = [](sums_node& node, tally& out, sim::process& self) -> asio::awaitable<void> {
+        const auto no = [](const auto&) { return false; };
+        const auto has_leader = [](const cluster_status& s) { return s.leader != no_node; };
+        if (self.id() == node_id(1) && out.unknown++ == 0) node.async_wait(no, asio::detached);  // ends by the crash
+        if (self.id() != node_id(2)) co_return;
+        co_await node.async_wait_status(has_leader, with_error);
+        co_await (node.async_wait(no, with_error) || node.async_wait_status(no, with_error) || nap(1s));
+        node.async_deposed(term(), asio::detached);
+        node.async_events(0, asio::detached);
+        node.async_snapshot(asio::detached);
+        co_await nap(1s);
+        for (int i = 0; i < 100; ++i) node.async_wait(no, asio::detached);
+        co_await nap(1s);
+        node.async_wait_status(no, asio::detached);
+        for (;;) {
+            co_await node.async_read_local(no, with_error);
+            co_await nap(300ms);
+        }
+    };
+    test.eventually = [](const sums&, const tally&) { return false; };
+    const sim::machine_report told =
+        check_service(test, scenario_of("faulty 5s\ncalm 5s\nat 1s crash 1 process down 1s\n"));
+    INFO(told.text);
+    CHECK(std::regex_search(told.text, std::regex("oldest first:\n"
+                                                  ".*node 2: async_wait, 100 times\n"
+                                                  ".*node 2: async_wait_status\nThe last steps")));
+}
+
+TEST_CASE("a fault that the test leaves out is never drawn, unlike the others") {
+    const std::string name = GENERATE("crash", "crash-loop", "cut", "pause", "drift", "stall-clock", "lost-answers");
+    const auto is_drawn = [&name](const std::vector<std::string>& leave_out) {
+        std::string all;
+        for (std::uint64_t seed = 0; seed < 100; ++seed)
+            all += to_text(sim::draw_service_scenario(seed, {.leave_out = leave_out}));
+        return all.find(" " + name + " ") != std::string::npos;
+    };
+    CHECK(is_drawn({"wipe"}));
+    CHECK_FALSE(is_drawn({name}));
+    CHECK(is_drawn({name == "cut" ? "pause" : "cut"}));
+}
+
+TEST_CASE("a service that cannot survive a crash passes once the test leaves crashes out") {
+    sums_test test = test_of([](sums_node&, tally& out, sim::process& self) { out.starts.push_back(&self); });
+    test.seeds = 20;
+    test.holds = [](const sums&, const tally& out) { return out.starts.size() <= 3; };
+    test.leave_out = {"drift", "stall-clock"};
+    const sim::machine_report failed = check_service(test);
+    CHECK_FALSE(failed.passed);
+    CHECK(failed.text.ends_with("\nFaults that the test leaves out: drift, stall-clock"));
+
+    test.leave_out = {"crash"};
+    const sim::machine_report passed = check_service(test);
+    CHECK(says(passed, "20 seeds passed"));
+    CHECK(says(passed, "leaves out: crash"));
+    CHECK(passed.counts.partitions > 0);
+    CHECK(check_service(test, failed.scenario).passed);
+
+    test.leave_out = {"crash", "stall_clock"};
+    for (const sim::machine_report& refused : {check_service(test), check_service(test, failed.scenario)}) {
+        CHECK_FALSE(refused.passed);
+        CHECK(says(refused, "unknown fault \"stall_clock\""));
+    }
 }
 
 TEST_CASE("answers are lost only while the faults last") {

@@ -25,7 +25,8 @@ inline service_run simulate_service(const service_subject& subject, const scenar
     service_cluster nodes(subject, around, what, hooks);
     steps = &nodes.steps();
     service_run run{what, nodes.run(), {}};
-    if (!run.has_passed()) run.steps = steps->text();
+    if (run.result.outcome.kind == service_checks::stuck) run.steps = steps->text_of_open_calls();
+    if (!run.has_passed()) run.steps += steps->text();
     steps = nullptr;  // the user's destructors run after that of the steps
     return run;
 }
@@ -89,22 +90,32 @@ inline machine_report run_service_seeds(const service_subject& subject, const se
 inline std::string misfit_of_service(const service_subject& subject, const service_drawing& how) {
     constexpr std::uint64_t nodes_max = 9;
     constexpr duration phase_max = std::chrono::hours(24);
-    if (!subject.run) return "service_test::run is not set";
+    constexpr std::uint64_t clients_max = 100;
+    if (!subject.run && subject.clients == 0) return "service_test::run is not set, and no `client` runs";
+    if (subject.clients > clients_max) return "`clients` must be at most " + std::to_string(clients_max);
     if (how.nodes == 0 || how.nodes > nodes_max) return "`nodes` must be from 1 to " + std::to_string(nodes_max);
     if (std::min(how.faulty, how.calm) < duration::zero() || std::max(how.faulty, how.calm) > phase_max)
         return "`faulty` and `calm` must be from 0 to 24 hours";
-    return {};
+    return misfit_of_fault_names(how.leave_out);
+}
+
+/// Every report of a run ends here.
+inline machine_report with_assumptions(machine_report report, const service_subject& subject,
+                                       const std::vector<std::string>& leave_out) {
+    if (!leave_out.empty()) report.text += "\nFaults that the test leaves out: " + list_of_names(leave_out);
+    return with_warnings(std::move(report), subject.kind.ignored_members);
 }
 
 LOCKSTEP_DECL machine_report check_service_seeds(const service_subject& subject, const service_drawing& how,
                                                  std::uint64_t first, std::uint64_t count) {
     if (std::string why = misfit_of_service(subject, how); !why.empty()) return {false, first, std::move(why), {}};
-    return with_warnings(run_service_seeds(subject, how, first, count), subject.kind.ignored_members);
+    return with_assumptions(run_service_seeds(subject, how, first, count), subject, how.leave_out);
 }
 
-LOCKSTEP_DECL machine_report check_service_scenario(const service_subject& subject, const scenario& what,
-                                                    const run_hooks& hooks) {
-    if (std::string why = misfit_of_service(subject, {what.nodes, what.faulty, what.calm}); !why.empty())
+LOCKSTEP_DECL machine_report check_service_scenario(const service_subject& subject, const scenario& given,
+                                                    const std::vector<std::string>& leave_out, const run_hooks& hooks) {
+    const scenario what = without_faults(given, leave_out);
+    if (std::string why = misfit_of_service(subject, {what.nodes, what.faulty, what.calm, leave_out}); !why.empty())
         return {false, what.seed, std::move(why), what};
     if (what.workload != workload_kind::service)
         return {false, what.seed, "the scenario lacks the line \"workload service\"", what};
@@ -115,8 +126,7 @@ LOCKSTEP_DECL machine_report check_service_scenario(const service_subject& subje
         seeds.add(run.result);
         if (seeds.seed() == run.what.seed) steps = run.steps;
     }
-    return with_warnings(service_report({with_seed(what, seeds.seed()), seeds.result(), steps}),
-                         subject.kind.ignored_members);
+    return with_assumptions(service_report({with_seed(what, seeds.seed()), seeds.result(), steps}), subject, leave_out);
 }
 
 }  // namespace lockstep::sim::detail

@@ -54,6 +54,21 @@ public:
         };
         return machine_node::deposed(mine, std::move(tapped));
     }
+    std::uint64_t events(std::uint64_t cursor, events_handler done) {
+        auto tap = taps_.wait("async_events(" + std::to_string(cursor) + ")");
+        auto tapped = [ended = std::move(tap), tell = std::move(done)](error_code error, cluster_events news) {
+            ended(error, "done");
+            tell(error, std::move(news));
+        };
+        return machine_node::events(cursor, std::move(tapped));
+    }
+    std::uint64_t snapshot(snapshot_handler done) {
+        auto tapped = [tap = taps_.wait("async_snapshot"), tell = std::move(done)](error_code error, log_index at) {
+            tap(error, "done");
+            tell(error, at);
+        };
+        return machine_node::snapshot(std::move(tapped));
+    }
     std::uint64_t change_members(const member_change& change, duration timeout,
                                  unique_function<void(change_result)> done) {
         if (change.kind == member_change::what::transfer)

@@ -61,7 +61,7 @@ public:
     /// Runs `look` now and then regularly, until it has completed the call.
     LOCKSTEP_DECL void watch(std::shared_ptr<call> waiting, task_type look);
     /// Like watch(), and also runs `look` at each event of the node. So `look` may only ask the node for its status.
-    LOCKSTEP_DECL void watch_status(std::shared_ptr<call> waiting, task_type look);
+    LOCKSTEP_DECL virtual void watch_status(std::shared_ptr<call> waiting, task_type look);
 
 protected:
     explicit node_host(report_handler reports) : reports_(std::move(reports)) {}
