@@ -27,8 +27,13 @@ endfunction()
 
 add_consumer_test(thorough subdirectory ${CMAKE_CURRENT_SOURCE_DIR}/project consumer
     -DLOCKSTEP_SOURCES=${PROJECT_SOURCE_DIR})
-# The project of docs/library.md, as the page shows it.
-add_consumer_test(thorough tutorial ${manual_dir} simulate -DFETCHCONTENT_SOURCE_DIR_LOCKSTEP=${PROJECT_SOURCE_DIR})
+# The project of docs/library.md, as the page shows it, and with the page's flags.
+file(READ ${PROJECT_SOURCE_DIR}/docs/library.md page)
+if(NOT page MATCHES "cmake -B build -DCMAKE_CXX_FLAGS=([^ ]+)")
+    message(FATAL_ERROR "docs/library.md does not say with which flags to build the tutorial")
+endif()
+add_consumer_test(thorough tutorial ${manual_dir} simulate -DFETCHCONTENT_SOURCE_DIR_LOCKSTEP=${PROJECT_SOURCE_DIR}
+    "-DCMAKE_CXX_FLAGS=${CMAKE_CXX_FLAGS} ${CMAKE_MATCH_1}")
 if(LOCKSTEP_INSTALL)
     # Empty the prefix first, so that the tests cannot find files of an earlier installation.
     add_test(NAME consumer_install COMMAND sh -c
