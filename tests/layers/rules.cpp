@@ -253,7 +253,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         // These use both wings.
         {"sim", {simulated, {"boost/preprocessor", "cereal/"}}},
         // It notices the threads of the user's code.
-        {"sim/service", {with(simulated, {"sim", "cluster/embed"}), {"boost/asio"}, false}},
+        {"sim/service", {with(simulated, {"sim", "cluster/embed"}), {"boost/system", "boost/asio"}, false}},
         {"commands",
          {with(simulated, {"sim", "os", "admin", "folder/http"}),
           {"CLI/", "boost/asio", "boost/beast", "boost/json", "boost/locale"},
