@@ -1,5 +1,5 @@
-// Runs service.hpp on a real node. The web site is a directory that all nodes share.
-#include "service.hpp"
+// Runs workers.hpp on a real node. The web site is a directory that all nodes share.
+#include "workers.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>

@@ -1,7 +1,7 @@
-// Runs service.hpp in the simulator, with models of its clients and of the web site.
-#include "service.hpp"
+// Runs workers.hpp in the simulator, with models of its clients and of the web site.
+#include "workers.hpp"
 
-#include <sim/check_service.hpp>
+#include <sim/check_workers.hpp>
 
 #include <charconv>
 #include <iostream>
