@@ -3,12 +3,13 @@
 #pragma once
 
 #include <lockstep/base/time.hpp>
+#include <lockstep/cluster/member/lasting_problems.hpp>
+#include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/folder/node/report/conflict_copies.hpp>
 #include <lockstep/folder/node/status.hpp>
 
-#include <map>
-#include <set>
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,22 +20,25 @@ namespace lockstep {
 /// beginning of unwritable files and conflict copies.
 class status_changes {
 public:
-    static constexpr duration begins_after = std::chrono::seconds(2);  ///< shorter problems are not reported
+    /// Shorter problems are not reported.
+    static constexpr duration begins_after = detail::lasting_problems::begins_after;
     /// A problem is over once it has been absent for this long. A file that cannot be replicated briefly disappears
     /// from the node status during a rescan. That gap must not count as the end of the problem.
-    static constexpr duration ends_after = std::chrono::seconds(3);
+    static constexpr duration ends_after = detail::lasting_problems::ends_after;
     /// A node that is silent for longer, and four round trips, counts as unreachable in any case.
     static constexpr duration silence_max = std::chrono::seconds(5);
 
     std::vector<report> update(const node_status& status, time_point now) {
-        for (const peer_status& peer : status.peers) see_peer(peer, now);
-        forget_removed(status);
+        see_peers(status, now);
         see_paths(status, now);
         see_conflicts(status, now);
         if (status.barrier && status.barrier->age >= begins_after)
-            see("barrier", now, {report::level::info, "a barrier is still waiting: " + status.barrier->missing},
-                "the waiting barrier has ended");
-        return take_news(now);
+            problems_.see("barrier", now,
+                          {report::level::info, "a barrier is still waiting: " + status.barrier->missing},
+                          "the waiting barrier has ended");
+        std::vector<report> reports;
+        for (detail::problem_news& news : problems_.take_news(now)) reports.push_back(std::move(news.what));
+        return reports;
     }
 
     static bool is_reachable(const peer_status& peer) {
@@ -42,41 +46,26 @@ public:
     }
 
 private:
-    struct problem {
-        time_point first_seen;
-        time_point last_seen;
-        report begin;
-        std::string end;
-        bool told = false;
-    };
-
-    void see_peer(const peer_status& peer, time_point now) {
-        if (is_reachable(peer) || peer.kind == member_kind::reader) return;
-        const std::string name = "node " + std::to_string(peer.id.value);
-        const std::string why = peer.why_unreachable.empty() ? "" : ": " + peer.why_unreachable;
-        const std::string where = peer.address.empty() ? "" : " (" + peer.address + ")";
-        see(name, now, {report::level::warning, name + where + " is unreachable" + why}, name + " is reachable again");
-    }
-
-    /// A member that was removed while it was unreachable is not reachable again.
-    void forget_removed(const node_status& status) {
-        std::set<node_id> present;
-        for (const peer_status& peer : status.peers) present.insert(peer.id);
-        for (const node_id peer : std::exchange(peers_, present))
-            if (!present.contains(peer)) problems_.erase("node " + std::to_string(peer.value));
+    void see_peers(const node_status& status, time_point now) {
+        for (const peer_status& peer : status.peers)
+            if (!is_reachable(peer) && peer.kind != member_kind::reader)
+                problems_.see_unreachable(node_text(peer.id), peer.address, peer.why_unreachable, now);
+        problems_.forget_removed_peers([&status](const std::string& name) {
+            return std::ranges::any_of(status.peers, [&](const peer_status& p) { return node_text(p.id) == name; });
+        });
     }
 
     void see_paths(const node_status& status, time_point now) {
         for (const skipped_path& skipped : status.skipped.first)
             if (!is_held(status, skipped.path))
-                see("skipped " + skipped.path, now,
-                    {report::level::warning, skipped.path + " is not replicated: " + skipped.why},
-                    skipped.path + " is no longer skipped: it can be replicated, or was removed");
+                problems_.see("skipped " + skipped.path, now,
+                              {report::level::warning, skipped.path + " is not replicated: " + skipped.why},
+                              skipped.path + " is no longer skipped: it can be replicated, or was removed");
         // The node itself reports when a path becomes unwritable, so only the end of that problem is reported here.
         if (!status.works()) return;
         for (const skipped_path& waiting : status.unwritable.first)
-            see("unwritable " + waiting.path, now, {},
-                waiting.path + " is no longer unwritable: it was written or removed");
+            problems_.see("unwritable " + waiting.path, now, {},
+                          waiting.path + " is no longer unwritable: it was written or removed");
     }
 
     void see_conflicts(const node_status& status, time_point now) {
@@ -85,8 +74,8 @@ private:
         for (const conflict_copy& copy : status.conflict_copies) {
             // The key has no directory, since the conflict stays when its directory is moved.
             const std::string key = "conflict " + copy.path.substr(copy.path.rfind('/') + 1);
-            if (is_full || copy.age > conflict_copies::kept_for - std::chrono::minutes(1)) problems_.erase(key);
-            else see(key, now, {}, "the conflict copy " + copy.path + " was renamed or removed");
+            if (is_full || copy.age > conflict_copies::kept_for - std::chrono::minutes(1)) problems_.forget(key);
+            else problems_.see(key, now, {}, "the conflict copy " + copy.path + " was renamed or removed");
         }
     }
 
@@ -96,29 +85,7 @@ private:
         return false;
     }
 
-    void see(const std::string& key, time_point now, report begin, std::string end) {
-        auto& known = problems_.try_emplace(key, problem{now, now, std::move(begin), std::move(end)}).first->second;
-        known.last_seen = now;
-        if (known.begin.text.empty()) known.told = true;  // the node itself has reported the start of this problem
-    }
-
-    std::vector<report> take_news(time_point now) {
-        std::vector<report> news;
-        for (auto at = problems_.begin(); at != problems_.end();) {
-            problem& known = at->second;
-            if (!known.told && known.last_seen - known.first_seen >= begins_after) {
-                known.told = true;
-                news.push_back(known.begin);
-            }
-            const bool is_over = now - known.last_seen >= ends_after;
-            if (is_over && known.told) news.push_back({report::level::info, known.end});
-            at = is_over ? problems_.erase(at) : std::next(at);
-        }
-        return news;
-    }
-
-    std::set<node_id> peers_;
-    std::map<std::string, problem> problems_;  ///< current problems, by a key such as "node 2" or "skipped a/b"
+    detail::lasting_problems problems_;
 };
 
 }  // namespace lockstep
