@@ -4,6 +4,7 @@
 #include <lockstep/base/byte_arena.hpp>
 #include <lockstep/cluster/embed/hosted_cluster.hpp>
 #include <lockstep/cluster/embed/in_term.hpp>
+#include <lockstep/cluster/embed/needs_leader.hpp>
 #include <lockstep/cluster/embed/node_handle.hpp>
 #include <lockstep/cluster/embed/on_loop.hpp>
 #include <lockstep/cluster/machine/fitting_machine.hpp>
@@ -34,14 +35,16 @@ struct feed_wait;
 
 namespace embed {
 struct simulated_handle;
-}
+template <class Node, class Timer>
+class gathered_calls;
+}  // namespace embed
 
 /// One node. It owns its `Machine`, which must be `replicable`, and has threads of its own. It is neither copied nor
 /// moved.
 ///
-/// Each `async_` call takes an Asio completion token last. A call that can take `within` is otherwise limited by
-/// cluster_options::timeout. The other calls have no time limit, so cancel them through the token. For the errors and
-/// the rules for threads and handlers, see docs/reference.md.
+/// Each `async_` call takes an Asio completion token last. Each call that can wait also takes `within`. Without it,
+/// cluster_options::timeout limits commands, sessions and async_read(), and the other calls have no time limit. For the
+/// errors and the rules for threads and handlers, see docs/reference.md.
 template <detail::names_commands Machine, class Policies = standard_policies>
 class cluster : public embed::node_handle<embed::hosted_cluster, cluster_status> {
 public:
@@ -126,60 +129,97 @@ public:
         return async_read(std::move(f), timeout_, std::forward<Token>(token));
     }
     /// Like async_read(), but asks no other node, so the state may be old. It is not older than that of an
-    /// earlier local read, unless the power has failed since. Has no time limit.
+    /// earlier local read, unless the power has failed since.
+    template <std::invocable<const Machine&> F, class Token>
+    auto async_read_local(F f, within time, Token&& token) {
+        return read(read_kind::local, std::move(f), time, std::forward<Token>(token));
+    }
     template <std::invocable<const Machine&> F, class Token>
     auto async_read_local(F f, Token&& token) {
-        return read(read_kind::local, std::move(f), no_limit, std::forward<Token>(token));
+        return async_read_local(std::move(f), no_limit, std::forward<Token>(token));
     }
     /// Completes once `holds(machine)` is true on this node. A state that lasts only within a batch of commands may be
-    /// missed. Has no time limit.
+    /// missed. Each change of the state runs `holds` again, so many waits slow commands down: prefer async_follow().
+    /// Up to cluster_options::waits_max calls may wait.
+    template <std::predicate<const Machine&> Holds, class Token>
+    auto async_wait(Holds holds, within time, Token&& token) {
+        return wait(std::move(holds), time, {}, std::forward<Token>(token));
+    }
     template <std::predicate<const Machine&> Holds, class Token>
     auto async_wait(Holds holds, Token&& token) {
-        return run_reader<void(error_code)>(
-            read_kind::until_true,
-            [test = std::move(holds)](const void* m) mutable -> bool { return std::invoke(test, as_machine(m)); },
-            no_limit, std::forward<Token>(token), embed::pass_on{});
+        return wait(std::move(holds), no_limit, {}, std::forward<Token>(token));
+    }
+    /// The same, but ends with errc::no_leader if this node has lost its leader, and so sees no new commands.
+    template <std::predicate<const Machine&> Holds, class Token>
+    auto async_wait(Holds holds, within time, needs_leader_t, Token&& token) {
+        return wait(std::move(holds), time, {.needs_leader = true}, std::forward<Token>(token));
+    }
+    template <std::predicate<const Machine&> Holds, class Token>
+    auto async_wait(Holds holds, needs_leader_t, Token&& token) {
+        return wait(std::move(holds), no_limit, {.needs_leader = true}, std::forward<Token>(token));
     }
 
     /// Saves a snapshot of all that is applied here, and cuts the log. Completes with `(error_code, log_index)`. A
     /// leader keeps the tail of the log for each follower that it has heard within an election time-out. A machine on
     /// disk makes a checkpoint. If the disk fails, the call has its error.
     template <class Token>
-    auto async_snapshot(Token&& token) {
-        return on_node<void(error_code, log_index), log_index>(
+    auto async_snapshot(within time, Token&& token) {
+        return on_node_within<void(error_code, log_index), log_index>(
+            time,
             [](embed::node_host&, embed::hosted_cluster& node, embed::call_ptr<log_index> c) {
                 node.snapshot(std::move(c));
             },
             std::forward<Token>(token));
     }
+    template <class Token>
+    auto async_snapshot(Token&& token) {
+        return async_snapshot(no_limit, std::forward<Token>(token));
+    }
 
     /// Completes with `(error_code, term)` once this node leads, and has applied all entries of earlier terms. Another
-    /// node may lead by then: give the term to other systems as a fencing token. Has no time limit. Up to 1,024 calls
-    /// of async_lead() and async_deposed() may wait.
+    /// node may lead by then: give the term to other systems as a fencing token. Up to 1,024 calls of
+    /// async_lead() and async_deposed() may wait.
     template <class Token>
-    auto async_lead(Token&& token) {
-        return on_node<void(error_code, term), term>(
+    auto async_lead(within time, Token&& token) {
+        return on_node_within<void(error_code, term), term>(
+            time,
             [](embed::node_host&, embed::hosted_cluster& node, embed::call_ptr<term> c) { node.lead(std::move(c)); },
             std::forward<Token>(token));
     }
-    /// Completes once this node does not lead in the term `mine`, even if it leads in a later one. Has no time limit.
+    template <class Token>
+    auto async_lead(Token&& token) {
+        return async_lead(no_limit, std::forward<Token>(token));
+    }
+    /// Completes once this node does not lead in the term `mine`, even if it leads in a later one.
+    template <class Token>
+    auto async_deposed(term mine, within time, Token&& token) {
+        return on_node_within<void(error_code)>(
+            time,
+            [mine](embed::node_host&, embed::hosted_cluster& node, embed::call_ptr<> c) {
+                node.deposed(mine, std::move(c));
+            },
+            std::forward<Token>(token));
+    }
     template <class Token>
     auto async_deposed(term mine, Token&& token) {
-        return on_node<void(error_code)>([mine](embed::node_host&, embed::hosted_cluster& node,
-                                                embed::call_ptr<> c) { node.deposed(mine, std::move(c)); },
-                                         std::forward<Token>(token));
+        return async_deposed(mine, no_limit, std::forward<Token>(token));
     }
 
     /// Completes with `(error_code, cluster_events)` once there are events after `cursor`. Begin with cursor 0. That
-    /// cursor, one of another run, or one that is more than 1,024 events old completes at once with `missed`. Has no
-    /// time limit. Up to 1,024 calls may wait.
+    /// cursor, one of another run, or one that is more than 1,024 events old completes at once with `missed`. Up to
+    /// 1,024 calls may wait.
     template <class Token>
-    auto async_events(std::uint64_t cursor, Token&& token) {
-        return on_node<void(error_code, cluster_events), cluster_events>(
+    auto async_events(std::uint64_t cursor, within time, Token&& token) {
+        return on_node_within<void(error_code, cluster_events), cluster_events>(
+            time,
             [cursor](embed::node_host&, embed::hosted_cluster& node, embed::call_ptr<cluster_events> c) {
                 node.events(cursor, std::move(c));
             },
             std::forward<Token>(token));
+    }
+    template <class Token>
+    auto async_events(std::uint64_t cursor, Token&& token) {
+        return async_events(cursor, no_limit, std::forward<Token>(token));
     }
     /// Completes with `(error_code, cluster_metrics)`. metrics_text() turns them into text for Prometheus.
     template <class Token>
@@ -212,8 +252,9 @@ public:
 
 private:
     friend detail::feed_wait;
+    template <class Node, class Timer>
+    friend class embed::gathered_calls;
 
-    static constexpr within no_limit{duration::max()};
     static constexpr std::size_t usual_command_bytes = 512;
 
     friend embed::simulated_handle;
@@ -304,11 +345,20 @@ private:
         }
     }
 
+    template <class Holds, class Token>
+    auto wait(Holds holds, within time, detail::wait_terms terms, Token&& token) {
+        return run_reader<void(error_code)>(
+            read_kind::until_true,
+            [test = std::move(holds)](const void* m) mutable -> bool { return std::invoke(test, as_machine(m)); }, time,
+            std::forward<Token>(token), embed::pass_on{}, std::move(terms));
+    }
+
     template <class Signature, class Token, class Finish>
-    auto run_reader(read_kind kind, machine_reader reader, within time, Token&& token, Finish finish) {
-        auto begin = [kind, r = std::move(reader), time](embed::node_host&, embed::hosted_cluster& node,
-                                                         embed::call_ptr<> pending) mutable {
-            node.read(kind, std::move(r), time.limit, std::move(pending));
+    auto run_reader(read_kind kind, machine_reader reader, within time, Token&& token, Finish finish,
+                    detail::wait_terms terms = {}) {
+        auto begin = [kind, r = std::move(reader), time, t = std::move(terms)](
+                         embed::node_host&, embed::hosted_cluster& node, embed::call_ptr<> pending) mutable {
+            node.read(kind, std::move(r), time.limit, std::move(pending), std::move(t));
         };
         return on_node<Signature>(std::move(begin), std::forward<Token>(token), std::move(finish));
     }

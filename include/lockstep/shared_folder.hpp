@@ -55,8 +55,12 @@ public:
     /// Signature: `void(error_code, folder_changes)`. A cancelled call loses no change: repeat it with the same cursor.
     /// errc::would_block: 1,024 calls are pending.
     template <class Token>
+    auto async_changes(std::uint64_t cursor, within time, Token&& token) {
+        return ask_within<folder_changes>(time, &hosted::changes, std::forward<Token>(token), cursor);
+    }
+    template <class Token>
     auto async_changes(std::uint64_t cursor, Token&& token) {
-        return ask<folder_changes>(&hosted::changes, std::forward<Token>(token), cursor);
+        return async_changes(cursor, no_limit, std::forward<Token>(token));
     }
 
     /// Completes once this node holds the lock, and this disk has the edits of all earlier holders that unlocked without
@@ -73,18 +77,26 @@ public:
     /// Signature: `void(error_code, std::string reason)`. errc::needs_person: an edit of this node could not be read, or
     /// met a conflict. errc::lock_lost: the edits still arrive, but another holder may have missed them.
     template <class Token>
+    auto async_unlock(folder_lock lock, within time, Token&& token) {
+        return ask_within<std::string>(time, &hosted::unlock, std::forward<Token>(token), std::move(lock));
+    }
+    template <class Token>
     auto async_unlock(folder_lock lock, Token&& token) {
-        return ask<std::string>(&hosted::unlock, std::forward<Token>(token), std::move(lock));
+        return async_unlock(std::move(lock), no_limit, std::forward<Token>(token));
     }
     /// Completes when the lock is released, or with an error when the work under it must stop.
     ///
     /// Signature: `void(error_code)`. errc::would_block: such a call for this lock is pending.
     template <class Token>
-    auto async_lock_ended(folder_lock lock, Token&& token) {
+    auto async_lock_ended(folder_lock lock, within time, Token&& token) {
         auto begin = [held = std::move(lock)](embed::node_host&, hosted& node, const embed::call_ptr<>& c) {
             node.locks().await_end(held, c);
         };
-        return on_node<void(error_code)>(std::move(begin), std::forward<Token>(token));
+        return on_node_within<void(error_code)>(time, std::move(begin), std::forward<Token>(token));
+    }
+    template <class Token>
+    auto async_lock_ended(folder_lock lock, Token&& token) {
+        return async_lock_ended(std::move(lock), no_limit, std::forward<Token>(token));
     }
 
     /// Accepts or restores the held removals at and below `path`. Completes with the number of paths affected. A node
@@ -143,10 +155,14 @@ private:
     /// Starts a call with the signature `void(error_code, Value)`, which `function` carries out.
     template <class Value, class Function, class Token, class... Arguments>
     auto ask(Function function, Token&& token, Arguments... arguments) {
+        return ask_within<Value>(no_limit, function, std::forward<Token>(token), std::move(arguments)...);
+    }
+    template <class Value, class Function, class Token, class... Arguments>
+    auto ask_within(within time, Function function, Token&& token, Arguments... arguments) {
         auto begin = [function, arguments...](embed::node_host&, hosted& node, const embed::call_ptr<Value>& c) {
             (node.*function)(arguments..., c);
         };
-        return on_node<void(error_code, Value), Value>(std::move(begin), std::forward<Token>(token));
+        return on_node_within<void(error_code, Value), Value>(time, std::move(begin), std::forward<Token>(token));
     }
 };
 

@@ -1,6 +1,7 @@
 // A timer for code that runs both on real nodes and in the simulator: docs/simulating_a_service.md.
 #pragma once
 
+#include <lockstep/cluster/embed/fitting_callback.hpp>
 #include <lockstep/cluster/embed/virtual_timer.hpp>
 
 #include <boost/asio/async_result.hpp>
@@ -58,7 +59,8 @@ public:
     /// Completes with `(error_code)`, and never inside this call. A cancellation of any type ends the wait.
     template <class Token>
     auto async_wait(Token&& token) {
-        return boost::asio::async_initiate<Token, void(error_code)>(initiation{this}, token);
+        if constexpr (detail::is_wrong_callback<Token, void(error_code)>) detail::ask_for_callback<void(error_code)>();
+        else return boost::asio::async_initiate<Token, void(error_code)>(initiation{this}, token);
     }
 
 private:

@@ -59,9 +59,10 @@ private:
     void run_soon(task_type work) override {
         if (loop_->admits_caller()) runtime_.post(std::move(work));
     }
-    void run_after(duration delay, task_type work) override {
-        runtime_.schedule(runtime_.now() + delay, std::move(work));
+    timer_id run_after(duration delay, task_type work) override {
+        return runtime_.schedule(deadline_after(runtime_.now(), delay), std::move(work));
     }
+    void cancel_timer(timer_id timer) override { runtime_.cancel(timer); }
     embed::made_node make_node(report_handler reports) override { return {make_(reports)}; }
     void wind_down() override { has_stopped_ = true; }
 

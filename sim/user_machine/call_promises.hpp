@@ -27,7 +27,7 @@
 
 namespace lockstep::sim {
 
-enum class call_kind : std::uint8_t { command, opening, read, local_read, snapshot };
+enum class call_kind : std::uint8_t { command, opening, read, local_read, wait, snapshot };
 
 class call_promises final : public onlooker {
 public:
@@ -56,7 +56,7 @@ public:
         process& p = processes_[m.id()];
         std::set<std::uint64_t>& queue = p.queues[queue_of(kind)];
         const std::size_t alike = queue.size();
-        const bool is_read = queue_of(kind) == call_kind::read;
+        const bool is_read = queue_of(kind) == call_kind::read || kind == call_kind::wait;
         const std::size_t limit = is_read ? options_.reads_max : options_.proposals_max;
         if (alike > limit && kind != call_kind::snapshot) wrong(m.id(), "keeps more pending calls than its limit");
         const bool may_block = kind == call_kind::snapshot || alike >= limit ||
@@ -71,6 +71,7 @@ public:
         return number;
     }
     void cancelling(std::uint64_t number) { calls_[number].is_cancelled = true; }
+    void needs_leader(std::uint64_t number) { calls_[number].needs_leader = true; }
     /// Holds for the node's present process.
     void has_changed_command(node_id node) { processes_[node].has_changed_command = true; }
     void must_see(std::uint64_t number, std::size_t commands) {
@@ -157,6 +158,7 @@ private:
         bool may_block = false;
         continuation then;
         bool is_cancelled = false;
+        bool needs_leader = false;
         bool may_act = true;  ///< false after an error that promises no effect
     };
     struct sent_command {
@@ -207,6 +209,7 @@ private:
     bool has_reason(const call& c, error_code error) {
         if (error == errc::timed_out) return c.at->clock().now() >= c.deadline;
         if (error == errc::cancelled) return c.is_cancelled;
+        if (error == errc::no_leader) return c.needs_leader;
         if (error == errc::would_block) return c.may_block;
         if (error == errc::halted) return processes_[c.at->id()].is_stopping;
         if (error == errc::outcome_unknown) return queue_of(c.kind) == call_kind::command;

@@ -195,7 +195,8 @@ private:
         });
     }
 
-    /// A read of the kind `until_true` waits for the commands that any node has applied by now.
+    /// A read of the kind `until_true` waits for the commands that any node has applied by now. Every second one
+    /// needs a leader.
     void read(const operation_ptr& op, node_id id, read_kind kind, const continuation& then) {
         const auto seen = std::make_shared<std::size_t>();
         const std::size_t wanted = kind == read_kind::until_true ? same_.history().size() : 0;
@@ -205,19 +206,23 @@ private:
             *seen = copy.commands;
             return copy.commands >= wanted;
         };
-        const call_kind what = kind == read_kind::linearizable ? call_kind::read : call_kind::local_read;
+        const bool is_wait = kind == read_kind::until_true;
+        const bool is_local = kind != read_kind::linearizable;
+        const call_kind what = is_wait ? call_kind::wait : is_local ? call_kind::local_read : call_kind::read;
         call(op, id, what, then, 0, [&](std::uint64_t number, duration timeout, const life& who) {
             promises_.must_see(number, wanted);
             auto& node = site_.serving(id)->node;
-            const bool caught_up = what == call_kind::local_read && node.status().caught_up;
-            const bool is_wait = kind == read_kind::until_true;
+            const bool caught_up = is_local && node.status().caught_up;
+            const bool needs_leader = is_wait && number % 2 == 0;
+            if (needs_leader) promises_.needs_leader(number);
             if (!is_wait) reports_.called(id);
-            return node.read(kind, reader, timeout, [=, this](error_code error) {
+            const auto ended = [=, this](error_code error) {
                 if (!who->alive) return;
                 if (!is_wait) reports_.call_ended(who->node, error);
                 promises_.read_ended(number, error, *seen);
-                if (!error && what == call_kind::local_read) reads_.shows(site_.at(who->node), *seen, caught_up);
-            });
+                if (!error && is_local) reads_.shows(site_.at(who->node), *seen, caught_up);
+            };
+            return node.read(kind, reader, timeout, ended, {.needs_leader = needs_leader});
         });
     }
 

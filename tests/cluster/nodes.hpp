@@ -93,6 +93,12 @@ error_code error_of(std::future<T> call) {
     }
 }
 
+inline int times_in(const std::string& reports, const std::string& text) {
+    int count = 0;
+    for (auto at = reports.find(text); at != std::string::npos; at = reports.find(text, at + 1)) ++count;
+    return count;
+}
+
 template <class Machine>
 std::vector<std::string> lines_of(cluster<Machine>& node) {
     return get(node.async_read([](const Machine& m) { return m.lines; }, use_future));
@@ -169,9 +175,15 @@ public:
         return get((*this)[id].async_apply(line, use_future));
     }
     cluster_status status(std::uint64_t id) { return get((*this)[id].async_status(use_future)); }
-    bool reported(const std::string& text) {
+    std::string reports() {
         const std::lock_guard hold(mutex_);
-        return reports_.find(text) != std::string::npos;
+        return reports_;
+    }
+    bool reported(const std::string& text) { return reports().find(text) != std::string::npos; }
+    bool reports_soon(const std::string& text) {
+        const auto end = std::chrono::steady_clock::now() + 60s;
+        while (!reported(text) && std::chrono::steady_clock::now() < end) std::this_thread::sleep_for(10ms);
+        return reported(text);
     }
 
     asio::thread_pool pool{2};

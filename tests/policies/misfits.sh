@@ -1,5 +1,5 @@
 #!/bin/bash
-# misfits.sh COMPILER [FLAG...]: a policy or a machine that does not fit gives one error, which names the part and its page.
+# misfits.sh COMPILER [FLAG...]: a policy, a machine or a callback that does not fit gives one error, which names the part and its page.
 set -u
 cases=(
     "transport does not fit: see docs/concepts/transport.md|using transport = nothing;"
@@ -25,11 +25,17 @@ machines=(
     "needs \`answer apply|$saves int apply(int, int);"
     "command and answer need|$saves using answer = nothing; nothing apply(int);"
 )
+programs=(
+    "one of these fields cannot be serialized|lockstep::cluster<with_feed> node(on, {});"
+    "void(lockstep::error_code, Result)|counting.async_apply(1, [](lockstep::error_code) {});"
+    "signature void(lockstep::error_code)|counting.async_start([] {});"
+)
 
 # All cases share one source, since the headers take most of the time.
 source_text() {
     echo '#include <lockstep/shared_folder.hpp>'
     echo '#include <lockstep/cluster.hpp>'
+    echo '#include <lockstep/feed.hpp>'
     echo 'struct nothing {};'
     echo 'struct adding { using command = int; using answer = int; int apply(int); };'
     echo 'template <class Fitting> struct without_constructor : Fitting { without_constructor(); };'
@@ -42,6 +48,12 @@ source_text() {
         echo "void use(boost::asio::any_io_executor on) {"
         echo "    lockstep::cluster<machine>(on, {}).async_apply(1, [](lockstep::error_code, machine::answer) {}); } }"
     done
+    echo "struct saving : adding { $saves };"
+    echo 'struct event { int number; };'
+    echo 'struct with_feed : adding { lockstep::feed<event> events; void serialize(auto& ar) { ar(events); } };'
+    for i in "${!programs[@]}"; do
+        echo "void call_$i(boost::asio::any_io_executor on, lockstep::cluster<saving>& counting) { ${programs[i]#*|} }"
+    done
 }
 
 without_bodies=(-DLOCKSTEP_SEPARATE_COMPILATION -DLOCKSTEP_SEPARATE_DISK_JOBS -DBOOST_ASIO_SEPARATE_COMPILATION)
@@ -51,7 +63,7 @@ fail() {
     printf '%s\n%s\n' "$output" "$1" >&2
     exit 1
 }
-cases+=("${machines[@]}")
+cases+=("${machines[@]}" "${programs[@]}")
 for case in "${cases[@]}"; do
     [[ $(grep -cF "${case%|*}" <<<"$errors") == 1 ]] || fail "expected one error with: ${case%|*}"
 done

@@ -55,7 +55,7 @@ asio::awaitable<void> serve(cluster<index_list>& node, client& c, sim::process& 
         c.server = self.id();
         if (asks_for_cursor) c.cursor = co_await node.async_read_local(cursor_of, asio::use_awaitable);
         node.async_apply(std::string(100, 'x'), asio::detached);
-        const auto [error, page] = co_await async_follow(node, &index_list::news, c.cursor, within(300ms),
+        const auto [error, page] = co_await async_follow(node, &index_list::news, c.cursor, within(300ms), needs_leader,
                                                          asio::as_tuple(asio::use_awaitable));
         if (c.server != self.id()) continue;  // the client has moved on, so the answer is lost
         c.seen.insert(c.seen.end(), page.events.begin(), page.events.end());

@@ -34,12 +34,13 @@ public:
         };
         return machine_node::apply(std::move(command), timeout, std::move(tapped));
     }
-    std::uint64_t read(read_kind kind, machine_reader reader, duration timeout, read_handler done) {
+    std::uint64_t read(read_kind kind, machine_reader reader, duration timeout, read_handler done,
+                       lockstep::detail::wait_terms terms) {
         auto tapped = [tap = taps_.wait(name_of(kind)), tell = std::move(done)](error_code error) {
             tap(error, "done");
             tell(error);
         };
-        return machine_node::read(kind, std::move(reader), timeout, std::move(tapped));
+        return machine_node::read(kind, std::move(reader), timeout, std::move(tapped), std::move(terms));
     }
     std::uint64_t lead(term_handler done) {
         return machine_node::lead([tap = taps_.wait("async_lead"), tell = std::move(done)](error_code error, term t) {

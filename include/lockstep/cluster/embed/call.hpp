@@ -21,15 +21,22 @@ public:
     bool is_done() const noexcept { return is_done_; }
     virtual void fail(error_code why) = 0;
 
-    /// Optional. Runs when the user cancels the call. Unless it completes the call, operation_aborted follows.
+    /// Optional. Runs when the user cancels the call, or its time is up. Unless it completes the call, the error
+    /// `cancelled_with` follows.
     unique_function<void()> on_cancel;
-    bool ends_itself = false;  ///< `on_cancel` completes the call, now or later, so no operation_aborted follows
+    error_code cancelled_with;  ///< operation_aborted or timed_out; set before `on_cancel` runs
+    bool ends_itself = false;   ///< `on_cancel` completes the call, now or later, so no error follows
     /// Optional. Whether the call has begun to change something, so that a total cancellation must be ignored.
     unique_function<bool()> has_effect;
+    unique_function<void()> stop_timer;  ///< set if the node_host watches the time limit
 
 protected:
     /// Returns false if the call was completed before.
-    bool end() noexcept { return !std::exchange(is_done_, true); }
+    bool end() {
+        if (std::exchange(is_done_, true)) return false;
+        if (stop_timer) stop_timer();
+        return true;
+    }
 
 private:
     bool is_done_ = false;

@@ -29,7 +29,8 @@ public:
     std::shared_ptr<void> server;  ///< of cluster::async_serve(); destroyed before the node stops
 
     virtual void apply(machine_command command, duration timeout, call_ptr<machine_answer> pending) = 0;
-    virtual void read(read_kind kind, machine_reader reader, duration timeout, call_ptr<> pending) = 0;
+    virtual void read(read_kind kind, machine_reader reader, duration timeout, call_ptr<> pending,
+                      lockstep::detail::wait_terms terms) = 0;
     virtual void snapshot(call_ptr<log_index> pending) = 0;
     virtual void events(std::uint64_t cursor, call_ptr<cluster_events> pending) = 0;
     virtual void lead(call_ptr<term> pending) = 0;

@@ -7,6 +7,7 @@
 #include <lockstep/cluster/embed/call.hpp>
 #include <lockstep/cluster/embed/delivery.hpp>
 #include <lockstep/cluster/embed/hosted_node.hpp>
+#include <lockstep/concepts/runtime.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -51,6 +52,9 @@ public:
     /// Hands them over now, so that they precede a handler on another executor.
     LOCKSTEP_DECL void flush_deliveries();
 
+    /// Cancels the call with errc::timed_out, unless it ends within `limit`.
+    LOCKSTEP_DECL void limit_time(const std::shared_ptr<call>& pending, duration limit);
+
     LOCKSTEP_DECL void start(call_ptr<> started);
     LOCKSTEP_DECL void stop(call_ptr<> stopped);
     LOCKSTEP_DECL void await_end(call_ptr<> ended);
@@ -68,9 +72,10 @@ protected:
 
     /// Makes the event loop call run_inbox(), and unlocks `inbox`. From then on, another thread may destroy the handle.
     virtual void wake(std::unique_lock<std::mutex>& inbox) = 0;
-    /// Both make the event loop run `work`. Only that loop calls them.
+    /// Two make the event loop run `work`. Only that loop calls these three.
     virtual void run_soon(task_type work) = 0;
-    virtual void run_after(duration delay, task_type work) = 0;
+    virtual timer_id run_after(duration delay, task_type work) = 0;
+    virtual void cancel_timer(timer_id timer) = 0;
     virtual made_node make_node(report_handler reports) = 0;
     /// Called once, perhaps from within the node. Must lead to a later call of destroy_node(), and then of finish().
     virtual void wind_down() = 0;
@@ -91,6 +96,7 @@ private:
         bool wants_events = false;
     };
 
+    LOCKSTEP_DECL static void end_early(call& pending, error_code why);
     LOCKSTEP_DECL void look_and_keep(watcher w);
     LOCKSTEP_DECL void look_again();
     LOCKSTEP_DECL void look_at_event();

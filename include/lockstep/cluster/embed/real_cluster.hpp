@@ -4,8 +4,6 @@
 #include <lockstep/cluster/embed/hosted_cluster.hpp>
 #include <lockstep/cluster/embed/hosting.hpp>
 
-#include <boost/asio/error.hpp>
-
 #include <cstdint>
 #include <utility>
 
@@ -24,9 +22,11 @@ public:
             pending->complete(error, std::move(a));
         }));
     }
-    void read(read_kind kind, machine_reader reader, duration timeout, call_ptr<> pending) override {
-        let_cancel(*pending, node().read(kind, std::move(reader), timeout,
-                                         [pending](error_code error) { pending->complete(error); }));
+    void read(read_kind kind, machine_reader reader, duration timeout, call_ptr<> pending,
+              lockstep::detail::wait_terms terms) override {
+        let_cancel(*pending, node().read(
+                                 kind, std::move(reader), timeout,
+                                 [pending](error_code error) { pending->complete(error); }, std::move(terms)));
     }
     void snapshot(call_ptr<log_index> pending) override {
         let_cancel(*pending,
@@ -55,7 +55,7 @@ public:
 
 private:
     void let_cancel(call& pending, std::uint64_t ticket) {
-        pending.on_cancel = [this, ticket] { node().give_up(ticket, boost::asio::error::operation_aborted); };
+        pending.on_cancel = [this, ticket, &pending] { node().give_up(ticket, pending.cancelled_with); };
         pending.ends_itself = true;
         pending.has_effect = [this, ticket] { return node().has_effect(ticket); };
     }

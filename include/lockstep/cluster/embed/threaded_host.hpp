@@ -26,7 +26,8 @@ public:
     /// Later calls do nothing.
     LOCKSTEP_DECL void close() override;
     LOCKSTEP_DECL void run_soon(task_type work) override;
-    LOCKSTEP_DECL void run_after(duration delay, task_type work) override;
+    LOCKSTEP_DECL timer_id run_after(duration delay, task_type work) override;
+    LOCKSTEP_DECL void cancel_timer(timer_id timer) override;
     bool runs_in_this_thread() const noexcept { return thread_id_ == std::this_thread::get_id(); }
 
 private:

@@ -11,4 +11,8 @@ struct within {
     duration limit;
 };
 
+namespace detail {
+inline constexpr within no_limit{duration::max()};
+}
+
 }  // namespace lockstep

@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <tuple>
 #include <type_traits>
 #include <utility>
@@ -34,7 +35,14 @@ struct installed_state {
     session_table nodes;
     std::uint32_t version_reached = 1;
     mark_state marks{};
+    std::string warning{};  ///< for the observer; usually empty
 };
+
+namespace detail {
+inline installed_state installed_state_of(const machine_state& state) {
+    return {state.nodes(), state.version_reached(), state.marks(), state.load_warning()};
+}
+}  // namespace detail
 
 /// `Member` is a lockstep::member. Runs on the event loop.
 template <class Member, runtime Runtime>
@@ -65,7 +73,7 @@ public:
     /// A node without a snapshot passes an empty one at position 0, and calls create() next.
     void begin(machine_snapshot snapshot, snapshot_record_writer write) {
         if (snapshot.loaded) state_ = std::move(snapshot.loaded);
-        if (state_) at_start_ = {state_->nodes(), state_->version_reached(), state_->marks()};
+        if (state_) at_start_ = detail::installed_state_of(*state_);
         this->begin_with(std::move(snapshot), std::move(write));
     }
     bool has_state() const noexcept { return state_ != nullptr; }
@@ -146,7 +154,7 @@ public:
             }
             other.set_origin(origin);
             std::swap(state, other);
-            return {installed_state{state.nodes(), state.version_reached(), state.marks()}};
+            return {detail::installed_state_of(state)};
         };
         ++installs_;
         run(std::move(job), [this, snapshot, then = std::move(done)](replacement r) {

@@ -7,6 +7,7 @@
 #include <lockstep/base/unique_function.hpp>
 
 #include <cstdint>
+#include <memory>
 
 namespace lockstep {
 
@@ -45,5 +46,23 @@ enum class read_kind : std::uint8_t {
 
 /// Gets a pointer to the user's machine, outside the event loop. The result counts only for read_kind::until_true.
 using machine_reader = unique_function<bool(const void* machine)>;
+
+namespace detail {
+
+struct followed_feed {
+    std::uint64_t cursor = 0;  ///< the caller's
+    bool is_field = false;     ///< the caller has named the feed by a pointer to a member
+    // What the reader has found last. While it is on the lane, only it may use them.
+    std::uint64_t identity = 0;  ///< stays 0 for a copy of a feed, to which no command pushes
+    std::uint64_t feed_cursor = 0;
+};
+
+/// Further conditions of a read of the kind `until_true`.
+struct wait_terms {
+    bool needs_leader = false;
+    std::shared_ptr<const followed_feed> follows{};  ///< set for async_follow(), which only news of that feed wakes
+};
+
+}  // namespace detail
 
 }  // namespace lockstep

@@ -1,6 +1,8 @@
 // The latest events of a state machine, as a part of its state. Programs include <lockstep/feed.hpp>.
 #pragma once
 
+#include <lockstep/cluster/machine/feed_notes.hpp>
+
 #include <cereal/types/deque.hpp>
 #include <cereal/types/optional.hpp>
 
@@ -14,6 +16,9 @@
 #include <vector>
 
 namespace lockstep {
+namespace detail {
+struct feed_wait;
+}
 
 template <class Event>
 struct feed_page {
@@ -34,12 +39,14 @@ public:
 
     /// Ignores push() until keep() is called. An upgrade needs that, since old commands must not change a new field.
     feed() = default;
-    /// Like keep(count).
+    /// Like keep(count). A snapshot overrides this number, so only keep() in a command changes it in a running cluster.
+    /// A node warns when it loads a snapshot that was made with another number here.
     explicit feed(std::uint64_t count) : events_max_(count) {}
 
     /// Turns the feed on, and keeps the last `count` events from now on. A snapshot stores that number. With 0, events
     /// are still counted, and followers miss them.
     void keep(std::uint64_t count) {
+        if (is_on()) detail::feed_notes::note_keep(*events_max_, count);
         events_max_ = count;
         drop_oldest();
     }
@@ -49,6 +56,7 @@ public:
         events_.push_back(std::move(event));
         ++cursor_;
         drop_oldest();
+        detail::feed_notes::note_push(identity_);
     }
 
     bool is_on() const noexcept { return events_max_.has_value(); }
@@ -66,13 +74,17 @@ public:
 
     template <class Archive>
     void serialize(Archive& ar) {
+        const std::optional<std::uint64_t> constructed = events_max_;
         ar(events_max_, cursor_, events_);
+        if (constructed && constructed != events_max_) detail::feed_notes::note_other_count(*constructed, events_max_);
     }
     bool operator==(const feed& other) const requires std::equality_comparable<Event> {
         return events_max_ == other.events_max_ && cursor_ == other.cursor_ && events_ == other.events_;
     }
 
 private:
+    friend detail::feed_wait;
+
     void drop_oldest() {
         while (events_.size() > *events_max_) events_.pop_front();
     }
@@ -80,6 +92,7 @@ private:
     std::optional<std::uint64_t> events_max_;
     std::uint64_t cursor_ = 0;
     std::deque<Event> events_;
+    detail::feed_identity identity_;
 };
 
 }  // namespace lockstep

@@ -12,6 +12,7 @@
 #include <lockstep/cluster/machine/bookmark.hpp>
 #include <lockstep/cluster/machine/calls.hpp>
 #include <lockstep/cluster/machine/client_table.hpp>
+#include <lockstep/cluster/machine/feed_notes.hpp>
 #include <lockstep/cluster/machine/reload_trial.hpp>
 #include <lockstep/cluster/machine/shape_table.hpp>
 #include <lockstep/cluster/machine/snapshot_source.hpp>
@@ -60,7 +61,8 @@ struct applied_batch {
     storage_error failure;              ///< `detail` is the message with which the node stops
     std::vector<ended_window> windows;  ///< from the first mark on
     mark_state marks;
-    std::uint64_t commands = 0;  ///< calls of the machine's apply()
+    std::uint64_t commands = 0;               ///< calls of the machine's apply()
+    std::vector<std::uint64_t> pushed_feeds;  ///< as in feed_notes
 };
 
 struct frozen_state {
@@ -130,6 +132,8 @@ public:
     mark_state marks() const {
         return {shapes_, is_window_empty() ? std::nullopt : std::optional(window_begin_), timers_};
     }
+    /// About the snapshot that this state was loaded from. Usually empty.
+    const std::string& load_warning() const noexcept { return feeds_.warning; }
     void check_invariants() const { tables_.clients.check_invariants(); }
 
 private:
@@ -180,6 +184,7 @@ private:
     log_index loaded_;  ///< the index of the snapshot that this state comes from
     reload_trial trial_;
     timer_state timers_;
+    detail::feed_notes feeds_;
     bool has_failed_ = false;
 
     // Of a machine on disk.

@@ -50,6 +50,17 @@ public:
         return table;
     }
 
+    /// Snapshots use the row of `no_node`, which is no member, for other numbers. Earlier releases drop that row.
+    static void append_extra_row(byte_buffer& to, const command_shape& numbers) {
+        if (numbers.empty()) return;
+        append_le(to, no_node.value);
+        append_shapes(to, {{0, numbers}});
+    }
+    command_shape take_extra_row() {
+        auto row = told_.extract(no_node);
+        return row ? std::move(row.mapped()[0]) : command_shape();
+    }
+
 private:
     /// Forgets the versions that no member tells any more.
     void agree() {

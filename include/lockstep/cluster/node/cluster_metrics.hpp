@@ -27,6 +27,7 @@ struct cluster_metrics {
     duration_histogram log_sync_time{};  ///< until a write to the log is durable
     cluster_status status{};
     std::optional<group_id> group{};  ///< set on a group_host; the text has it as a label
+    std::uint64_t waits_pending = 0;  ///< calls of async_wait() and async_follow()
 };
 
 namespace detail {
@@ -59,6 +60,7 @@ inline void write_member(metrics_writer& out, const cluster_metrics& m) {
     out.counter("calls_failed_total", "Commands and reads that failed without an effect.", m.calls_failed);
     out.counter("calls_unknown_total", "Commands whose outcome is unknown.", m.calls_unknown);
     out.gauge("calls_pending", "Commands and reads that have not ended.", m.calls_pending);
+    out.gauge("waits_pending", "Calls of async_wait and async_follow that have not ended.", m.waits_pending);
     out.counter("leader_changes_total", "Times that this node learned of a leader.", m.leader_changes);
     out.gauge("log_bytes", "Disk use of the Raft log.", m.log_bytes);
     out.gauge("snapshot_bytes", "Size of the newest snapshot.", m.snapshot_bytes);
@@ -73,7 +75,7 @@ inline void write_member(metrics_writer& out, const cluster_metrics& m) {
 ///
 /// The counters are `commands_total`, `calls_failed_total`, `calls_unknown_total`, `leader_changes_total` and
 /// `snapshots_installed_total`. The histograms are `commit_duration_seconds`, `apply_duration_seconds` and
-/// `log_sync_duration_seconds`. The gauges are `calls_pending`, `log_bytes`, `snapshot_bytes`, `has_leader`,
+/// `log_sync_duration_seconds`. The gauges are `calls_pending`, `waits_pending`, `log_bytes`, `snapshot_bytes`, `has_leader`,
 /// `is_leader`, `term`, `commit_index`, `applied_index`, `diverged`, `peer_connected`, `peer_lag_entries` and
 /// `build_info`.
 inline std::string metrics_text(const cluster_metrics& m) {

@@ -32,7 +32,7 @@ struct cluster_options {
     std::size_t command_bytes_max = 16 << 20;   ///< the size of one serialized command; at most 32 MiB
     std::size_t proposals_max = 4096;           ///< limit on pending commands of this node
     std::size_t proposal_bytes_max = 32 << 20;  ///< limit on their bytes; a lone command may exceed it
-    std::size_t reads_max = 4096;               ///< limit on pending reads and waits
+    std::size_t reads_max = 4096;               ///< limit on pending reads; see also `waits_max`
     /// Declares that a moved or restored `directory` is up to date, so that the node keeps its vote. Set it for one
     /// start only, and only if no other node has newer state.
     bool state_moved = false;
@@ -61,6 +61,8 @@ struct cluster_options {
     /// With `found_anew`: the new cluster has the state at this index, and no client sessions. 0 keeps the whole log.
     /// The later entries move to a file in `directory`. Not for a machine on disk, or a group.
     log_index found_anew_at{};
+    /// The limit on pending calls of async_wait() and async_follow(). With 0, it has the same value as `reads_max`.
+    std::size_t waits_max = 0;
 };
 
 }  // namespace lockstep

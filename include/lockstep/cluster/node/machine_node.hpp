@@ -21,6 +21,7 @@
 #include <lockstep/cluster/node/report/cluster_event_feed.hpp>
 #include <lockstep/cluster/node/report/machine_members.hpp>
 #include <lockstep/cluster/node/report/machine_meter.hpp>
+#include <lockstep/cluster/node/report/outage_watch.hpp>
 #include <lockstep/cluster/node/rewind/machine_rewind.hpp>
 #include <lockstep/cluster/node/state/founding_guard.hpp>
 #include <lockstep/cluster/node/state/machine_directory.hpp>
@@ -75,7 +76,9 @@ public:
           marks_(member_, kind, tuning.window_time_max, tuning.resend_after), time_(member_, rt, kind),
           digests_(member_, machine_, rt, tuning.withhold_time_max),
           commands_(member_, rt, origin_options_of(options_, tuning), kind.version),
-          reads_(member_, machine_, rt, options_.reads_max), notes_(rt, tuning.note_interval) {
+          reads_(member_, machine_, rt, options_.reads_max,
+                 options_.waits_max != 0 ? options_.waits_max : options_.reads_max),
+          notes_(rt, tuning.note_interval) {
         member_.watch([this] {
             events_.look();
             leadership_.look();
@@ -147,10 +150,13 @@ public:
         else commands_.add(last_ticket_ + 1, command, deadline_after(now, timeout), std::move(done));
         return ++last_ticket_;
     }
-    std::uint64_t read(read_kind kind, machine_reader reader, duration timeout, read_handler done) {
+    std::uint64_t read(read_kind kind, machine_reader reader, duration timeout, read_handler done,
+                       detail::wait_terms terms = {}) {
         if (kind != read_kind::until_true) done = meter_.count_read(std::move(done));
         if (member_.life().stopped()) done(errc::halted);
-        else reads_.add(last_ticket_ + 1, kind, std::move(reader), deadline_after(rt_.now(), timeout), std::move(done));
+        else
+            reads_.add(last_ticket_ + 1, kind, std::move(reader), deadline_after(rt_.now(), timeout), std::move(done),
+                       std::move(terms));
         return ++last_ticket_;
     }
     /// Saves a snapshot of all that is applied here, and cuts the log. `done` gets the snapshot's index.
@@ -207,8 +213,7 @@ public:
     cluster_status status() const {
         cluster_status s = brief_status();
         add_addresses(member_, s.members);
-        const bool needs_snapshot = keeper_.is_catching_up() || machine_.is_lost();
-        s.waiting_for = needs_snapshot ? "the snapshot of another node" : member_.condition().waiting_for();
+        s.waiting_for = needs_snapshot() ? "the snapshot of another node" : member_.condition().waiting_for();
         return s;
     }
     /// Leaves the texts empty, and is cheap enough for every turn.
@@ -239,6 +244,7 @@ public:
         m.snapshot_bytes = keeper_.snapshots().newest_bytes();
         m.log_sync_time = member_.log().sync_durations();
         m.status = status();
+        m.waits_pending = reads_.waits();
         return m;
     }
     detail::cluster_overview overview() const { return overview_of(member_); }
@@ -398,7 +404,7 @@ private:
         const installed_state state =
             machine_.found(*member_.records().identity().founding, member_.members().founders());
         if constexpr (TakesStores) store_.begun();
-        follow(state.marks, state.version_reached);
+        follow(state);
         commands_.open(state.nodes);
         member_.turn_soon();
     }
@@ -438,6 +444,7 @@ private:
         member_.step(raft::input::applied{machine_.applied().index});
         if (!batch.entries.empty()) notes_.advance(machine_.applied());
         follow(std::move(batch.marks), batch.version_reached);
+        reads_.state_changed(batch.pushed_feeds);
         if (!commands_.applied(std::move(batch.own))) return superseded();
         if (batch.failure.code) return member_.life().fail(explained(batch.failure), batch.failure.code);
         for (const digest_report& digest : batch.digests) member_.divergence().share(digest);
@@ -452,8 +459,13 @@ private:
         commands_.set_version_reached(version_reached);
         time_.follow(marks, version_reached);
         marks_.follow(std::move(marks));
-        reads_.state_changed();
     }
+    void follow(const installed_state& state) {
+        if (!state.warning.empty()) observer_.observe({report::level::warning, state.warning});
+        follow(state.marks, state.version_reached);
+        reads_.state_replaced();
+    }
+    bool needs_snapshot() const { return keeper_.is_catching_up() || machine_.is_lost(); }
 
     void install() {
         machine_.install_newest([this](const machine_snapshot& snapshot, const std::optional<installed_state>& state) {
@@ -462,7 +474,7 @@ private:
             if (on_installed) on_installed(snapshot.at);
             observer_.observe(
                 {report::level::info, "installed snapshot at index " + std::to_string(snapshot.at.index.value)});
-            follow(state->marks, state->version_reached);
+            follow(*state);
             if (!commands_.installed(state->nodes)) superseded();
         });
     }
@@ -493,12 +505,15 @@ private:
     void turn() {
         if (class_versions_.take()) observer_.observe({report::level::warning, class_version_warning::text});
         keeper_.exchange().turn();
+        const time_point now = rt_.now();
         if (can_read_ && machine_.is_idle() && !machine_.is_lost() && !member_.divergence().is_condemned()) {
             // Gathered entries precede the reads, so that gathering makes no read older.
-            if (machine_.applied().index >= notes_.replay_end() && !machine_.has_gathered()) reads_.run_ready();
-            meter_.batch_begins(rt_.now());
+            if (machine_.applied().index >= notes_.replay_end() && !machine_.has_gathered()) reads_.run_ready(now);
+            meter_.batch_begins(now);
             if (!puts_off_applying()) machine_.flush();
         }
+        if (outages_.turn(now)) outages_.look(now, {needs_snapshot(), machine_.busy_time()});
+        if (outages_.has_lost_leader(now)) reads_.fail_without_leader();
         if (!member_.core()) return;
         if (!keeper_.is_catching_up() && !machine_.is_installing() && !machine_.is_lost()) {
             marks_.turn(rt_.now());
@@ -539,6 +554,7 @@ private:
     read_calls<member_type, machine_type, runtime_type> reads_;
     cluster_event_feed<machine_node, runtime_type> events_{*this, rt_};
     leadership_waits<member_type, machine_type> leadership_{member_, machine_};
+    detail::outage_watch<member_type, runtime_type> outages_{member_, rt_};
     applied_notes<runtime_type, file_system_type> notes_;
     std::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket
     std::uint64_t last_ticket_ = 0;

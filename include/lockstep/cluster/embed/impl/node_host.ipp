@@ -29,9 +29,27 @@ LOCKSTEP_DECL void node_host::cancel(std::weak_ptr<call> which, bool only_withou
         const auto pending = which.lock();
         if (!pending || pending->is_done()) return;
         if (only_without_effect && pending->has_effect && pending->has_effect()) return;
-        if (const auto undo = std::move(pending->on_cancel)) undo();
-        if (!pending->ends_itself) pending->fail(boost::asio::error::operation_aborted);
+        end_early(*pending, boost::asio::error::operation_aborted);
     });
+}
+
+LOCKSTEP_DECL void node_host::end_early(call& pending, error_code why) {
+    pending.cancelled_with = why;
+    if (const auto undo = std::move(pending.on_cancel)) undo();
+    if (!pending.ends_itself) pending.fail(why);
+}
+
+/// A node that is ending completes its calls anyway, and may have no event loop any more.
+LOCKSTEP_DECL void node_host::limit_time(const std::shared_ptr<call>& pending, duration limit) {
+    if (limit == duration::max() || phase_ >= phase::ending) return;
+    const timer_id timer = run_after(limit, [host = weak_from_this(), which = std::weak_ptr(pending)] {
+        const auto self = host.lock();
+        const auto late = which.lock();
+        if (self && self->phase_ < phase::ending && late && !late->is_done()) end_early(*late, errc::timed_out);
+    });
+    pending->stop_timer = [this, timer] {
+        if (phase_ < phase::ending) cancel_timer(timer);
+    };
 }
 
 LOCKSTEP_DECL std::string node_host::failure() const {
@@ -58,7 +76,7 @@ LOCKSTEP_DECL void node_host::start(call_ptr<> started) {
     if (phase_ == phase::running) return started->fail(boost::asio::error::already_started);
     if (phase_ != phase::idle) return started->fail(errc::halted);
     starter_ = std::move(started);
-    starter_->on_cancel = [this] { end(boost::asio::error::operation_aborted); };
+    starter_->on_cancel = [this] { end(starter_->cancelled_with); };
     starter_->ends_itself = true;
     starter_->has_effect = [] { return true; };
     made_node made = make_node([this](const report& r) { observe(r); });

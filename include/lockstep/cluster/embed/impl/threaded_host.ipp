@@ -64,9 +64,11 @@ LOCKSTEP_DECL void threaded_host::close() {
 
 LOCKSTEP_DECL void threaded_host::run_soon(task_type work) { runtime_->post(std::move(work)); }
 
-LOCKSTEP_DECL void threaded_host::run_after(duration delay, task_type work) {
-    runtime_->schedule(runtime_->now() + delay, std::move(work));
+LOCKSTEP_DECL timer_id threaded_host::run_after(duration delay, task_type work) {
+    return runtime_->schedule(deadline_after(runtime_->now(), delay), std::move(work));
 }
+
+LOCKSTEP_DECL void threaded_host::cancel_timer(timer_id timer) { runtime_->cancel(timer); }
 
 LOCKSTEP_DECL void threaded_host::wake(std::unique_lock<std::mutex>& inbox) {
     const std::lock_guard keep_runtime(runtime_mutex_);

@@ -76,7 +76,8 @@ private:
     std::shared_ptr<borrowing_host> self() { return std::static_pointer_cast<borrowing_host>(shared_from_this()); }
 
     void run_soon(task_type work) override { lender_->run_soon(std::move(work)); }
-    void run_after(duration delay, task_type work) override { lender_->run_after(delay, std::move(work)); }
+    timer_id run_after(duration delay, task_type work) override { return lender_->run_after(delay, std::move(work)); }
+    void cancel_timer(timer_id timer) override { lender_->cancel_timer(timer); }
     void wake(std::unique_lock<std::mutex>& inbox) override {
         const auto guest = self();
         inbox.unlock();

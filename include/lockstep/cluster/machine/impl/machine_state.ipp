@@ -95,6 +95,7 @@ LOCKSTEP_LAZY_DECL storage_error machine_state::load(log_position at, byte_sourc
     return run_guarded([&] {
         const std::uint32_t version = load_head(at, from);
         machine_ = kind_.make();
+        const detail::feed_notes::scope noting(feeds_);
         machine_->load(from, version);
         timers_.due = machine_->next_due();
     });
@@ -108,6 +109,7 @@ LOCKSTEP_DECL shared_bytes machine_state::encode_marks() const {
     append_le(bytes, answers_.value_or(0));
     timers_.time.append_to(bytes);
     shapes_->append_to(bytes);
+    shape_table::append_extra_row(bytes, feeds_.replaced_counts);
     return shared_bytes(std::move(bytes));
 }
 
@@ -117,7 +119,9 @@ LOCKSTEP_DECL void machine_state::load_marks(const shared_bytes& bytes) {
     answers_ = from.number<std::uint64_t>();
     if (hashed_by == 0 || (hashed_by != kind_.version && !is_window_empty())) answers_.reset();
     timers_.time = logged_time::read(from);
-    set_shapes(shape_table::read(from));
+    shape_table shapes = shape_table::read(from);
+    feeds_.replaced_counts = shapes.take_extra_row();
+    set_shapes(std::move(shapes));
     if (from.failed()) throw broken_pipe{errc::corrupt};
 }
 
@@ -191,6 +195,7 @@ LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entrie
     std::size_t count = 0;
     result<> read;
     out.failure = run_guarded([&] {
+        const detail::feed_notes::scope noting(feeds_);
         for (; count < entries.size() && !stop.load(std::memory_order_relaxed); ++count) {
             read = apply_entry(entries[count], self, out);
             if (!read) return;
@@ -207,6 +212,7 @@ LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entrie
     out.version_reached = version_reached();
     out.marks = marks();
     out.commands = std::exchange(commands_, 0);
+    out.pushed_feeds = std::exchange(feeds_.pushed, {});
     return out;
 }
 
