@@ -109,6 +109,10 @@ public:
     void destroy(std::uint64_t on, std::uint64_t id) { groups_.erase({on, id}); }
 
     std::vector<stored_group> stored(std::uint64_t on) { return get(host(on).async_groups(use_future)); }
+    std::string reports() {
+        const std::lock_guard hold(mutex_);
+        return reports_;
+    }
     bool reports_soon(const std::string& text) {
         const auto end = std::chrono::steady_clock::now() + 60s;
         for (; std::chrono::steady_clock::now() < end; std::this_thread::sleep_for(10ms)) {

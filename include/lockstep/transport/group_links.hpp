@@ -130,6 +130,14 @@ public:
             why += ": " + detail::worded_for_hosts(transport_.why_unconnected(host));
         return why;
     }
+    /// Precondition: the host is listed, and not reaches(host).
+    std::string why_unconnected(node_id host) const {
+        if (list_.keyed && framing::find_peer(list_, host)->key.empty()) return "it is listed without a key";
+        if constexpr (measures_links<Transport>) return detail::worded_for_hosts(transport_.why_unconnected(host));
+        else return {};
+    }
+    /// As they were given to start() or set_hosts().
+    const std::vector<peer_address>& listed_hosts() const noexcept { return list_.peers; }
     duration round_trip(node_id host) const {
         if constexpr (measures_links<Transport>) return transport_.round_trip(host);
         else return duration::zero();

@@ -119,6 +119,14 @@ public:
         host_.catch_ups.leave(group_);
     }
 
+    // --- reports_through_host (cluster/node/report/outage_watch.hpp) -------------------------------------------------
+
+    bool is_host_down(const std::string& address) const {
+        const std::optional<node_id> host = detail::host_of(address);
+        return host && !host_.links.reaches(*host);
+    }
+    void tell_host(detail::problem_news news) { host_.outages.add(group_, std::move(news), now()); }
+
     // --- ending ------------------------------------------------------------------------------------------------------
 
     /// Drops all tasks, and all jobs that the host does not have yet.

@@ -208,6 +208,7 @@ private:
             return fail({up.error(), "cannot listen on " + options_.listen + ": " + up.error().message(),
                          start_option::listen});
         is_open_ = true;
+        report_outages();
         std::exchange(started_, {})({});
     }
 
@@ -229,6 +230,11 @@ private:
             list.peers.push_back(std::move(host));
         }
         return list;
+    }
+
+    void report_outages() {
+        for (const report& r : parts_.outages.look(links_, rt_.now())) observer_.observe(r);
+        rt_.schedule(next_multiple(rt_.now(), host_outages::look_interval), alive_.guard([this] { report_outages(); }));
     }
     void warn(std::string text) { observer_.observe({report::level::warning, std::move(text)}); }
 

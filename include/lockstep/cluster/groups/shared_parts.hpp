@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/cluster/groups/host_options.hpp>
+#include <lockstep/cluster/groups/host_outages.hpp>
 #include <lockstep/cluster/groups/host_policies.hpp>
 #include <lockstep/cluster/groups/turnstile.hpp>
 #include <lockstep/storage/shared_log.hpp>
@@ -30,6 +31,7 @@ struct shared_parts {
     /// The last sample of progress_of(lane::log). Each one costs a system call.
     std::optional<std::uint64_t> log_progress{};
     time_point log_progress_expires{};
+    host_outages outages{};
 };
 
 }  // namespace lockstep::detail
