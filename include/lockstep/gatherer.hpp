@@ -3,12 +3,14 @@
 
 #include <lockstep/cluster.hpp>
 #include <lockstep/cluster/embed/gathered_calls.hpp>
+#include <lockstep/steady_timer.hpp>
 
 #include <boost/asio/async_result.hpp>
 
 #include <algorithm>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <utility>
 
 namespace lockstep {
@@ -42,33 +44,48 @@ public:
     executor_type get_executor() const noexcept { return node_.get_executor(); }
 
     /// Completes with `(error_code, answer)`, like cluster::async_apply(). Commands are applied in the order of their
-    /// calls. Those of a batch share its log index, its time limit and its error. But too_large, newer_format and
+    /// calls. Those of a batch share its log index and its error. But too_large, newer_format and
     /// invalid_argument (serialize() threw) fail only the command that causes them.
     ///
     /// The error is would_block while 16 full batches wait. A cancelled call ends with operation_aborted before its
     /// batch is sent, and with outcome_unknown afterwards. A command that was sent ignores the cancellation type
-    /// `total`. The time limit is cluster_options::timeout, and counts from the moment when the batch is sent.
+    /// `total`.
+    ///
+    /// `time` counts from this call, and limits no other call of the batch. Once it is up, the error is timed_out if the
+    /// command has not left the node, and otherwise outcome_unknown.
+    template <class Token>
+    auto async_apply(command c, within time, Token&& token) {
+        return start(std::move(c), time.limit, std::forward<Token>(token));
+    }
+    /// The same, but the time limit is cluster_options::timeout, and counts from the moment when the batch is sent.
     template <class Token>
     auto async_apply(command c, Token&& token) {
-        return boost::asio::async_initiate<Token, void(error_code, answer)>(initiation{this}, token, std::move(c));
+        return start(std::move(c), std::nullopt, std::forward<Token>(token));
     }
 
 private:
-    using calls = embed::gathered_calls<cluster<Machine, Policies>>;
+    using calls = embed::gathered_calls<cluster<Machine, Policies>, steady_timer>;
 
     struct initiation {
         using executor_type = gatherer::executor_type;
         executor_type get_executor() const noexcept { return self->get_executor(); }
 
         template <class Handler>
-        void operator()(Handler&& handler, command c) const {
+        void operator()(Handler&& handler, command c, std::optional<duration> limit) const {
             auto pending = self->pending_.lock();
             if (!pending) self->pending_ = pending = std::make_shared<calls>(self->node_, self->commands_max_);
-            pending->add(std::move(c), std::forward<Handler>(handler));
+            pending->add(std::move(c), limit, std::forward<Handler>(handler));
         }
 
         gatherer* self;
     };
+
+    template <class Token>
+    auto start(command c, std::optional<duration> limit, Token&& token) {
+        using signature = void(error_code, answer);
+        if constexpr (detail::is_wrong_callback<Token, signature>) detail::ask_for_callback<signature>();
+        else return boost::asio::async_initiate<Token, signature>(initiation{this}, token, std::move(c), limit);
+    }
 
     cluster<Machine, Policies>& node_;
     const std::size_t commands_max_;

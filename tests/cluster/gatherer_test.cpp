@@ -7,6 +7,7 @@
 #include <boost/asio/io_context.hpp>
 
 #include <deque>
+#include <numeric>
 #include <optional>
 
 using namespace cluster_test;
@@ -64,7 +65,7 @@ struct site {
     }
     ~site() { apply_gate.open(); }
 
-    void call(const words& texts) {
+    void call(const words& texts, std::optional<within> time = {}) {
         for (const std::string& text : texts) {
             auto done = [this, text, at = outcomes.size()](error_code error, const std::string& said) {
                 CHECK(said == (error ? "" : text));
@@ -72,7 +73,9 @@ struct site {
                 outcomes[at] = error;
             };
             outcomes.emplace_back();
-            batches->async_apply({text}, asio::bind_cancellation_slot(signals.emplace_back().slot(), done));
+            auto token = asio::bind_cancellation_slot(signals.emplace_back().slot(), done);
+            if (time) batches->async_apply({text}, *time, token);
+            else batches->async_apply({text}, token);
             CHECK_FALSE(outcomes.back().has_value());
         }
     }
@@ -173,6 +176,44 @@ TEST_CASE("the commands of a batch share its error") {
     get(s.node->async_stop(use_future));
     s.call({"d"});
     CHECK(s.finish().back() == errc::halted);
+}
+
+TEST_CASE("the limits of gathered calls count from each call, whichever batch it is in") {
+    site s(2, 3);
+    const auto begin = std::chrono::steady_clock::now();
+    s.call(words(30, "a"), within(1s));
+    CHECK(s.finish() == errors(30, errc::timed_out));
+    CHECK(std::chrono::steady_clock::now() - begin >= 1s);
+    CHECK(std::chrono::steady_clock::now() - begin < 10s);
+}
+
+TEST_CASE("a gathered command that times out is never applied, and the rest of its batch goes on") {
+    site s(3, 2, 100ms);
+    s.call({"a"}, within(60s));
+    s.call({"b"}, within(20ms));
+    s.call({"c"});
+    s.call({"d"}, within(20ms));
+    s.call({"e"}, within(60s));
+    while (!s.outcomes[1] || !s.outcomes[2] || !s.outcomes[3]) s.io.run_one();
+    const auto other = s.place.started<echo>(s.place.options(2));
+    const error_code late = errc::timed_out;
+    CHECK(s.finish() == errors{fine, late, late, late, fine});
+    const words applied = get(s.node->async_read([](const echo& e) { return e.lines; }, within(60s), use_future));
+    CHECK(std::accumulate(applied.begin(), applied.end(), std::string()) == "ae");
+}
+
+TEST_CASE("a gathered command whose time ends after it has left has an unknown outcome, but not its batch") {
+    site s;
+    s.applied();
+    apply_gate.close();
+    s.call({"a"}, within(200ms));
+    s.call({"b"}, within(60s));
+    REQUIRE(s.io.poll_one() == 1);
+    apply_gate.await_visitors(1);
+    while (!s.outcomes[0]) s.io.run_one();
+    apply_gate.open();
+    CHECK(s.finish() == errors{unknown, fine});
+    CHECK(s.applied() == words{"ab"});
 }
 
 TEST_CASE("a cancelled command is withdrawn only until its batch is sent") {

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <lockstep/base/errc.hpp>
+#include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/cluster/embed/within.hpp>
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/associated_cancellation_slot.hpp>
@@ -35,8 +37,10 @@ concept applies_batches = is_vector<typename Machine::command> && is_vector<type
 
 /// Its owner is its next step: the posted send(), or the handler of the batch in flight. That step also keeps work on
 /// the node's executor. Users' handlers are always posted, so none runs inside a function of this class.
-template <class Node>
-class gathered_calls : public std::enable_shared_from_this<gathered_calls<Node>> {
+///
+/// `Timer` is lockstep::steady_timer. Until a call has a time limit of its own, no timer exists and no clock is read.
+template <class Node, class Timer>
+class gathered_calls : public std::enable_shared_from_this<gathered_calls<Node, Timer>> {
 public:
     using command = typename Node::command::value_type;
     using answer = typename Node::answer::value_type;
@@ -47,11 +51,12 @@ public:
         : node_(node), executor_(node.get_executor()), commands_max_(commands_max) {}
 
     template <class Handler>
-    void add(command c, Handler handler) {
+    void add(command c, std::optional<duration> limit, Handler handler) {
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
         caller from{++last_ticket_, on_its_executor(std::move(handler))};
         if (slot.is_connected()) slot.assign(cancellation{this->weak_from_this(), from.ticket});
         if (waiting_.size() / waiting_batches_max >= commands_max_) return complete(from, errc::would_block);
+        if (limit) set_deadline(from, *limit);
         waiting_.push_back({std::move(from), std::move(c)});
         send_soon();
     }
@@ -70,7 +75,9 @@ private:
     struct caller {
         std::uint64_t ticket;     ///< rises with each call
         answer_function handler;  ///< empty once the call is complete
+        std::optional<time_point> deadline{};
         bool is_pending() const noexcept { return static_cast<bool>(handler); }
+        bool is_late(time_point now) const noexcept { return is_pending() && deadline && *deadline <= now; }
     };
     struct waiting_call {
         caller from;
@@ -122,9 +129,70 @@ private:
         const auto sent = std::ranges::find(sent_, ticket, &caller::ticket);
         if (sent == sent_.end() || only_without_effect) return;
         complete(*sent, errc::outcome_unknown);
+        abandon_unwanted_batch();
+    }
+    void abandon_unwanted_batch() {
         if (std::ranges::none_of(sent_, &caller::is_pending))
             abandon_batch_.emit(boost::asio::cancellation_type::terminal);
     }
+
+    // --- time limits -------------------------------------------------------------------------------------------------
+
+    time_point now() const { return time_point(timer_->now().time_since_epoch()); }
+
+    void set_deadline(caller& c, duration limit) {
+        if (!timer_) timer_.emplace(executor_);
+        c.deadline = deadline_after(now(), limit);
+        wake_by(*c.deadline);
+    }
+    void wake_by(time_point time) {
+        if (time >= wake_at_) return;
+        wake_at_ = time;
+        timer_->expires_at(typename Timer::time_point(time.time_since_epoch()));
+        timer_->async_wait([calls = this->weak_from_this()](error_code cancelled) {
+            if (const auto self = calls.lock(); self && !cancelled) self->end_late_calls();
+        });
+    }
+
+    void end_late_calls() {
+        const time_point time = now();
+        time_point next = never;
+        const auto look_at = [&](const caller& c) {
+            if (c.is_pending() && !c.is_late(time)) next = std::min(next, c.deadline.value_or(never));
+        };
+        for (waiting_call& each : waiting_) {
+            if (each.from.is_late(time)) complete(each.from, errc::timed_out);
+            look_at(each.from);
+        }
+        std::erase_if(waiting_, [](const waiting_call& each) { return !each.from.is_pending(); });
+        std::ranges::for_each(sent_, look_at);
+        if (std::ranges::any_of(sent_, [time](const caller& c) { return c.is_late(time); })) recall_batch(time);
+        wake_at_ = never;
+        wake_by(next);
+    }
+
+    /// A total cancellation ends the batch only if it has not left the node, and end_batch() then puts its calls back.
+    /// Otherwise the node ignores it in silence. It takes calls in order, so its answer to a later call shows that.
+    void recall_batch(time_point time) {
+        abandon_batch_.emit(boost::asio::cancellation_type::total);
+        node_.async_status([calls = this->weak_from_this(), batch = batches_ended_, time](error_code, const auto&) {
+            const auto self = calls.lock();
+            if (!self || self->batches_ended_ != batch) return;
+            for (caller& each : self->sent_)
+                if (each.is_late(time)) self->complete(each, errc::outcome_unknown);
+            self->abandon_unwanted_batch();
+        });
+    }
+
+    /// The node watches the time of a batch only if none of its calls has a limit of its own.
+    within limit_batch() {
+        if (std::ranges::none_of(sent_, [](const caller& c) { return c.deadline.has_value(); })) return node_.timeout_;
+        for (caller& each : sent_)
+            if (!each.deadline) set_deadline(each, node_.timeout_.limit);
+        return lockstep::detail::no_limit;
+    }
+
+    // --- batches -----------------------------------------------------------------------------------------------------
 
     /// The handlers that are already posted run first, so their calls join the batch.
     void send_soon() {
@@ -159,9 +227,10 @@ private:
 
     /// Returns the node's call before its start, or none if a command's serialize() throws.
     auto serialize_batch() {
-        using prepared = std::optional<decltype(node_.async_apply(batch_, boost::asio::deferred))>;
+        const within time = limit_batch();
+        using prepared = std::optional<decltype(node_.async_apply(batch_, time, boost::asio::deferred))>;
         try {
-            return prepared(node_.async_apply(batch_, boost::asio::deferred));
+            return prepared(node_.async_apply(batch_, time, boost::asio::deferred));
         } catch (...) {
             return prepared();
         }
@@ -175,6 +244,8 @@ private:
         if (is_refused && sent_.size() > 1) {
             put_back(sent_.size() / 2, sent_.size());
             put_back(0, sent_.size() / 2);
+        } else if (error == boost::asio::error::operation_aborted) {
+            put_back(0, sent_.size());
         } else if (error) {
             for (caller& each : sent_) complete(each, error);
         } else {
@@ -182,6 +253,8 @@ private:
         }
         sent_.clear();
         batch_.clear();
+        ++batches_ended_;
+        if (error && timer_) end_late_calls();  // of those that were put back
         send_soon();
     }
 
@@ -202,6 +275,9 @@ private:
     std::vector<caller> sent_;      ///< their callers, in the same order
     boost::asio::cancellation_signal abandon_batch_;
     bool is_send_posted_ = false;
+    std::uint64_t batches_ended_ = 0;
+    std::optional<Timer> timer_;
+    time_point wake_at_ = never;  ///< of the timer's pending wait
 };
 
 }  // namespace lockstep::embed
