@@ -40,7 +40,7 @@ public:
         look();
         if (waiting->is_done()) return;
         const auto ended = std::make_shared<wait_tap::result_type>(tap_("async_wait_status"));
-        waiting->on_cancel = [ended] { (*ended)(boost::asio::error::operation_aborted, {}); };
+        waiting->on_cancel = [ended, call = waiting.get()] { (*ended)(call->cancelled_with, {}); };
         node_host::watch_status(waiting, [ended, call = waiting.get(), look_again = std::move(look)] {
             look_again();
             if (call->is_done()) (*ended)({}, "done");
