@@ -102,6 +102,8 @@ def replace_dead_member(founders: Founders) -> Service:
     check_refused(one.run("invite", "--replace", "3"), "run `lockstep member replace 3 ID=HOST:PORT`")
     four = founders.start(4, founders.nodes.free_address())
     assert four.ask("status").startswith("Not working: node 4 waits for a member to add it")
+    assert "waits for `lockstep member add ID=HOST:PORT`" in four.ask("status")
+    check_refused(four.run("member", "add", f"4={four.listen}"), "give the command on a member")
     assert request(four.port, "/healthz")[0] == 503
     code, out, err = one.run("member", "replace", "3", f"4={four.listen}")
     assert (code, out) == (0, "node 4 has replaced node 3\n") and "edit" not in err, err

@@ -37,6 +37,13 @@ void await_start(const node_target& node) {
     while (is_starting(ask_status(node)) && steady_clock::now() < give_up_at) wait_for(std::chrono::milliseconds(50));
 }
 
+/// A node that waits to be added knows no leader to which it could pass that request.
+bool is_waiting_newcomer(const node_target& node, lockstep::node_id id) {
+    const answer got = ask_status(node);
+    return number_of(got.body, "id") == id.value && got.body.contains("members") &&
+           list_of(got.body, "members").empty();
+}
+
 struct change_words {
     const char* path;    ///< of the request
     const char* name;    ///< as in "the removal waits for"
@@ -201,6 +208,8 @@ int change_members(const node_target& node, lockstep::member_change change, std:
     const std::string name = words_for(change.kind).name;
     const auto step = change.kind == change_kind::promote ? promotion_step : change_step;
     await_start(node);
+    if (!change.address.empty() && is_waiting_newcomer(node, change.node))
+        return complain("this is the new node itself: give the command on a member of the cluster");
     const lockstep::node_id leaving = change.kind == change_kind::remove ? change.node : change.replaces;
     const auto undo = leaving == lockstep::no_node ? std::nullopt : std::optional(lost_undo(node, leaving));
     const auto deadline = steady_clock::now() + timeout;

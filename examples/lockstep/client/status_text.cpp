@@ -31,8 +31,9 @@ std::string recovery_advice(const cluster& all) {
     if (all.is_learner() && (is_true(all.status, "stays_learner") || all.voters() > 1)) return {};
     const std::string cause = "\nThere is no majority without " + lockstep::nodes_text(all.needed()) + ".\n";
     if (replicates_machine(all.status))
-        return cause + "If it is lost for good, restart the survivor with the newest log with the option found_anew.\n"
-                       "The lost machines must then stay away: they could go on as a second cluster.\n";
+        return cause +
+               "If the majority is lost for good, set the option found_anew on the survivor with the newest log.\n"
+               "The lost machines must then stay away: they could go on as a second cluster.\n";
     if (!is_a(lockstep::member_kind::data, all.status))
         return cause + "A " + text_of(all.status, "kind") +
                " cannot bring it back: see `lockstep status` on a data member.\n"
@@ -143,7 +144,9 @@ std::string node_lines(const cluster& all, wall_time now) {
         text += "node " + std::to_string(id) + role_notes(all, id, hosts.of(id)) + ": " + line.text + "\n";
     for (const std::string& note : shape_notes(all)) text += note + "\n";
     const bool may_be_new = all.status.contains("members") && all.is(lockstep::node_state::waiting);
-    if (all.members.empty() && may_be_new && !all.unreachable().empty())
+    // The founders of a state machine do not list a newcomer, so it has no peers yet.
+    const bool lacks_answers = !all.unreachable().empty() || (replicates_machine(all.status) && all.peers.empty());
+    if (all.members.empty() && may_be_new && lacks_answers)
         return text + "\nA node that is new to a running cluster waits for `lockstep member add ID=HOST:PORT`.\n";
     if (all.members.empty()) return text;
     const object& self = all.member(number_of(all.status, "id"));
