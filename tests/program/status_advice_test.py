@@ -17,6 +17,7 @@ def server_and_laptop(nodes: Cluster) -> tuple[Node, Node]:
     nodes.cleanup.callback(laptop.kill)
     laptop.start()
     laptop.barrier()
+    until("the laptop has joined", lambda: '"joining":true' not in server.ask("status", "--json"))
     return server, laptop
 
 
