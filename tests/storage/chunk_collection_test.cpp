@@ -129,6 +129,16 @@ TEST_CASE("chunks put or found between begin_collection() and collect() are kept
     CHECK_FALSE(f.has(3));
 }
 
+TEST_CASE("the collection after an abandoned one also removes the packs that were written in between") {
+    chunk_store_fixture f;
+    REQUIRE(f.store().begin_collection());
+    f.store().abandon_collection();
+    REQUIRE_FALSE(f.put_made(1, 9).code);
+    REQUIRE_FALSE(f.collect({}).code);
+    CHECK(f.collected.packs_removed == 2);
+    CHECK_FALSE(f.has(3));
+}
+
 TEST_CASE("a second collection is refused while one is running") {
     chunk_store_fixture f;
     REQUIRE_FALSE(f.put_made(1, 9).code);

@@ -158,6 +158,11 @@ public:
         return true;
     }
 
+    /// Undoes begin_collection(), unless collect() is running. Otherwise the next collection would skip the newer packs.
+    void abandon_collection() {
+        if (!collection_) catalog_.end_collection();
+    }
+
     /// Removes the packs without live chunks, and copies the live chunks out of packs that are mostly garbage. `live`
     /// must be sorted. Chunks used since begin_collection() are also live; collect() calls begin_collection() if the
     /// caller did not.

@@ -398,6 +398,7 @@ private:
     /// Abandons the collection after a failed read, and schedules a retry. No chunk is removed until then.
     void give_up() {
         sometimes(probe::collection_given_up);
+        store_.abandon_collection();
         not_before_ = rt_.now() + options_.retry_after;
         hurried_ = true;  // the store need not grow before the next attempt
         roots_ = {};
