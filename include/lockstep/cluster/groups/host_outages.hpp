@@ -40,7 +40,7 @@ public:
             [&links](const std::string& name) { return std::ranges::count(links.listed_hosts(), name, name_of) != 0; });
         std::vector<report> reports;
         for (problem_news& news : hosts_.take_news(now)) reports.push_back(std::move(news.what));
-        // In their order, so that the end of a problem never overtakes its beginning.
+        // In their order, so that the end of a problem follows its beginning.
         for (; !lines_.empty() && lines_.front().is_due(now); lines_.erase(lines_.begin()))
             reports.push_back(lines_.front().merged());
         return reports;
