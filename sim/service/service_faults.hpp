@@ -12,8 +12,9 @@
 
 namespace lockstep::sim::detail {
 
-inline constexpr fault_kind service_fault_kinds[] = {fault_kind::crash, fault_kind::crash_loop, fault_kind::cut,
-                                                     fault_kind::pause, fault_kind::drift, fault_kind::stall_clock};
+inline constexpr fault_kind service_fault_kinds[] = {fault_kind::crash, fault_kind::crash_loop,
+                                                     fault_kind::cut,   fault_kind::pause,
+                                                     fault_kind::drift, fault_kind::stall_clock};
 /// A scenario has this fault as a setting, since it has no time of its own.
 inline constexpr std::string_view lost_answers_name = "lost-answers";
 

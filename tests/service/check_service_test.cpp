@@ -177,6 +177,7 @@ TEST_CASE("the report of a stuck service lists the calls that have not ended, ol
         if (self.id() != node_id(2)) co_return;
         co_await node.async_wait_status(has_leader, with_error);
         co_await (node.async_wait(no, with_error) || node.async_wait_status(no, with_error) || nap(1s));
+        async_follow(node, &sums::totals, 1000, asio::detached);
         node.async_deposed(term(), asio::detached);
         node.async_events(0, asio::detached);
         node.async_snapshot(asio::detached);
@@ -193,7 +194,7 @@ TEST_CASE("the report of a stuck service lists the calls that have not ended, ol
     const sim::machine_report told =
         check_service(test, scenario_of("faulty 5s\ncalm 5s\nat 1s crash 1 process down 1s\n"));
     INFO(told.text);
-    CHECK(std::regex_search(told.text, std::regex("oldest first:\n"
+    CHECK(std::regex_search(told.text, std::regex("oldest first:\n.*node 2: async_follow\\(cursor 1000\\)\n"
                                                   ".*node 2: async_wait, 100 times\n"
                                                   ".*node 2: async_wait_status\nThe last steps")));
 }

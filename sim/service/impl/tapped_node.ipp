@@ -36,7 +36,7 @@ public:
     }
     std::uint64_t read(read_kind kind, machine_reader reader, duration timeout, read_handler done,
                        lockstep::detail::wait_terms terms) {
-        auto tapped = [tap = taps_.wait(name_of(kind)), tell = std::move(done)](error_code error) {
+        auto tapped = [tap = taps_.wait(name_of(kind, terms)), tell = std::move(done)](error_code error) {
             tap(error, "done");
             tell(error);
         };
@@ -56,7 +56,7 @@ public:
         return machine_node::deposed(mine, std::move(tapped));
     }
     std::uint64_t events(std::uint64_t cursor, events_handler done) {
-        auto tap = taps_.wait("async_events(" + std::to_string(cursor) + ")");
+        auto tap = taps_.wait("async_events(cursor " + std::to_string(cursor) + ")");
         auto tapped = [ended = std::move(tap), tell = std::move(done)](error_code error, cluster_events news) {
             ended(error, "done");
             tell(error, std::move(news));
@@ -79,7 +79,8 @@ public:
     }
 
 private:
-    static const char* name_of(read_kind kind) {
+    static std::string name_of(read_kind kind, const lockstep::detail::wait_terms& terms) {
+        if (terms.follows) return "async_follow(cursor " + std::to_string(terms.follows->cursor) + ")";
         if (kind == read_kind::until_true) return "async_wait";
         return kind == read_kind::local ? "async_read_local" : "async_read";
     }
