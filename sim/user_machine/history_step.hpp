@@ -3,6 +3,8 @@
 
 #include <sim/user_machine/machine_subject.hpp>
 
+#include <lockstep/cluster/machine/feed_notes.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -23,6 +25,7 @@ struct history_step {
     // Of the state after the step.
     std::uint64_t digest = 0;
     std::optional<cluster_time> due{};
+    std::uint64_t feed_cursors = 0;  ///< see feed_notes::cursors_reached_by()
 
     void give_to(any_machine& m, byte_sink& its_answer) const {
         if (is_timer) m.on_time(at);

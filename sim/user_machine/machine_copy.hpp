@@ -22,6 +22,7 @@ struct machine_copy {
     std::size_t commands = 0;                   ///< its state is that after this many commands of the history
     std::optional<std::size_t> loaded_after{};  ///< the same for the snapshot that it has loaded
     const store_origin* origin = nullptr;       ///< of `files`
+    bool has_other_feed = false;                ///< it has pushed an event at another cursor than the reference
 };
 
 enum class machine_age : std::uint8_t { older, newest };

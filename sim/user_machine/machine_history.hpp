@@ -45,7 +45,9 @@ public:
         next.commands = commands_before(size()) + (next.is_timer ? 0 : 1);
         history_step& step = steps_.emplace_back(std::move(next));
         byte_sink answer;
-        const bool survives = step.give_original_to(*reference_, answer);
+        bool survives = true;
+        step.feed_cursors = lockstep::detail::feed_notes::cursors_reached_by(
+            [&] { survives = step.give_original_to(*reference_, answer); });
         step.answer = shared_bytes(std::move(answer.held()));
         step.is_answered = !step.is_timer;
         if (step.is_answered && survives) {
@@ -220,12 +222,14 @@ private:
             for (; at < size(); ++at) {
                 const history_step& step = steps_[at];
                 byte_sink answer;
-                if (how == way::original) step.give_original_to(*m, answer);
-                else step.give_to(*m, answer);
+                const std::uint64_t feed_cursors = lockstep::detail::feed_notes::cursors_reached_by([&] {
+                    if (how == way::original) step.give_original_to(*m, answer);
+                    else step.give_to(*m, answer);
+                });
                 if (step.command.encoded.version > version) version = subject_.kind.version;
                 if (how >= way::reloaded && std::min(at, size() - at) < repeated_loads_max) m = reloaded(*m, version);
                 if (!std::ranges::equal(answer.held(), step.answer.view()) || m->digest() != step.digest ||
-                    m->next_due() != step.due || !holds(*m))
+                    m->next_due() != step.due || feed_cursors != step.feed_cursors || !holds(*m))
                     return;
             }
             is_equal = difference_in_reads(*m).empty() && difference(*m).empty();

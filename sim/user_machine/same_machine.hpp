@@ -81,6 +81,7 @@ public:
                           "`read` does not accept every state, or serialize() leaves out a field that it needs.");
         const auto compare_states = [&] {
             if (how.empty()) how = history_.difference(*copy.machine);
+            if (how.empty() && copy.has_other_feed) how = "a feed differs, and gives its events other cursors";
             if (how.empty() && subject_.findings) history_.compare_fields(*copy.machine, subject_.findings->fields);
         };
         if (const auto thrown = attempt(compare_states, &copy))
@@ -98,7 +99,12 @@ private:
     void apply_next(machine_copy& copy, byte_sink& answer) {
         if (world_.failed()) return;
         const history_step& step = history_[copy.commands++];
-        if (const auto thrown = attempt([&] { step.give_to(*copy.machine, answer); }, &copy))
+        const auto give = [&] {
+            const std::uint64_t cursors =
+                lockstep::detail::feed_notes::cursors_reached_by([&] { step.give_to(*copy.machine, answer); });
+            if (!copy.is_older && cursors != step.feed_cursors) copy.has_other_feed = true;
+        };
+        if (const auto thrown = attempt(give, &copy))
             return differs(copy, "throws", "throws an exception at " + command_text(copy.commands) + ": " + *thrown);
         const auto given = shared_bytes::copy_of(byte_view(answer.held()));
         const std::uint32_t version = version_of(copy);

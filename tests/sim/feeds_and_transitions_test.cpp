@@ -87,6 +87,20 @@ struct counter {
     }
 };
 
+/// Has no field that a test could see.
+class private_counter {
+public:
+    using command = counter::command;
+    using answer = counter::answer;
+
+    answer apply(const command& c) { return inner_.apply(c); }
+    std::uint64_t sum() const { return inner_.sum; }
+    void serialize(auto& ar) { ar(inner_); }
+
+private:
+    counter inner_;
+};
+
 /// Its operator== compares a pointer.
 class shared_event {
 public:
@@ -159,6 +173,18 @@ TEST_CASE("operator== and digest() excuse a cache, but no feed") {
     CHECK(says(check_machine(test), "0 seeds passed\n"));
     planted = bug::loses_feed;
     CHECK(says(check_machine(test), "a feed differs, in field 3 of counter"));
+}
+
+TEST_CASE("a lost feed is found behind private fields") {
+    machine_test<private_counter> test{.draw = [](random_generator& r) { return r.below(9); }, .seeds = 1};
+    test.read = [](const private_counter& c, random_generator&) { return std::to_string(c.sum()); };
+    planted = bug::none;
+    CHECK(says(check_machine(test), "1 seed passed\n"));
+    planted = bug::loses_feed;
+    const machine_report told = check_machine(test);
+    CHECK(says(told, "a feed differs, and gives its events other cursors"));
+    CHECK(says(told, "Likely cause: serialize() leaves out a field of the machine"));
+    CHECK(says(told, "Shrunk to 2 commands"));
 }
 
 TEST_CASE("events whose operator== compares pointers accuse nobody") {

@@ -56,7 +56,7 @@ public:
         events_.push_back(std::move(event));
         ++cursor_;
         drop_oldest();
-        detail::feed_notes::note_push(identity_);
+        detail::feed_notes::note_push(identity_, cursor_);
     }
 
     bool is_on() const noexcept { return events_max_.has_value(); }

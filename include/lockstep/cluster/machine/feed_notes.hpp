@@ -48,7 +48,8 @@ public:
 
     // --- for a feed ---
 
-    static void note_push(const feed_identity& feed) {
+    static void note_push(const feed_identity& feed, std::uint64_t cursor) {
+        sum_of_cursors_ += cursor;
         if (open_ && (open_->pushed.empty() || open_->pushed.back() != feed.number()))
             open_->pushed.push_back(feed.number());
     }
@@ -66,6 +67,16 @@ public:
                          ") in a command to change it on all nodes";
     }
 
+    // --- for the simulator ---
+
+    /// The sum of the cursors that the pushes of `step` reach. It is equal for equal state machines, and needs no
+    /// access to their private fields.
+    static std::uint64_t cursors_reached_by(const auto& step) {
+        const std::uint64_t before = sum_of_cursors_;
+        step();
+        return sum_of_cursors_ - before;
+    }
+
     // --- for the node ---
 
     std::vector<std::uint64_t> pushed;  ///< the identities of the feeds that have new events, perhaps repeated
@@ -76,6 +87,7 @@ public:
 
 private:
     static inline thread_local feed_notes* open_ = nullptr;
+    static inline thread_local std::uint64_t sum_of_cursors_ = 0;
 };
 
 }  // namespace lockstep::detail
