@@ -12,6 +12,7 @@ target_link_libraries(lockstep_test_main
 
 # Extra libraries that each area links. The real node and the simulated node are each instantiated once, in the
 # libraries of their programs.
+set(libraries_of_certificates lockstep_standard_tls_cluster)
 set(libraries_of_cluster lockstep_standard_cluster)
 set(libraries_of_embed lockstep_real_node)
 set(libraries_of_explore lockstep_sim_compiled)
@@ -35,7 +36,7 @@ set(long_tests embed explore groups manual member mirror policies service sim sn
     program_file_systems program_full_disk program_hosts program_mounts program_publish program_restored_state program_subvolumes)
 set(thorough_tests program_embed)
 # The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.
-set(address_tests codec history http machine os service storage transport watch)
+set(address_tests certificates codec history http machine os service storage transport watch)
 # The thread sanitizer also finds uses of freed memory in the real node.
 set(threads_tests cluster groups node os)
 

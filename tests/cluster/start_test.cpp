@@ -36,6 +36,8 @@ TEST_CASE("a wrong option fails the start with its name, and creates nothing") {
         {"raft.election_timeout_min", [](auto& o) { o.raft.heartbeat_interval = 10s; }},
         {"raft.lease_drift_ppm", [](auto& o) { o.raft.lease_drift_ppm = 1'000'000; }},
         {"join", [](auto& o) { o.join = "an invitation"; }},
+        {"certificates",
+         [](auto& o) { o.certificates.authority = o.certificates.certificate = o.certificates.key = "a"; }},
     };
     nodes n(3);
     for (const auto& [name, spoil] : cases) {

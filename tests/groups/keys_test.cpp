@@ -1,6 +1,7 @@
-// Hosts with tls_policies talk only to the keys that they list.
+// Hosts with tls_policies talk only to the keys that they list, or to the hosts that certificates name.
 #include <lockstep/tls_policies.hpp>
 
+#include <tests/certificates/authority.hpp>
 #include <tests/groups/hosts.hpp>
 
 #include <filesystem>
@@ -42,4 +43,33 @@ TEST_CASE("hosts with keys link once each lists the key of the other", "[groups]
     net.all[1].key = fresh;
     get(net.host(1).async_set_hosts(net.all, use_future));
     CHECK(add_line(net.start(2, 1), "with the same vote") == 2);
+}
+
+TEST_CASE("hosts with certificates link without keys, unless one names another host", "[groups]") {
+    using lockstep::testing::certified;
+    hosts<tls_policies> net(2);
+    const certified root = certified::authority("root");
+    const std::string ip = lockstep::testing::ip_of(net.all[0].address);
+    const auto options_naming = [&](std::uint64_t id, const std::string& names) {
+        group_host_options o = net.host_options(id);
+        o.certificates = lockstep::testing::install(net.directory(id) + "-tls", root.pem(), root.issue({names}));
+        return o;
+    };
+    check_refusal(std::make_unique<group_host<>>(net.pool.get_executor(), options_naming(1, "IP:" + ip)),
+                  errc::invalid_argument, "tls_policies");
+    net.start_host(1);  // its key is of no use later
+    net.destroy_host(1);
+    net.start_host(options_naming(1, "IP:" + ip));
+    net.start_host(options_naming(2, "DNS:another.example"));
+    CHECK(net.reports_soon("does not name the host " + ip));
+    net.start(1, 1);
+    net.start(2, 1);
+    CHECK(error_of(net.at(1, 1).async_apply("early", within{1s}, use_future)));
+
+    cluster_options with_own = net.options(2);
+    with_own.certificates = options_naming(2, "IP:" + ip).certificates;
+    add_line(net.at(2, 1), "after the renewal");
+    check_refusal(net.make(2, 7, with_own), errc::invalid_argument, "its host takes them");
+    CHECK(metrics_text(get(net.host(2).async_metrics(use_future))).find("\nlockstep_certificate_expiry_seconds 777") !=
+          std::string::npos);
 }

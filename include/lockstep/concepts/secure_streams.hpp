@@ -1,10 +1,13 @@
 // The `secure_streams` concept: byte streams that can be encrypted, and whose ends then prove their keys.
 #pragma once
 
+#include <lockstep/base/certificate_files.hpp>
 #include <lockstep/base/keys.hpp>
 #include <lockstep/concepts/byte_streams.hpp>
+#include <lockstep/concepts/observer.hpp>
 
 #include <array>
+#include <chrono>
 #include <concepts>
 #include <memory>
 #include <string>
@@ -26,6 +29,27 @@ concept secure_streams = byte_streams<B> &&
     {b.connect_secure(address, std::move(connected))};  // completes after both ends have proven their keys
     // Empty on a clear stream. On an accepted stream, valid once a read has returned bytes; until then it may be empty.
     { s.peer_key() } -> std::same_as<public_key>;
+};
+
+/// Why certificate files cannot be used. Without a `code`, they can.
+struct certificate_fault {
+    error_code code{};
+    std::string text{};  ///< one line that names the file
+};
+
+/// Optional: secure streams whose ends can prove their hosts by the certificates of an authority, in place of keys.
+///
+/// After use_certificates() has succeeded, a secure stream exists only if each end has verified the chain and the dates
+/// of the other. The transport decides which hosts may talk.
+template <class B>
+concept certified_streams = secure_streams<B> &&
+    requires(B& b, const typename B::stream& s, const certificate_files& files, const std::string& address,
+             unique_function<void(const report&)> tell, error_code error) {
+    { b.use_certificates(files, std::move(tell)) } -> std::same_as<certificate_fault>;
+    { b.certificate_expiry() } -> std::same_as<std::chrono::seconds>;  // of this end; negative once it has expired
+    { B::is_certificate_error(error) } -> std::same_as<bool>;          // of connect_secure(): this end has refused
+    { s.is_certified() } -> std::same_as<bool>;                        // valid when peer_key() would be
+    { s.is_certified_for(address) } -> std::same_as<bool>;             // the certificate names the host of "host:port"
 };
 
 /// The first bytes that the dialler of a secure stream sends. A clear stream must not start with them.

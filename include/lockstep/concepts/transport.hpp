@@ -67,6 +67,8 @@ struct peer_list {
     std::set<node_id> readers{};
     bool is_dialled = true;  ///< false: no peer dials this node
     known_badges badges{};   ///< a transport may ignore them
+    /// Of nodes that are no peers: this one, and those that it admits as guests if links need certificates.
+    std::map<node_id, std::string> other_addresses{};
 };
 
 /// The identity that each end of a connection sends in the handshake. Peers are identified by id, not by address.
@@ -183,6 +185,13 @@ inline constexpr std::uint64_t upload_limit_min = 8 << 10;
 template <class T>
 concept limits_upload = transport<T> && requires(T& t, std::uint64_t bytes_per_second) {
     {t.limit_upload(bytes_per_second)};
+};
+
+/// A transport over `certified_streams`. After require_certificates(), which is called before start(), every link is
+/// encrypted, and a node is admitted only if its certificate names the host of an address that the list has for it.
+template <class T>
+concept checks_certificates = transport<T> && requires(T& t) {
+    {t.require_certificates()};
 };
 
 /// A transport that can begin to listen after it has started without an address.

@@ -1,11 +1,12 @@
-// The `secure_streams` of a real node: mutual TLS 1.3 with Ed25519 keys, by OpenSSL, on top of asio_streams. A program
-// that uses it links libssl (the CMake target lockstep::tls).
+// The `secure_streams` of a real node: mutual TLS 1.3 by OpenSSL, on top of asio_streams. The ends prove Ed25519 keys, or
+// show certificates of an authority. A program that uses it links libssl (the CMake target lockstep::tls).
 #pragma once
 
 #include <lockstep/base/config.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/os/asio_streams.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -14,6 +15,7 @@
 
 namespace lockstep {
 namespace detail {
+class tls_certificates;
 class tls_connection;
 class tls_identity;
 }  // namespace detail
@@ -33,6 +35,10 @@ public:
     LOCKSTEP_DECL void close();
     /// Empty on a clear stream, and until the other end has proven its key.
     LOCKSTEP_DECL public_key peer_key() const;
+    /// Whether the other end has shown a valid certificate of an authority. peer_key() is then empty.
+    LOCKSTEP_DECL bool is_certified() const;
+    /// Whether that certificate also names the host of `address`, which is "host:port".
+    LOCKSTEP_DECL bool is_certified_for(const std::string& address) const;
     /// Whether the other end has begun a handshake.
     LOCKSTEP_DECL bool has_received() const;
 
@@ -48,8 +54,8 @@ struct tls_streams_options {
     std::uint64_t records_per_key = std::uint64_t{1} << 22;
 };
 
-/// Models `secure_streams` (docs/concepts/secure_streams.md). The runtime must outlive this object and its streams. The
-/// destructor drops pending callbacks, but existing streams stay usable.
+/// Models `certified_streams` (docs/concepts/secure_streams.md). The runtime must outlive this object and its streams.
+/// The destructor drops pending callbacks, but existing streams stay usable.
 class tls_streams {
 public:
     using stream = tls_stream;
@@ -76,8 +82,17 @@ public:
     /// Any 32 bytes are a valid key.
     LOCKSTEP_DECL public_key set_key(const private_key& key);
     /// Errors: those of connect(), end_of_stream (the other end closed during the handshake), corrupt (it speaks
-    /// something else). Precondition: set_key() was called.
+    /// something else). Precondition: set_key() or use_certificates() has succeeded.
     LOCKSTEP_DECL void connect_secure(const std::string& address, connected_handler connected);
+
+    /// Later streams use these files in place of a key. They are read again for each stream, and each second. `tell`
+    /// gets lines for the operator, perhaps inside a call, and must not call this object. Precondition: called once.
+    LOCKSTEP_DECL certificate_fault use_certificates(const certificate_files& files,
+                                                     unique_function<void(const report&)> tell);
+    /// Precondition: use_certificates() has succeeded.
+    LOCKSTEP_DECL std::chrono::seconds certificate_expiry();
+    /// Whether connect_secure() has refused the other end's certificate. The message continues "its certificate".
+    LOCKSTEP_DECL static bool is_certificate_error(const error_code& error);
 
 private:
     struct handshake {
@@ -85,6 +100,10 @@ private:
         timer_id deadline = 0;
         connected_handler connected;
     };
+    static constexpr duration look_interval = std::chrono::seconds(1);
+
+    LOCKSTEP_DECL std::shared_ptr<const detail::tls_identity> identity_for_stream();
+    LOCKSTEP_DECL void watch_certificates();
     LOCKSTEP_DECL void begin_handshake(std::shared_ptr<asio_stream> tcp, connected_handler connected);
     LOCKSTEP_DECL void end_handshake(std::uint64_t number, error_code error);
 
@@ -93,10 +112,13 @@ private:
     std::shared_ptr<const detail::tls_identity> identity_;  ///< null until set_key()
     std::map<std::uint64_t, handshake> handshakes_;         ///< of connect_secure(), by number
     std::uint64_t last_handshake_ = 0;
+    std::unique_ptr<detail::tls_certificates> certificates_;  ///< null until use_certificates()
+    unique_function<void(const report&)> tell_;
+    timer_id next_look_ = 0;
     asio_streams tcp_;  ///< destroyed first, which drops the callbacks that refer to this object
 };
 
-static_assert(secure_streams<tls_streams>, "see docs/concepts/secure_streams.md");
+static_assert(certified_streams<tls_streams>, "see docs/concepts/secure_streams.md");
 
 }  // namespace lockstep
 

@@ -44,7 +44,13 @@ public:
     bool is_idle() const { return !connection_->has_received(); }
     // Precondition of these two: the handshake has passed.
     conversation<Runtime, Stream>& talk() { return *talk_; }
-    bool is_admitted() const { return still_admitted(hub_->peers, peer_, key_); }
+    bool is_admitted() const {
+        if constexpr (may_be_certified)
+            if (hub_->is_certified &&
+                (connection_->closed() || !speaks_for(connection_->inner(), peer_.node, hub_->peers)))
+                return false;
+        return still_admitted(hub_->peers, peer_, key_);
+    }
 
     /// Closes the connection without notifying the acceptor. The caller must then release this link.
     void close() {
@@ -54,6 +60,8 @@ public:
     }
 
 private:
+    static constexpr bool may_be_certified = requires(const Stream& s) { s.is_certified(); };
+
     enum class state {
         greeting,
         joining,  ///< the node has not answered the join request yet
@@ -85,6 +93,10 @@ private:
         const auto m = decode_hello(payload.view());
         const auto from_owner = owner_.lock();
         if (!m || !from_owner) return broken(errc::corrupt);
+        if constexpr (may_be_certified)
+            if (hub_->is_certified)
+                if (const auto why = judge_certificate(connection_->inner(), m->from, hub_->self, hub_->peers))
+                    return refuse_certificate(*m, *why);
         key_ = connection_->peer_key();
         if (const auto rejected = judge_hello(*m, key_, hub_->self, hub_->peers)) {
             refuse(rejected->answer);
@@ -113,6 +125,27 @@ private:
         ++hub_->counters.connects;
         if (from_owner->identified(this->shared_from_this(), peer_, channel_)) hub_->callbacks.interrupted(peer_.node);
         if (!hub_->stopped && !connection_->closed()) hub_->opened(talk_->ends());
+    }
+
+    /// The answer repeats the id that the dialler expected, and so reveals nothing. Strangers cannot fill the log,
+    /// since each report needs a known id, or has a fixed text.
+    void refuse_certificate(const hello_message& m, refusal_reason why) {
+        refuse({protocol_version, why, {m.expected, {}, {}}});
+        const std::string claim = "refused a connection that claims to be node " + std::to_string(m.from.node.value);
+        const std::vector<std::string> known = addresses_of(hub_->peers, m.from.node);
+        if (why == refusal_reason::removed) return;
+        if (!known.empty()) {
+            const std::string cause =
+                why == refusal_reason::wrong_host ? other_host_cause(known.front()) : no_certificate_cause;
+            hub_->certificate_problem(m.from.node, cause, claim + ": " + cause);
+        } else if (why == refusal_reason::certificate_required) {
+            hub_->problem(std::string("refused a connection: ") + no_certificate_cause);
+        } else if (why == refusal_reason::unknown_node) {
+            hub_->problem("refused a connection: it is not from a peer of this node. Check the peer lists", why);
+        } else if (hub_->causes.is_unknown_address_news(hub_->runtime.now())) {
+            hub_->problem(claim + ": this node knows no address to check its certificate against. If that is a member, "
+                                  "add it to the option addresses");
+        }
     }
 
     /// The running node wins. The dialler tries again, and is admitted once the other process has lost its connections.

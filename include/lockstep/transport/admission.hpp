@@ -20,6 +20,9 @@ inline bool still_admitted(const peer_list& list, const hello& peer, const publi
     return is_listed(list, peer.node, key) && peer.log_format >= list.log_format_min;
 }
 
+/// Whether `peer` was a member of the cluster of `self`, and is none any more.
+LOCKSTEP_DECL bool was_removed(const hello& peer, const hello& self, const peer_list& list);
+
 struct rejection {
     refusal_message answer;
     std::string problem;  ///< for the operator of the refusing node; empty if only the dialler reports this refusal
@@ -29,8 +32,8 @@ struct rejection {
 LOCKSTEP_DECL std::optional<rejection> judge_hello(const hello_message& m, const public_key& key, const hello& self,
                                                    const peer_list& list);
 
-/// Whether the dialler `self` may believe that it was removed. With `keyed`, it has already checked the sender's key.
-/// Otherwise any node of its cluster counts, since the node that it has dialled may have been replaced too.
+/// Whether the dialler `self` may believe that it was removed. With `keyed`, it has already checked the sender's key or
+/// certificate. Otherwise any node of its cluster counts, since the node that it has dialled may have been replaced too.
 inline bool proves_removal(const refusal_message& m, const hello& self, bool keyed) {
     if (m.reason != refusal_reason::removed || self.cluster.empty()) return false;
     return keyed || m.from.cluster == self.cluster;

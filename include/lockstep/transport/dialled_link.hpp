@@ -41,6 +41,9 @@ public:
         return peer_.address.empty() ? "it has not dialled this node, which knows no address of it" : last_failure_;
     }
 
+    /// Whether that was a refused certificate, of which the operator has been told.
+    bool is_explained() const noexcept { return is_explained_; }
+
     /// Dials the peer, and redials whenever the connection breaks. Does nothing a second time.
     void start() {
         if (!std::exchange(wanted_, true)) dial_now();
@@ -127,10 +130,13 @@ private:
             else l.connect_failed(connected.error());
         });
         const bool was_asked = std::exchange(asked_for_keys_, false);
-        if (!keyed_ && !was_asked) streams_.connect(peer_.address, std::move(done));
+        if (!is_proven() && !was_asked) streams_.connect(peer_.address, std::move(done));
         else if constexpr (secure_streams<ByteStreams>) streams_.connect_secure(peer_.address, std::move(done));
         else give_up("this cluster has keys, and this program was built without encryption");
     }
+
+    /// Whether the peer must prove a key or a host.
+    bool is_proven() const noexcept { return keyed_ || hub_->is_certified; }
 
     void dial_later() { dial_after(hub_->options.back_off_max + 4 * control_->round_trip()); }
     void dial_after(duration wait) {
@@ -147,9 +153,15 @@ private:
 
     /// If the peer is down or unreachable, just retries. Reports errors that the operator must fix.
     void connect_failed(error_code error) {
-        retry(error.message());
-        const bool no_tls = keyed_ && (error == errc::end_of_stream || error == errc::corrupt);
+        const bool no_tls = is_proven() && (error == errc::end_of_stream || error == errc::corrupt);
         handshakes_failed_ = no_tls ? handshakes_failed_ + 1 : 0;
+        if constexpr (certified_streams<ByteStreams>) {
+            if (ByteStreams::is_certificate_error(error))
+                return refuse_certificate("its certificate " + error.message());
+            if (hub_->is_certified && handshakes_failed_ >= handshakes_failed_max)
+                return refuse_certificate(no_certificate_cause);
+        }
+        retry(error.message());
         if (handshakes_failed_ >= handshakes_failed_max) hub_->problem(describe_no_tls(peer_));
         else if (error == errc::address_invalid || error == errc::address_unavailable ||
                  error == errc::host_not_found || error == errc::too_many_open_files)
@@ -157,13 +169,35 @@ private:
                           error.message());
     }
 
-    /// The hello reveals this node's ids, so only the listed key may read it.
+    /// The hello reveals this node's ids, so only the listed key or host may read it.
     void check_key(std::shared_ptr<stream> connected) {
         handshakes_failed_ = 0;
         if constexpr (secure_streams<ByteStreams>) {
             if (!is_listed(hub_->peers, peer_.node, connected->peer_key())) return give_up(describe_other_key(peer_));
         }
+        if constexpr (certified_streams<ByteStreams>)
+            if (hub_->is_certified && !connected->is_certified_for(address()))
+                return refuse_certificate(other_host_cause(address()));
         send_hello(std::move(connected));
+    }
+
+    void refuse_certificate(const std::string& cause) {
+        explain(peer_.node, cause,
+                "refused node " + std::to_string(peer_.node.value) + " at " + address() + ": " + cause);
+    }
+    /// All peers refuse for the same cause, so only the first one is reported.
+    void own_certificate_refused(const refusal_message& why) {
+        const std::vector<std::string> own = addresses_of(hub_->peers, hub_->self.node);
+        const bool names_host = why.reason == refusal_reason::wrong_host && !own.empty();
+        explain(hub_->self.node, "it refuses the certificate of this node",
+                describe(why, hub_->self, peer_) + (names_host ? " " + host_text(own.front()) : ""));
+    }
+    /// Like give_up(), for a problem with the certificate of `node`.
+    void explain(node_id node, const std::string& cause, std::string problem) {
+        ++hub_->counters.rejected;
+        retry(cause);
+        is_explained_ = true;
+        hub_->certificate_problem(node, cause, std::move(problem));
     }
 
     void send_hello(std::shared_ptr<stream> connected) {
@@ -241,11 +275,15 @@ private:
     }
 
     void refuse(const refusal_message& why) {
-        if (hub_->callbacks.removed && proves_removal(why, hub_->self, keyed_)) {
+        if (hub_->callbacks.removed && proves_removal(why, hub_->self, is_proven())) {
             ++hub_->counters.rejected;
             retry("it says that this node was removed");
             return hub_->callbacks.removed(peer_.node);
         }
+        if (why.reason == refusal_reason::certificate_required || why.reason == refusal_reason::wrong_host)
+            return own_certificate_refused(why);
+        // A member that the peer knows is about to tell it of this node.
+        if (why.reason == refusal_reason::unknown_address) return retry(describe(why, hub_->self, peer_));
         // The cluster has got keys. If no member can dial this node, only an encrypted connection of its own tells it.
         asked_for_keys_ = why.reason == refusal_reason::keys_required && hub_->peers.has_key;
         if (asked_for_keys_) return retry("it asks for encryption");
@@ -281,6 +319,8 @@ private:
     void malformed() { broken(errc::corrupt); }
 
     void broken(error_code error) {
+        if (hub_->is_certified && !talk_ && error == errc::permission_denied)
+            return retry("it refuses the certificate of this node");
         const auto ended = talk_;
         const bool foreign = is_malformed(error);
         if (foreign) ++hub_->counters.malformed;
@@ -294,6 +334,7 @@ private:
     /// Closes the connection, if any, and dials again after a delay.
     void retry(std::string why) {
         last_failure_ = std::move(why);
+        is_explained_ = false;
         drop_connection();
         state_ = state::waiting;
         ++attempt_;
@@ -326,6 +367,7 @@ private:
     state state_ = state::waiting;
     bool wanted_ = false;
     bool is_spare_ = false;  ///< see share()
+    bool is_explained_ = false;
     std::size_t handshakes_failed_ = 0;
     std::uint64_t attempt_ = 0;  ///< callbacks of earlier attempts are ignored
     std::shared_ptr<framed_stream<stream>> connection_;

@@ -54,6 +54,8 @@ public:
         if constexpr (requires(const Stream& s) { public_key(s.peer_key()); }) return stream_->peer_key();
         else return {};
     }
+    /// Precondition: not closed().
+    const Stream& inner() const noexcept { return *stream_; }
     /// Whether any byte has arrived, also one of the stream's own handshake if the stream can tell.
     bool has_received() const {
         if constexpr (requires(const Stream& s) { bool(s.has_received()); })

@@ -38,18 +38,21 @@ enum class refusal_reason : std::uint8_t {
     protocol = 4,      ///< the acceptor does not support the protocol version
     unknown_node = 5,  ///< the dialler is not in the acceptor's peer list
     unknown_channel = 6,
-    unknown_key = 7,       ///< the acceptor does not list the dialler's key together with its id
-    removed = 8,           ///< the dialler was a member of the acceptor's cluster
-    keys_required = 9,     ///< the connection is not encrypted
-    already_running = 10,  ///< another process answers the acceptor under the dialler's id
-    another_service = 11,  ///< the dialler remembers another host in the acceptor's place
+    unknown_key = 7,            ///< the acceptor does not list the dialler's key together with its id
+    removed = 8,                ///< the dialler was a member of the acceptor's cluster
+    keys_required = 9,          ///< the connection is not encrypted
+    already_running = 10,       ///< another process answers the acceptor under the dialler's id
+    another_service = 11,       ///< the dialler remembers another host in the acceptor's place
+    certificate_required = 12,  ///< the dialler has shown no certificate
+    wrong_host = 13,            ///< the dialler's certificate does not name the host of the node that it claims to be
+    unknown_address = 14,       ///< the acceptor knows no address of the dialler, and so cannot check its certificate
 };
 
 /// Sent by the accepting node if it refuses the connection, which it then closes.
 struct refusal_message {
     std::uint16_t version = protocol_version;
     refusal_reason reason = refusal_reason::wrong_node;
-    hello from;  ///< zeros for a stranger to a cluster with keys
+    hello from;  ///< zeros for a stranger to a cluster with keys or certificates
 };
 
 LOCKSTEP_DECL shared_bytes encode(const hello_message& m);

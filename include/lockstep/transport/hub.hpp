@@ -3,6 +3,7 @@
 
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/transport/certificate_checks.hpp>
 #include <lockstep/transport/handshake.hpp>
 #include <lockstep/transport/options.hpp>
 #include <lockstep/transport/upload_pacer.hpp>
@@ -58,6 +59,8 @@ struct hub {
     /// The peers for which a bulk frame was refused, and `drained` is owed.
     std::set<node_id> refused;
     std::set<node_id> resting;  ///< as in `rests_links`
+    bool is_certified = false;  ///< as in `checks_certificates`
+    told_causes causes;
     bool stopped = false;
 
     link_ends ends(const hello& peer, channel on, bool is_dialled) const {
@@ -94,6 +97,11 @@ struct hub {
         told_.try_emplace(text, now);
         if (reason == refusal_reason::unknown_node && callbacks.unknown_peer) callbacks.unknown_peer(std::move(text));
         else callbacks.problem(std::move(text));
+    }
+
+    /// Reports a problem with the certificate of `node`, unless its cause was reported since the node last connected.
+    void certificate_problem(node_id node, const std::string& cause, std::string text) {
+        if (!stopped && causes.is_news(node, cause)) callbacks.problem(std::move(text));
     }
 
     void another_cluster(node_id peer) {

@@ -27,8 +27,9 @@
 
 namespace lockstep {
 
-/// Models `transport` and all its refinements, but `carries_joins` only over `secure_streams`
-/// (docs/concepts/transport.md). Wire format: docs/internals/formats/frames.md.
+/// Models `transport` and all its refinements, but `carries_joins` only over `secure_streams`, and
+/// `checks_certificates` only over `certified_streams` (docs/concepts/transport.md).
+/// Wire format: docs/internals/formats/frames.md.
 ///
 /// Threads: all calls and callbacks run on the event loop. Lifetime: `rt` and `streams` must outlive the transport. It
 /// may be stopped or destroyed at any time, even in its own callbacks, and runs no callbacks afterwards.
@@ -75,6 +76,7 @@ public:
     /// the peer is no longer listed. Precondition: no id is listed twice.
     void set_peers(peer_list list) {
         hub_->peers = std::move(list);
+        hub_->causes.peers_changed(hub_->peers, hub_->self.node);
         peers_set_ = true;
         if (!acceptor_ || hub_->stopped) return;
         const std::vector<framing::link_ends> before = routes();
@@ -109,6 +111,9 @@ public:
 
     /// Precondition: the rate is not 0.
     void limit_upload(std::uint64_t bytes_per_second) { hub_->pacer.set_rate(bytes_per_second); }
+
+    /// Precondition: not started. By then, use_certificates() of the streams must have succeeded.
+    void require_certificates() requires certified_streams<ByteStreams> { hub_->is_certified = true; }
 
     void set_resting(node_id peer, bool rests) {
         if (hub_->stopped || !links_.contains({peer, channel::control}) || hub_->resting.contains(peer) == rests)
@@ -168,6 +173,11 @@ public:
         if (is_connected(peer, channel::control)) return {};
         const auto l = links_.find({peer, channel::control});
         return l == links_.end() ? "it is not a peer of this node" : l->second->last_failure();
+    }
+    /// Whether `problem` has told why the peer is not connected: one of the two nodes refuses the other's certificate.
+    bool has_explained(node_id peer) const {
+        const auto l = links_.find({peer, channel::control});
+        return l != links_.end() && !is_connected(peer, channel::control) && l->second->is_explained();
     }
     /// The address at which this node has reached the peer. Empty without such a connection.
     std::string reached_at(node_id peer) const {
@@ -252,6 +262,7 @@ private:
         if (ends.on == channel::bulk && route(peer, ends.on)) hub_->drained(peer);
         if (ends.on != channel::control) return;
         hub_->disks[peer] = ends.peer.disk;
+        for (const node_id admitted : {peer, hub_->self.node}) hub_->causes.forget(admitted);
         if (links_.contains({peer, channel::control})) dial_after(ends);
         hub_->callbacks.connected(ends.peer);
     }

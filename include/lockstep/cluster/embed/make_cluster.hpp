@@ -15,6 +15,8 @@ namespace lockstep::embed {
 inline constexpr std::size_t command_bytes_limit = 32 << 20;
 
 inline std::string check_options(const cluster_options& o, policy_traits traits) {
+    if (!o.certificates.empty() && (o.id == no_node || !o.join.empty()))
+        return "certificates: such a node needs an id, and takes no invitation";
     if (auto wrong = check_identity(o, traits); !wrong.empty()) return wrong;
     if (o.command_bytes_max > command_bytes_limit) return "command_bytes_max: must not be more than 32 MiB";
     if (o.stop_timeout < duration::zero()) return "stop_timeout: must not be negative";
@@ -26,7 +28,7 @@ inline std::string check_options(const cluster_options& o, policy_traits traits)
                                        {"proposal_bytes_max", o.proposal_bytes_max > 0},
                                        {"reads_max", o.reads_max > 0},
                                        {"invitation_lifetime", o.invitation_lifetime > duration::zero()}}),
-                     check_raft(o.raft)});
+                     check_raft(o.raft), check_certificates(o.certificates)});
 }
 
 template <class P, bool TakesStores>

@@ -2,6 +2,7 @@
 // option, or an empty string.
 #pragma once
 
+#include <lockstep/base/certificate_files.hpp>
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/os/asio_streams.hpp>
@@ -72,6 +73,11 @@ inline std::string check_members(const std::string& name, const std::vector<peer
         if (auto wrong = check_address(name, listed.address, traits); !wrong.empty()) return wrong;
     }
     return {};
+}
+
+inline std::string check_certificates(const certificate_files& files) {
+    if (files.empty() || (!files.authority.empty() && !files.certificate.empty() && !files.key.empty())) return {};
+    return "certificates: authority, certificate and key must all be set";
 }
 
 /// The options that say who a node is, and how it finds its cluster.

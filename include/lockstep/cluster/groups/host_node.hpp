@@ -8,6 +8,7 @@
 #include <lockstep/cluster/groups/log_keeper.hpp>
 #include <lockstep/cluster/groups/older_log.hpp>
 #include <lockstep/cluster/groups/shared_parts.hpp>
+#include <lockstep/cluster/member/start/certificate_use.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 
@@ -59,6 +60,11 @@ public:
     /// Calls `started` once; after an error, nothing is left running. Call only once.
     void start(unique_function<void(start_result)> started) {
         started_ = std::move(started);
+        auto tell = alive_.guard([this](const report& r) { observer_.observe(r); });
+        if (auto wrong = use_certificates<P>(options_.certificates, streams_, std::move(tell)); wrong.code)
+            return fail(std::move(wrong));
+        if constexpr (takes_certificates<P>)
+            if (has_certificates()) transport_.require_certificates();
         on_disk([](directory_type& d) { return d.open(); },
                 [this](start_result why) { why.code ? fail(std::move(why)) : open_log(); });
     }
@@ -94,6 +100,9 @@ public:
 
     /// Empty if the host has no keys.
     const public_key& key() const noexcept { return key_; }
+    std::optional<std::chrono::seconds> certificate_expiry() {
+        return has_certificates() ? lockstep::detail::certificate_expiry<P>(streams_) : std::nullopt;
+    }
     void set_hosts(std::vector<peer_address> hosts) { links_.set_hosts(peers_of(std::move(hosts))); }
 
     /// `done` gets the stored groups in ascending order, whether they run or not.
@@ -129,6 +138,8 @@ private:
     /// All hosts greet each other with this id, so a node of any plain cluster is refused.
     static cluster_id cluster_of_hosts() { return cluster_id::from(0x6c6f636b73746570, 0x2020686f73747320); }
 
+    bool has_certificates() const noexcept { return !options_.certificates.empty(); }
+
     template <class Job, class Done>
     void on_disk(Job job, Done done, lane l = lane::files) {
         auto run = [directory = directory_, work = std::move(job)] { return work(*directory); };
@@ -163,7 +174,7 @@ private:
     void identify() {
         std::optional<private_key> fresh;
         if constexpr (secure_streams<typename P::byte_streams>)
-            if (tuning_.has_keys) fresh = streams_.new_key();
+            if (tuning_.has_keys && !has_certificates()) fresh = streams_.new_key();
         on_disk([fresh](directory_type& d) { return d.complete(fresh); },
                 [this](start_result why) { why.code ? fail(std::move(why)) : resume_erasures(0); });
     }
@@ -186,9 +197,10 @@ private:
     }
 
     void listen() {
+        const bool uses_key = directory_->key() && !has_certificates();
         if constexpr (secure_streams<typename P::byte_streams>)
-            if (const auto& stored = directory_->key()) key_ = streams_.set_key(*stored);
-        if (directory_->key() && key_.empty())
+            if (uses_key) key_ = streams_.set_key(*directory_->key());
+        if (uses_key && key_.empty())
             return fail({errc::unsupported, options_.directory + " has a key: this host needs tls_policies",
                          start_option::directory});
         if (key_.empty()) badges_.read([this](known_badges known) { start_links(std::move(known)); });
@@ -217,6 +229,7 @@ private:
         list.keyed = list.has_key = !key_.empty();
         for (peer_address& host : hosts) {
             if (host.node == options_.id) {
+                list.other_addresses[host.node] = host.address;
                 if (!host.key.empty() && host.key != key_)
                     warn("this host is listed with another key than its own. If it has lost its file `key`, give the "
                          "new key " +

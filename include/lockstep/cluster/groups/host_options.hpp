@@ -17,13 +17,15 @@ struct group_host_options {
     node_id id{};             ///< of the host; its groups have ids of their own
     std::string directory{};  ///< holds the log and all groups; created if it is missing
     std::string listen{};     ///< "host:port"; may be empty for a host that runs alone
-    /// The hosts that this one talks to. It may list itself. With tls_policies, only hosts with a key are linked.
+    /// The hosts that this one talks to. It may list itself. With tls_policies, only hosts with a key are linked,
+    /// unless `certificates` is set.
     std::vector<peer_address> hosts{};
     std::size_t machine_threads = 4;   ///< so many machines work at once
     std::size_t snapshot_threads = 4;  ///< so many snapshots and checkpoints are saved or loaded at once
     std::size_t groups_max = 1024;     ///< limit on the groups that run
     std::size_t starts_max = 16;       ///< so many groups open their state at once; the others wait
     std::size_t catch_ups_max = 8;     ///< so many groups fetch a snapshot at once; the others wait
+    certificate_files certificates{};  ///< as in cluster_options; they take the place of the hosts' keys
 };
 
 struct stored_group {

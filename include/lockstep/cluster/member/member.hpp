@@ -20,6 +20,7 @@
 #include <lockstep/cluster/member/newer_format.hpp>
 #include <lockstep/cluster/member/peer_standings.hpp>
 #include <lockstep/cluster/member/replica.hpp>
+#include <lockstep/cluster/member/start/certificate_use.hpp>
 #include <lockstep/cluster/member/start/member_opening.hpp>
 #include <lockstep/cluster/member/start/member_records.hpp>
 #include <lockstep/cluster/member/start/member_recovery.hpp>
@@ -120,6 +121,17 @@ public:
         links_.begin_silence();
     }
 
+    /// Reads the certificates of the options, if they name any. Call before anything listens.
+    start_result use_certificates() {
+        start_result why = detail::use_certificates<P>(options_.certificates, streams_,
+                                                       alive_.guard([this](const report& r) { observer_.observe(r); }));
+        has_certificates_ = !why.code && !options_.certificates.empty();
+        return why;
+    }
+    std::optional<std::chrono::seconds> certificate_expiry() {
+        return has_certificates_ ? detail::certificate_expiry<P>(streams_) : std::nullopt;
+    }
+
     /// Opens the log, and ignores its entries up to `base`.
     void open_log(log_position base, unique_function<void()> opened) { recovery_.open_log(base, std::move(opened)); }
 
@@ -215,6 +227,7 @@ public:
             membership_, [this](node_id peer) { return links_.is_connected(peer); },
             [this](node_id node) { return standings_.of(node); }));
         all.preferred_leader = options_.preferred_leader;
+        all.encrypted = all.encrypted || has_certificates_;
         return all;
     }
     readiness_report readiness(const readiness_query& query) {
@@ -640,6 +653,7 @@ private:
     time_point tick_at_{};
     bool ticks_slowly_ = false;
     bool turn_posted_ = false;
+    bool has_certificates_ = false;
     lifetime alive_;
 };
 

@@ -30,7 +30,10 @@ class member_links {
 
 public:
     member_links(const member_options& options, typename P::runtime& rt, typename P::byte_streams& streams)
-        : options_(options), rt_(rt), transport_(rt, streams), rests_(can_rest ? options.rest_after : duration{}) {}
+        : options_(options), rt_(rt), transport_(rt, streams), rests_(can_rest ? options.rest_after : duration{}) {
+        if constexpr (checks_certificates<typename P::transport>)
+            if (!options.certificates.empty()) transport_.require_certificates();
+    }
 
     typename P::transport& transport() noexcept { return transport_; }
     const typename P::transport& transport() const noexcept { return transport_; }
@@ -225,6 +228,11 @@ public:
         }
         const bool is_silent = silence_of(peer) > timeout_for(peer) + (beats ? duration{} : questions_apart_max);
         return is_silent ? "it is connected, but does not answer" : "";
+    }
+    /// Whether the transport has reported why the peer is not connected.
+    bool has_explained([[maybe_unused]] node_id peer) const {
+        if constexpr (requires { transport_.has_explained(peer); }) return transport_.has_explained(peer);
+        else return false;
     }
     /// How long ago the peer last sent something, without the silence of a rest. If it sent nothing yet: how long ago
     /// this node started.

@@ -1,6 +1,7 @@
 // What a node gives to its member: options, stored state and callbacks.
 #pragma once
 
+#include <lockstep/base/certificate_files.hpp>
 #include <lockstep/base/result.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
@@ -96,9 +97,10 @@ struct member_options {
     bool reader = false;                    ///< the node joins and starts only as a reader
     /// The node finds its cluster by a list of names. Without `advertise`, its address comes from set_address().
     bool has_names = false;
-    node_id preferred_leader{};      ///< the voter to which this member hands over when it leads
-    duration rest_after{};           ///< without work for this long, links and timers rest (link_rests.hpp); 0: never
-    std::uint64_t upload_limit = 0;  ///< bytes a second, to all peers together; 0: none
+    node_id preferred_leader{};        ///< the voter to which this member hands over when it leads
+    duration rest_after{};             ///< without work for this long, links and timers rest (link_rests.hpp); 0: never
+    std::uint64_t upload_limit = 0;    ///< bytes a second, to all peers together; 0: none
+    certificate_files certificates{};  ///< unless empty, the node must call member::use_certificates()
 };
 
 /// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,

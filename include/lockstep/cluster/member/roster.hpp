@@ -233,6 +233,9 @@ public:
             if (const auto given = given_.find(peer.node);
                 given != given_.end() && given->second != peer.address && !list.readers.contains(peer.node))
                 list.given_addresses[peer.node] = given->second;
+        for (const auto& [node, address] : given_)
+            if (!kind_of(node)) list.other_addresses[node] = address;
+        list.other_addresses[own_.node] = address_of(own_.node);
         // A machine that was set up again has the address of the member that it replaces. That member is not dialled.
         for (auto peer = list.peers.begin(); peer != list.peers.end(); ++peer) {
             const auto has_it = [&](const peer_address& newer) { return newer.address == peer->address; };

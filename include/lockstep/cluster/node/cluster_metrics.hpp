@@ -7,6 +7,7 @@
 #include <lockstep/cluster/node/cluster_status.hpp>
 #include <lockstep/version.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -28,6 +29,8 @@ struct cluster_metrics {
     cluster_status status{};
     std::optional<group_id> group{};  ///< set on a group_host; the text has it as a label
     std::uint64_t waits_pending = 0;  ///< calls of async_wait() and async_follow()
+    /// With the option `certificates`: the time until the certificate in use ends. Negative once it has expired.
+    std::optional<std::chrono::seconds> certificate_expiry{};
 };
 
 namespace detail {
@@ -51,6 +54,10 @@ inline void write_status(metrics_writer& out, const cluster_status& s) {
 inline void write_library_version(metrics_writer& out) {
     out.begin("gauge", "build_info", "Always 1. The label has the version of the library.");
     out.sample("version", library_version, 1u);
+}
+
+inline void write_certificate_expiry(metrics_writer& out, const std::optional<std::chrono::seconds>& left) {
+    if (left) out.gauge("certificate_expiry_seconds", "Time until the certificate in use ends.", *left);
 }
 
 inline void write_member(metrics_writer& out, const cluster_metrics& m) {
@@ -77,11 +84,12 @@ inline void write_member(metrics_writer& out, const cluster_metrics& m) {
 /// `snapshots_installed_total`. The histograms are `commit_duration_seconds`, `apply_duration_seconds` and
 /// `log_sync_duration_seconds`. The gauges are `calls_pending`, `waits_pending`, `log_bytes`, `snapshot_bytes`, `has_leader`,
 /// `is_leader`, `term`, `commit_index`, `applied_index`, `diverged`, `peer_connected`, `peer_lag_entries` and
-/// `build_info`.
+/// `build_info`. A node with certificates also has `certificate_expiry_seconds`.
 inline std::string metrics_text(const cluster_metrics& m) {
     detail::metrics_writer out;
     detail::write_library_version(out);
     detail::write_member(out, m);
+    detail::write_certificate_expiry(out, m.certificate_expiry);
     return out.take();
 }
 

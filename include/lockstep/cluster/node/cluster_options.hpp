@@ -1,6 +1,7 @@
 // Options and limits of a node that replicates a user's machine.
 #pragma once
 
+#include <lockstep/base/certificate_files.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/concepts/transport.hpp>
@@ -63,6 +64,9 @@ struct cluster_options {
     log_index found_anew_at{};
     /// The limit on pending calls of async_wait() and async_follow(). With 0, it has the same value as `reads_max`.
     std::size_t waits_max = 0;
+    /// Encrypts all links, and admits a peer only if its certificate names the host of its address. Needs tls_policies
+    /// and an `id`. The files may be renewed while the node runs: see docs/certificates.md.
+    certificate_files certificates{};
 };
 
 }  // namespace lockstep

@@ -95,6 +95,7 @@ public:
     /// left running. Call only once.
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
+        if (auto wrong = member_.use_certificates(); wrong.code) return member_.life().refuse_start(std::move(wrong));
         for (const std::string& text : ignored_members_) observer_.observe({report::level::warning, text});
         if (start_result why = rewind_.check_options(); why.code) return member_.life().refuse_start(std::move(why));
         founding_.check(founding_rules_of(options_, options_.directory), [this](start_result why) {
@@ -243,6 +244,7 @@ public:
         m.log_bytes = member_.log().bytes();
         m.snapshot_bytes = keeper_.snapshots().newest_bytes();
         m.log_sync_time = member_.log().sync_durations();
+        m.certificate_expiry = member_.certificate_expiry();
         m.status = status();
         m.waits_pending = reads_.waits();
         return m;

@@ -67,6 +67,8 @@ public:
     }
 
     const public_key& peer_key() const noexcept { return peer_key_; }
+    /// Null unless the peer has shown a valid certificate of an authority.
+    X509* peer_certificate() const noexcept { return peer_certificate_; }
     bool has_received() const noexcept { return has_received_; }
 
 private:
@@ -99,8 +101,8 @@ private:
     }
 
     void report_failure() {
-        if (dialled_)
-            std::exchange(dialled_, nullptr)(error_ == errc::corrupt ? error_ : error_code(errc::end_of_stream));
+        const bool is_of_tls = error_ == errc::corrupt || error_.category() == certificate_errors();
+        if (dialled_) std::exchange(dialled_, nullptr)(is_of_tls ? error_ : error_code(errc::end_of_stream));
         if (read_done_) std::exchange(read_done_, nullptr)(error_);
         if (written_) std::exchange(written_, nullptr)(errc::connection_lost);
     }
@@ -152,14 +154,15 @@ private:
     }
 
     void shake_hands() {
-        const result<public_key> key = session_->shake_hands();
-        if (!key) {
-            fail(key.error());
-        } else if (key->empty()) {
+        const result<tls_progress> progress = session_->shake_hands();
+        if (!progress) {
+            fail(progress.error());
+        } else if (*progress == tls_progress::needs_input) {
             receive();
         } else {
             phase_ = phase::secure;
-            peer_key_ = *key;
+            peer_key_ = session_->peer_key();
+            peer_certificate_ = session_->peer_certificate();
         }
         send();
         if (phase_ == phase::secure && dialled_) std::exchange(dialled_, nullptr)(error_code());
@@ -204,7 +207,8 @@ private:
     std::optional<tls_session> session_;
     unique_function<void(error_code)> dialled_;
     public_key peer_key_;
-    error_code error_;  ///< why no more bytes can be read
+    X509* peer_certificate_ = nullptr;  ///< owned by the session
+    error_code error_;                  ///< why no more bytes can be read
 
     byte_buffer input_;
     byte_view peeked_;  ///< the first bytes of an accepted connection, in input_, until they are passed on

@@ -7,6 +7,7 @@
 #include <lockstep/base/bytes.hpp>
 #include <lockstep/base/result.hpp>
 #include <lockstep/os/impl/tls_identity.hpp>
+#include <lockstep/os/impl/tls_verification.hpp>
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -20,12 +21,14 @@
 namespace lockstep::detail {
 
 enum class tls_role { dialler, acceptor };
+enum class tls_progress { needs_input, done };
 
-/// Every error is `corrupt`, and ends the session.
+/// Every error ends the session. It is `corrupt`, unless an end refuses the other's certificate from an authority: that
+/// end gets one of certificate_errors(), and a refused dialler gets `permission_denied` when it reads.
 class tls_session {
 public:
     tls_session(const tls_identity& identity, tls_role role, std::uint64_t records_per_key)
-        : ssl_(SSL_new(identity.context())), records_per_key_(records_per_key) {
+        : ssl_(SSL_new(identity.context())), records_per_key_(records_per_key), has_authority_(identity.key().empty()) {
         BIO* buffers = BIO_new(buffer_method());
         LOCKSTEP_ASSERT(ssl_ && buffers != nullptr);
         BIO_set_data(buffers, this);
@@ -43,14 +46,19 @@ public:
     /// Returns the bytes to send.
     byte_buffer take_output() { return std::exchange(output_, {}); }
 
-    /// Returns the key that the peer has proven, or an empty key if the handshake needs more input.
-    result<public_key> shake_hands() {
+    result<tls_progress> shake_hands() {
         ERR_clear_error();
         const int status = SSL_do_handshake(ssl_.get());
-        if (status == 1) return key_of(SSL_get0_peer_certificate(ssl_.get()));
-        if (SSL_get_error(ssl_.get(), status) == SSL_ERROR_WANT_READ) return public_key{};
-        return failure();
+        if (status == 1) return tls_progress::done;
+        if (SSL_get_error(ssl_.get(), status) == SSL_ERROR_WANT_READ) return tls_progress::needs_input;
+        const auto verdict = static_cast<int>(SSL_get_verify_result(ssl_.get()));
+        return has_authority_ && verdict != X509_V_OK ? failure({verdict, certificate_errors()}) : failure();
     }
+    // What the peer has proven; one of the two is empty. Precondition: the handshake has succeeded.
+    public_key peer_key() const {
+        return has_authority_ ? public_key{} : key_of(SSL_get0_peer_certificate(ssl_.get()));
+    }
+    X509* peer_certificate() const { return has_authority_ ? SSL_get0_peer_certificate(ssl_.get()) : nullptr; }
 
     /// Decrypts as much as fits. Returns 0 if it needs more input.
     result<std::size_t> decrypt(std::span<std::byte> into) {
@@ -59,7 +67,7 @@ public:
             std::size_t count = 0;
             if (SSL_read_ex(ssl_.get(), into.data() + total, into.size() - total, &count) != 1) {
                 // SSL_get_error() would need an empty error queue, and clearing that for each record is slow.
-                if (!SSL_want_read(ssl_.get()) || !input_.empty()) return failure();
+                if (!SSL_want_read(ssl_.get()) || !input_.empty()) return read_failure();
                 break;
             }
             total += count;
@@ -91,9 +99,15 @@ private:
     static constexpr std::size_t record_overhead = 5 + 1 + 16;  ///< header, type and authentication tag
 
     /// The error queue belongs to the thread, so it must not keep this session's errors.
-    static error_code failure() {
+    static error_code failure(error_code error = errc::corrupt) {
         ERR_clear_error();
-        return errc::corrupt;
+        return error;
+    }
+    /// In TLS 1.3, the dialler's handshake ends before its certificate is checked. A refusal arrives as an alert.
+    error_code read_failure() const {
+        const int reason = ERR_GET_REASON(ERR_peek_last_error());
+        const bool is_alert = reason > SSL_AD_REASON_OFFSET && reason <= SSL_AD_REASON_OFFSET + UINT8_MAX;
+        return has_authority_ && is_alert ? failure(errc::permission_denied) : failure();
     }
 
     static void consume(std::deque<shared_bytes>& plain, std::size_t count) {
@@ -162,6 +176,7 @@ private:
     byte_buffer joined_;  ///< the plain bytes of a record that spans several buffers
     openssl_ptr<SSL> ssl_;
     std::uint64_t records_per_key_;
+    bool has_authority_;
     std::uint64_t records_ = 0;  ///< written with the current traffic key
 };
 

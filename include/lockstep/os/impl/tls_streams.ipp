@@ -2,6 +2,7 @@
 
 #include <lockstep/os/tls_streams.hpp>
 
+#include <lockstep/os/impl/tls_certificates.hpp>
 #include <lockstep/os/impl/tls_connection.hpp>
 
 #include <openssl/rand.h>
@@ -41,6 +42,13 @@ LOCKSTEP_DECL void tls_stream::close() {
 
 LOCKSTEP_DECL public_key tls_stream::peer_key() const { return connection_->peer_key(); }
 
+LOCKSTEP_DECL bool tls_stream::is_certified() const { return connection_->peer_certificate() != nullptr; }
+
+LOCKSTEP_DECL bool tls_stream::is_certified_for(const std::string& address) const {
+    const auto where = split_address(address);
+    return where && is_certified() && detail::names_host(connection_->peer_certificate(), where->host);
+}
+
 LOCKSTEP_DECL bool tls_stream::has_received() const { return connection_->has_received(); }
 
 LOCKSTEP_DECL tls_streams::tls_streams(asio_runtime& rt, tls_streams_options options)
@@ -48,6 +56,7 @@ LOCKSTEP_DECL tls_streams::tls_streams(asio_runtime& rt, tls_streams_options opt
 
 LOCKSTEP_DECL tls_streams::~tls_streams() {
     for (const auto& [number, h] : handshakes_) runtime_.cancel(h.deadline);
+    if (next_look_ != 0) runtime_.cancel(next_look_);
 }
 
 LOCKSTEP_DECL private_key tls_streams::new_key() { return detail::new_random<private_key>(); }
@@ -59,11 +68,49 @@ LOCKSTEP_DECL public_key tls_streams::set_key(const private_key& key) {
     return identity_->key();
 }
 
+LOCKSTEP_DECL certificate_fault tls_streams::use_certificates(const certificate_files& files,
+                                                              unique_function<void(const report&)> tell) {
+    LOCKSTEP_ASSERT(!certificates_ && !files.empty());
+    auto opened = std::make_unique<detail::tls_certificates>(files);
+    if (opened->fault().code) return opened->fault();
+    certificates_ = std::move(opened);
+    tell_ = std::move(tell);
+    for (const report& news : certificates_->take_news()) tell_(news);
+    watch_certificates();
+    return {};
+}
+
+LOCKSTEP_DECL std::chrono::seconds tls_streams::certificate_expiry() {
+    certificates_->refresh();
+    return certificates_->expiry();
+}
+
+LOCKSTEP_DECL bool tls_streams::is_certificate_error(const error_code& error) {
+    return error.category() == detail::certificate_errors();
+}
+
+/// A quiet cluster makes no new connection for months. Its operator must hear of a bad renewal before one is needed.
+LOCKSTEP_DECL void tls_streams::watch_certificates() {
+    next_look_ = runtime_.schedule(runtime_.now() + look_interval, [this] {
+        certificates_->refresh();
+        for (const report& news : certificates_->take_lasting_news()) tell_(news);
+        watch_certificates();
+    });
+}
+
+/// Three small files take less time to read than the handshake takes to compute, so the event loop does it.
+LOCKSTEP_DECL std::shared_ptr<const detail::tls_identity> tls_streams::identity_for_stream() {
+    if (!certificates_) return identity_;
+    certificates_->refresh();
+    for (const report& news : certificates_->take_news()) tell_(news);
+    return certificates_->identity();
+}
+
 LOCKSTEP_DECL result<> tls_streams::listen(const std::string& address,
                                            unique_function<void(std::shared_ptr<stream>)> accepted) {
     return tcp_.listen(address, [this, accepted = std::move(accepted)](std::shared_ptr<asio_stream> tcp) {
         auto connection = std::make_shared<detail::tls_connection>(runtime_, std::move(tcp), options_.records_per_key);
-        if (identity_) connection->accept(identity_);
+        if (auto identity = identity_for_stream()) connection->accept(std::move(identity));
         accepted(std::make_shared<stream>(std::move(connection)));
     });
 }
@@ -77,7 +124,7 @@ LOCKSTEP_DECL void tls_streams::connect(const std::string& address, connected_ha
 }
 
 LOCKSTEP_DECL void tls_streams::connect_secure(const std::string& address, connected_handler connected) {
-    LOCKSTEP_ASSERT(identity_ != nullptr);
+    LOCKSTEP_ASSERT(identity_ || certificates_);
     tcp_.connect(address, [this, connected = std::move(connected)](result<std::shared_ptr<asio_stream>> tcp) mutable {
         if (tcp) begin_handshake(std::move(*tcp), std::move(connected));
         else connected(tcp.error());
@@ -91,7 +138,7 @@ LOCKSTEP_DECL void tls_streams::begin_handshake(std::shared_ptr<asio_stream> tcp
     const timer_id deadline = runtime_.schedule(runtime_.now() + options_.handshake_timeout,
                                                 [this, number] { end_handshake(number, errc::timed_out); });
     handshakes_.emplace(number, handshake{std::make_shared<stream>(connection), deadline, std::move(connected)});
-    connection->dial(*identity_, [this, number](error_code error) { end_handshake(number, error); });
+    connection->dial(*identity_for_stream(), [this, number](error_code error) { end_handshake(number, error); });
 }
 
 LOCKSTEP_DECL void tls_streams::end_handshake(std::uint64_t number, error_code error) {

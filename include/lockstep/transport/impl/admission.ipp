@@ -15,12 +15,6 @@ inline constexpr std::uint16_t version_for_old_formats = protocol_version + 1;
 
 inline std::string name_of(node_id node) { return "node " + std::to_string(node.value); }
 
-inline bool was_removed(const hello& peer, const hello& self, const peer_list& list) {
-    const bool ours = !self.cluster.empty() && peer.cluster == self.cluster;
-    const bool once_given = peer.node != no_node && peer.node <= list.highest;
-    return ours && once_given && peer.node != self.node && find_peer(list, peer.node) == nullptr;
-}
-
 /// The answer reveals nothing about this node. The problem names only listed nodes, so strangers cannot fill the log.
 inline rejection reject_stranger(const hello& peer, const public_key& key, const hello& self, const peer_list& list) {
     const bool known = find_peer(list, peer.node) != nullptr;
@@ -49,6 +43,12 @@ LOCKSTEP_DECL bool is_listed(const peer_list& list, node_id node, const public_k
     return peer != nullptr && (!list.keyed || (!key.empty() && key == peer->key));
 }
 
+LOCKSTEP_DECL bool was_removed(const hello& peer, const hello& self, const peer_list& list) {
+    const bool ours = !self.cluster.empty() && peer.cluster == self.cluster;
+    const bool once_given = peer.node != no_node && peer.node <= list.highest;
+    return ours && once_given && peer.node != self.node && find_peer(list, peer.node) == nullptr;
+}
+
 LOCKSTEP_DECL std::optional<rejection> judge_hello(const hello_message& m, const public_key& key, const hello& self,
                                                    const peer_list& list) {
     const bool listed = is_listed(list, m.from.node, key);
@@ -63,7 +63,7 @@ LOCKSTEP_DECL std::optional<rejection> judge_hello(const hello_message& m, const
         return reject(refusal_reason::own_id, "another node uses this node's id " + std::to_string(self.node.value) +
                                                   ": give each node its own id");
     }
-    if (detail::was_removed(m.from, self, list)) return reject(refusal_reason::removed);
+    if (was_removed(m.from, self, list)) return reject(refusal_reason::removed);
     if (m.expected != self.node) return reject(refusal_reason::wrong_node);
     const std::string refused = "refused a connection from " + detail::name_of(m.from.node);
     const bool is_guest = list.admits_guests && m.from.node != no_node && !m.from.cluster.empty() &&

@@ -165,6 +165,11 @@ LOCKSTEP_DECL std::string describe(const refusal_message& m, const hello& self, 
         case refusal_reason::another_service:
             return who + " belongs to another service, or was emptied and has dialled no host yet. If it belongs to "
                          "this service and the refusal lasts, restart this host without its file `badges`";
+        case refusal_reason::certificate_required:
+            return who + " accepts only nodes with a certificate: give this node the option certificates";
+        case refusal_reason::wrong_host: return who + " refuses this node's certificate, which does not name its host";
+        case refusal_reason::unknown_address:
+            return who + " has not heard of " + me + " yet. If it knows no running member, add one to its `addresses`";
         case refusal_reason::removed:
             if (m.from.node != no_node && m.from.node != peer.node) break;
             return who + " says that " + me + " was removed from the cluster";

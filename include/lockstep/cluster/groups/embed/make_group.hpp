@@ -35,6 +35,7 @@ inline std::string check_group(const group_host_options& host, group_id group, c
                "/identity is lost or damaged" + lockstep::detail::lost_directory_advice;
     if (o.founding_wait != duration::zero()) return "founding_wait: must be 0 for a group; begin with group_options()";
     if (o.found_anew_at != log_index{}) return "found_anew_at: must be 0 for a group, whose log cannot be rewound";
+    if (!o.certificates.empty()) return "certificates: must be empty for a group; its host takes them";
     return first_of({unset("directory", o.directory), unset("listen", o.listen), unset("advertise", o.advertise),
                      unset("join", o.join), check_places("founders", o.founders, o.id, host.id),
                      check_places("addresses", o.addresses, o.id, host.id),

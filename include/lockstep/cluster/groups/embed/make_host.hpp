@@ -22,12 +22,13 @@ inline std::string check_options(const group_host_options& o, policy_traits trai
     if (o.directory.empty()) return "directory: must not be empty";
     if (o.listen.empty() && std::ranges::any_of(o.hosts, [&](const peer_address& h) { return h.node != o.id; }))
         return "listen: must not be empty, unless the host runs alone";
-    if (!traits.has_keys && std::ranges::any_of(o.hosts, [](const peer_address& h) { return !h.key.empty(); }))
-        return "hosts: a key needs tls_policies";
+    const bool lists_keys = std::ranges::any_of(o.hosts, [](const peer_address& h) { return !h.key.empty(); });
+    if (lists_keys && !traits.has_keys) return "hosts: a key needs tls_policies";
+    if (lists_keys && !o.certificates.empty()) return "hosts: with certificates, no host has a key";
     const std::string too_many = ": must not be more than " + std::to_string(group_host_options::threads_max);
     if (o.machine_threads > group_host_options::threads_max) return "machine_threads" + too_many;
     if (o.snapshot_threads > group_host_options::threads_max) return "snapshot_threads" + too_many;
-    return first_of({check_address("listen", o.listen, traits),
+    return first_of({check_address("listen", o.listen, traits), check_certificates(o.certificates),
                      check_members("hosts", o.hosts, group_host_options::hosts_max, traits),
                      check_above_zero({{"machine_threads", o.machine_threads > 0},
                                        {"snapshot_threads", o.snapshot_threads > 0},
@@ -121,7 +122,8 @@ private:
                        .bytes_sent = traffic.bytes_sent,
                        .bytes_received = traffic.bytes_received,
                        .starts_waiting = shared.starts.waiting(),
-                       .catch_ups_waiting = shared.catch_ups.waiting()};
+                       .catch_ups_waiting = shared.catch_ups.waiting(),
+                       .certificate_expiry = node_.certificate_expiry()};
         for (const peer_address& host : hosts_)
             if (host.node != shared.options.id) m.connected[host.node] = shared.links.reaches(host.node);
         for (const group_id group : shared.log.groups()) {

@@ -243,6 +243,8 @@ private:
     /// Unlike the other changes, this one writes no goal: one entry lists all keys.
     change_answer secure(const change_request& request) {
         if (!Member::can_have_keys) return {request.id, outcome::refused, "the leader's streams cannot be encrypted"};
+        if (!member_.options().certificates.empty())
+            return {request.id, outcome::refused, "this cluster has certificates, and needs no keys"};
         std::string waits = waits_for_upgrade(request);
         if (!waits.empty()) return {request.id, outcome::waiting, std::move(waits)};
         // A request that only waits for an absent member leaves the disks as they are.

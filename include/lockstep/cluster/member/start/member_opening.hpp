@@ -24,6 +24,9 @@ template <class Recovery>
 start_result open_membership(membership& members, const member_options& options, const node_identity& identity,
                              const Recovery& found, const member_means& means) {
     const member_files& files = found.state().files;
+    if (files.is_keyed() && !options.certificates.empty())
+        return {errc::invalid_argument,
+                "certificates: " + options.directory + " belongs to a cluster with keys, which cannot use them"};
     membership::stored stored{reachable_address(options),
                               files.is_keyed() ? found.key() : public_key{},
                               {},

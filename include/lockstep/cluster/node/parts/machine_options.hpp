@@ -47,6 +47,7 @@ inline member_options member_options_of(const cluster_options& o, const machine_
     m.advertise = o.advertise;
     m.founders = o.founders;
     m.addresses = o.addresses;
+    m.certificates = o.certificates;
     m.found_anew = o.found_anew;
     m.group = machine_group;
     m.log_format = tuning.log_format;
