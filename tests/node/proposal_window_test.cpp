@@ -13,8 +13,9 @@ constexpr std::size_t file_bytes = 40'000;
 constexpr std::size_t files_max = 600;  ///< undecided ones, by the node's other limits
 
 struct endless_copy {
-    std::uint64_t rate;  ///< bytes a second
-    duration latency;    ///< of a commit
+    std::uint64_t rate;       ///< bytes a second
+    duration latency;         ///< of a commit
+    bool is_batched = false;  ///< edits that are proposed together share one message, as on a leader
 
     struct outcome {
         std::uint64_t bytes_a_second = 0;
@@ -27,8 +28,10 @@ struct endless_copy {
         std::uint64_t bytes = 0;
         for (; now < began + length; bytes += file_bytes) {
             while (undecided.size() < files_max && undecided.size() * file_bytes < window.bytes_max(now)) propose();
+            if (is_batched) std::ranges::fill(undecided, undecided.back());
             seen.longest_wait = std::max(seen.longest_wait, undecided.back() - now);
             decide();
+            for (; is_batched && !undecided.empty(); bytes += file_bytes) decide();
         }
         seen.bytes_a_second = bytes * 1000 / static_cast<std::uint64_t>((now - began) / 1ms);
         return seen;
@@ -65,6 +68,13 @@ TEST_CASE("a copy fills a slow link, and a save behind it waits only briefly") {
     CHECK(seen.longest_wait / 1ms < (1100ms + 2 * copy.latency) / 1ms);
 }
 
+TEST_CASE("edits that share a message do not pass for a long link") {
+    endless_copy copy{GENERATE(5u, 10u, 100u) * mbit, 5ms, /*is_batched=*/true};
+    const auto seen = copy.run(30s);
+    CHECK(seen.bytes_a_second > copy.rate * 9 / 10);
+    CHECK(seen.longest_wait / 1ms < 1300);
+}
+
 TEST_CASE("the window of proposals opens within three commits on a fast link") {
     endless_copy copy{10'000 * mbit, 20ms};
     copy.run(70ms);
@@ -81,11 +91,11 @@ TEST_CASE("one pause of a node does not shrink the window of proposals") {
 }
 
 TEST_CASE("a disk that becomes slow does not close the window of proposals") {
-    endless_copy copy{1000 * mbit, 5ms};
+    endless_copy copy{1000 * mbit, 5ms, /*is_batched=*/GENERATE(false, true)};
     copy.run(1s);
     copy.latency = 1s;
     copy.run(15s);
-    CHECK(copy.run(10s).bytes_a_second > files_max * file_bytes * 9 / 10);
+    CHECK(copy.run(10s).bytes_a_second > files_max * file_bytes * (copy.is_batched ? 8 : 9) / 10);
 }
 
 TEST_CASE("the window of proposals follows a link that becomes slow") {

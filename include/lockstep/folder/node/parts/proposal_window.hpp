@@ -24,7 +24,10 @@ public:
     /// Precondition: `sequence` is higher than in all earlier calls.
     void proposed(std::uint64_t sequence, std::size_t bytes, time_point now) {
         if (has_rested(now)) bytes_ = bytes_min;
-        if (undecided_.empty()) in_time_at_ = now;
+        if (undecided_.empty()) {
+            is_probing_ = is_late();
+            in_time_at_ = now;
+        }
         undecided_.push_back({sequence, now, bytes, undecided_bytes_});
         undecided_bytes_ += bytes;
     }
@@ -41,8 +44,8 @@ public:
     /// Positive. An edit may be proposed while fewer bytes are undecided.
     std::size_t bytes_max(time_point now) const noexcept {
         // The latency may have risen. Only an edit with none before it can show that, so let the window run empty.
-        if (!undecided_.empty() && decided_at_ - in_time_at_ > late_max) return 1;
-        return has_rested(now) ? bytes_min : bytes_;
+        if (!undecided_.empty() && is_late()) return 1;
+        return has_rested(now) || is_late() || is_probing_ ? bytes_min : bytes_;
     }
 
 private:
@@ -58,11 +61,17 @@ private:
         std::size_t bytes_before = 0;  ///< of the edits that were undecided at that time
     };
 
+    bool is_late() const noexcept { return decided_at_ - in_time_at_ > late_max; }
     bool has_rested(time_point now) const noexcept { return undecided_.empty() && now - decided_at_ >= rest; }
 
     void measure(const edit& e, time_point now) {
         const duration taken = now - e.at;
-        latency_ = e.bytes_before == 0 ? taken : std::min(latency_, taken);
+        // Later edits may have shared its message, and then it has waited for their bytes too. If that all counted as
+        // latency, each window would justify a larger one.
+        const bool was_alone = undecided_bytes_ <= 2 * bytes_min;
+        if (e.bytes_before != 0) latency_ = std::min(latency_, taken);
+        else latency_ = was_alone ? taken : std::min(taken, std::max(latency_, delay / 2));
+        is_probing_ = false;
         const duration allowed = delay + 2 * latency_;
         const auto percent = static_cast<std::uint64_t>(100 * allowed / std::max(taken, allowed / growth_max));
         const std::uint64_t bytes = e.bytes_before + e.bytes;
@@ -76,7 +85,8 @@ private:
     std::deque<edit> undecided_;
     std::size_t undecided_bytes_ = 0;
     std::size_t bytes_ = bytes_min;
-    duration latency_{};  ///< of the last edit that had no bytes before it, unless a later one was quicker
+    duration latency_{};       ///< of the last edit that had no bytes before it, unless a later one was quicker
+    bool is_probing_ = false;  ///< the window has run empty, and stays small until the next decision
     time_point decided_at_{};
     time_point in_time_at_{};  ///< when the window was last not to blame for a delay
 };
