@@ -64,7 +64,8 @@ public:
 
     std::uint64_t rate;
     node_id leader = two;
-    node_id full_disk;  ///< this server fetches nothing
+    node_id full_disk;          ///< this server fetches nothing
+    bool are_all_slow = false;  ///< each server's upload has the author's rate
 
 private:
     struct server {
@@ -74,6 +75,7 @@ private:
     struct answer {
         node_id asker;
         pull_query query;
+        std::vector<bool> had;  ///< for each chunk
     };
 
     void step(time_point end) {
@@ -82,7 +84,7 @@ private:
             s.plan.set_members(id, leader);
             for (pull_query& query : s.plan.take_queries(now_)) {
                 const time_point at = answered_at(query);
-                answers_.emplace(at, answer{id, std::move(query)});
+                answers_.emplace(at, answer{id, query, had_of(query)});
             }
             next = std::min(next, s.plan.deadline());
         }
@@ -91,19 +93,27 @@ private:
             deliver(answers_.extract(answers_.begin()).mapped());
     }
 
+    std::vector<bool> had_of(const pull_query& query) const {
+        std::vector<bool> had;
+        for (const chunk_ref& chunk : query.chunks)
+            had.push_back(query.to == author || servers_.at(query.to).stored.contains(chunk.hash));
+        return had;
+    }
+
     time_point answered_at(const pull_query& query) {
-        if (query.to != author) return now_ + 1ms;
-        sent_ += query.chunks.size() * chunk_bytes;
-        free_at_ = std::max(free_at_, now_) + time_for(query.chunks.size() * chunk_bytes);
-        return free_at_ + 1ms;
+        if (query.to != author && !are_all_slow) return now_ + 1ms;
+        const auto bytes = static_cast<std::uint64_t>(std::ranges::count(had_of(query), true)) * chunk_bytes;
+        if (query.to == author) sent_ += bytes;
+        time_point& free_at = free_at_[query.to];
+        free_at = std::max(free_at, now_) + time_for(bytes);
+        return free_at + 1ms;
     }
 
     void deliver(const answer& a) {
         const auto& [from, id, chunks] = a.query;
         if (!servers_.contains(a.asker) || (from != author && !servers_.contains(from))) return;
         const auto had = std::make_unique<bool[]>(chunks.size());
-        for (std::size_t i = 0; i < chunks.size(); ++i)
-            had[i] = from == author || servers_.at(from).stored.contains(chunks[i].hash);
+        std::ranges::copy(a.had, had.get());
         server& asker = servers_.at(a.asker);
         for (const chunk_ref& chunk : asker.plan.answered(from, id, {had.get(), chunks.size()}, now_)) {
             asker.plan.stored(chunk.hash);
@@ -115,7 +125,7 @@ private:
     std::multimap<time_point, answer> answers_;
     time_point now_{1h};
     time_point began_{};
-    time_point free_at_{};  ///< when the author's link has sent all answers
+    std::map<node_id, time_point> free_at_;  ///< when each node's link has sent all answers
     std::uint64_t chunks_ = 0;
     std::uint64_t size_ = 0;
     std::uint64_t sent_ = 0;
@@ -131,6 +141,16 @@ TEST_CASE("a file crosses a slow link about once, and all servers have it a mome
     u.add_file(film);
     CHECK(u.finish() / 1ms < (u.time_for(film * 12 / 10) + 300ms) / 1ms);
     CHECK(u.percent_sent() < 120);
+}
+
+TEST_CASE("a file leaves its author about once if all nodes have the same upload limit") {
+    upload u(GENERATE(2u, 10u) * mbit);
+    u.are_all_slow = true;
+    u.leader = GENERATE(two, author);
+    if (GENERATE(false, true)) u.kill(three);
+    u.add_file(film);
+    CHECK(u.finish() / 1ms < u.time_for(film * 17 / 10) / 1ms);
+    CHECK(u.percent_sent() < 130);
 }
 
 TEST_CASE("another server goes on where a dead relay has stopped") {

@@ -321,25 +321,37 @@ private:
         return peers_.at(peer).window.rate(options_.query_bytes_max / 32);
     }
 
+    bool may_relay(node_id node, node_id source) const {
+        return node != source && (node == self_ || (peers_.contains(node) && !peers_.at(node).is_silent));
+    }
+
     /// All members come to the same choice: the leader, which needs each content first, or else the lowest id.
-    node_id relay_for(node_id source) const {
-        const auto may_relay = [&](node_id node) {
-            return node != source && (node == self_ || (peers_.contains(node) && !peers_.at(node).is_silent));
-        };
-        if (leader_ != no_node && may_relay(leader_)) return leader_;
+    node_id first_relay_for(node_id source) const {
+        if (leader_ != no_node && may_relay(leader_, source)) return leader_;
         for (const auto& [node, peer] : peers_)
-            if (node < self_ && may_relay(node)) return node;
+            if (node < self_ && may_relay(node, source)) return node;
         return self_;
     }
 
-    /// A relay must be clearly faster than the source. It is not if this node's own link is the slow one.
+    /// `self_` if this node asks the source, which sends at `rate`. If the first relay is not clearly faster, all nodes
+    /// may have the same upload limit. They then form a chain by their ids, so that each sends one copy.
+    node_id relay_for(node_id source, std::uint64_t rate) const {
+        const auto speed_of = [this](node_id node) { return rate_of(node).value_or(UINT64_MAX); };
+        const node_id first = first_relay_for(source);
+        if (first == self_ || speed_of(first) / 4 > rate) return first;
+        node_id before = first;
+        for (const auto& [node, peer] : peers_)
+            if (node < self_ && node != first && may_relay(node, source) && speed_of(node) > rate / 2) before = node;
+        return speed_of(before) > rate / 2 ? before : self_;
+    }
+
     void choose_relays(time_point now) {
         const bool has_rested = queries_.empty() && now - busy_at_ >= rates_kept_for;
         for (auto& [node, peer] : peers_) {
             if (has_rested || peer.relayed.is_outdated()) peer.window.forget_rate();
             const std::uint64_t rate = rate_of(node).value_or(relay_wait::slow_rate);
-            const node_id relay = rate < relay_wait::slow_rate ? relay_for(node) : self_;
-            if (relay != self_ && rate_of(relay).value_or(UINT64_MAX) / 2 > rate) peer.relayed.use(relay, rate, now);
+            const node_id relay = rate < relay_wait::slow_rate ? relay_for(node, rate) : self_;
+            if (relay != self_) peer.relayed.use(relay, rate, now);
             else peer.relayed.end();
         }
     }
