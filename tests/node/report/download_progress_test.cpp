@@ -78,6 +78,47 @@ TEST_CASE("a node that was away counts only what it has missed") {
     CHECK(both.receives(4).bytes == 40 * mib);
 }
 
+TEST_CASE("a first copy keeps its size and its share across a restart") {
+    node_and_leader both;
+    member_status& self = both.own.members.list.emplace_back();
+    self.id = both.own.id;
+    self.joining = true;
+    SECTION("with entries in its log") {
+        both.node.start(log_index(60));
+        both.applies(60);
+        const work_status work = both.receives(4);
+        CHECK(work.bytes == 100 * mib);
+        CHECK(work.done == 64 * mib);
+        CHECK(work.left_ms == 36'000u);
+    }
+    SECTION("with entries that have passed without their contents") {
+        both.node.start(log_index(60));
+        while (both.own.applied < log_index(60))
+            both.node.applied(both.own.applied = both.own.applied + 1, mib, /*is_chunked=*/true);
+        const work_status work = both.receives(4);
+        CHECK(work.bytes == 100 * mib);
+        CHECK(work.done == 4 * mib);
+    }
+    SECTION("with the chunks of entries that it has not stored yet") {
+        both.own.chunk_bytes = 60 * mib;
+        both.own.fetching = 40 * mib;
+        for (int i = 0; i < 3; ++i) both.tick();
+        CHECK(both.tick().at(0).bytes == 100 * mib);
+        CHECK(both.tick().at(0).done == 60 * mib);
+    }
+}
+
+TEST_CASE("the bytes of a long message of entries count while it arrives") {
+    node_and_leader both;
+    for (int i = 0; i < 5; ++i) {
+        both.own.bytes_received += 100'000;
+        both.tick();
+    }
+    const work_status work = both.tick().at(0);
+    CHECK(work.done >= 400'000);
+    CHECK(work.left_ms.has_value());
+}
+
 TEST_CASE("entries that pass without their contents do not count as done") {
     node_and_leader both;
     both.receives(4);

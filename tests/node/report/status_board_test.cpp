@@ -25,8 +25,9 @@ struct noting_node {
         board.fill(s, time_point(at));
         return s;
     }
-    bool tells(noting_node& other, duration at) {
-        const auto note = board.update(status(at), time_point(at));
+    bool tells(noting_node& other, duration at, bool rests = false) {
+        board.update(status(at), time_point(at));
+        const auto note = board.note_for(other.own.id, rests);
         return note && other.board.heard(own.id, *note, time_point(at));
     }
 
@@ -54,6 +55,17 @@ TEST_CASE("a sender shows its slowest receiver, also after the commit") {
 
     CHECK(sender.status(1min).transfers.empty());
     CHECK(sender.status(1min).peers.at(1).machine == "host3");
+}
+
+TEST_CASE("a link at rest gets a note when the rest begins and when the note changes, and no repetitions") {
+    noting_node server(1), other(2), learner(3);
+    REQUIRE(server.tells(other, 1s));
+    CHECK(server.tells(learner, 2s, /*rests=*/true));
+    CHECK(learner.status(2s).peers.at(0).machine == "host1");
+    CHECK(!server.tells(learner, 1min, /*rests=*/true));
+    server.has(transfer_kind::sending, "film", 0);
+    CHECK(server.tells(learner, 2min, /*rests=*/true));
+    CHECK(server.tells(learner, 3min));
 }
 
 TEST_CASE("the author names a served file that its receiver cannot name, and forgets the oldest names") {

@@ -8,6 +8,7 @@
 #include <lockstep/folder/node/report/work_meter.hpp>
 #include <lockstep/folder/node/status.hpp>
 #include <lockstep/folder/tree/tree.hpp>
+#include <lockstep/raft/options.hpp>
 
 #include <algorithm>
 #include <charconv>
@@ -25,12 +26,16 @@ public:
     static constexpr std::uint64_t question_id = ~std::uint64_t{0} - 40;
     static constexpr std::uint64_t answer_id = ~std::uint64_t{0} - 41;
 
-    /// Call with the last index of the log at the start. The entries up to there need not arrive.
-    void start(log_index log_end) { log_end_ = log_end; }
-    /// Call for each applied command, with the size of its file.
-    void applied(log_index index, std::uint64_t bytes) {
+    /// Call with the last index of the log at the start, and the size of the files in the snapshot. Those need not arrive.
+    void start(log_index log_end, std::uint64_t tree_bytes = 0) {
+        log_end_ = log_end;
+        taken_before_ = tree_bytes;
+    }
+    /// Call for each applied command, with the size of its file. `is_chunked`: the command only names the content.
+    void applied(log_index index, std::uint64_t bytes, bool is_chunked = false) {
         ledger_.add(index, bytes);
-        if (index > log_end_) taken_ += bytes;
+        (index > log_end_ ? taken_ : taken_before_) += bytes;
+        if (index <= log_end_ && !is_chunked) logged_before_ += bytes;
     }
     void log_cut(log_index base) { ledger_.forget_up_to(base); }
 
@@ -51,7 +56,7 @@ public:
     /// Call about once a second. `writes` is false until the node has begun to write its directory. Returns a question
     /// for the leader if the node is behind.
     std::optional<synced_report> update(const node_status& s, bool writes, time_point now) {
-        meter_.read(reading_of(s, writes), now);
+        measure(s, writes, now);
         const auto leader = std::ranges::find(s.peers, s.leader, &peer_status::id);
         const bool is_behind =
             leader != s.peers.end() && (!writes || leader->synced > s.applied || goal_at_ > s.applied);
@@ -97,6 +102,8 @@ public:
 private:
     /// After so many questions in a row, the leader counts as one of an earlier release, and the size as unknown.
     static constexpr unsigned unanswered_max = 3;
+    /// A message of entries counts only once it is complete, which takes long on a slow link.
+    static constexpr std::uint64_t append_bytes = raft::options{}.append_bytes_max;
     /// Sums of numbers from a peer stay far from an overflow.
     static constexpr std::uint64_t number_max = std::uint64_t{1} << 60;
 
@@ -113,6 +120,29 @@ private:
         return number;
     }
 
+    static bool is_joining(const node_status& s) {
+        const auto self = std::ranges::find(s.members.list, s.id, &member_status::id);
+        return self == s.members.list.end() ? !s.members.list.empty() : self->joining;
+    }
+
+    /// A first copy is one piece of work across restarts, so what earlier runs have received counts as done.
+    void measure(const node_status& s, bool writes, time_point now) {
+        if (!stored_before_) stored_before_ = excess(s.chunk_bytes, s.bytes_received);
+        if (writes && !written_before_) written_before_ = excess(taken_before_, s.to_write_bytes);
+        work_reading reading = reading_of(s, writes);
+        if (is_joining(s)) {
+            is_first_copy_ = true;
+            if (reading.left == 0) return;  // the leader has not told the size yet
+        }
+        if (is_first_copy_) {
+            // The entries of large files may have passed without their contents, so not all that was taken is here.
+            reading.received += std::max(*stored_before_ + logged_before_, written_before_.value_or(0));
+            if (writes) reading.finished += static_cast<std::int64_t>(taken_before_);
+            else reading.left += taken_before_;
+        }
+        meter_.read(reading, now);
+    }
+
     work_reading reading_of(const node_status& s, bool writes) const {
         std::uint64_t unwritten = writes ? s.to_write_bytes : taken_;
         for (const transfer_status& one : s.transfers)
@@ -121,11 +151,13 @@ private:
         const std::uint64_t in_log = has_goal ? excess(goal_, taken_ + snapshot_.bytes) : 0;
         // This node's own edits come back in the log too.
         const std::uint64_t unapplied = excess(in_log, s.proposed_bytes) + snapshot_.bytes;
+        const bool awaits_log = s.fetching == 0 && snapshot_.bytes == 0;
         // Large files are fetched before their entries are applied, or even committed. So `fetching` overlaps the rest.
         return {.left = std::max(unapplied + unwritten, s.fetching),
                 .finished = static_cast<std::int64_t>(taken_) - static_cast<std::int64_t>(unwritten),
                 .received = s.bytes_received,
-                .awaited = s.fetching != 0 || snapshot_.bytes != 0 ? s.fetching : unapplied};
+                .awaited = awaits_log ? unapplied : s.fetching,
+                .arriving = awaits_log ? append_bytes : 0};
     }
 
     content_ledger ledger_;
@@ -136,6 +168,11 @@ private:
     std::uint64_t goal_ = 0;   ///< what `taken_` will be at the index `goal_at_`, according to the leader
     log_index goal_at_;
     unsigned unanswered_ = 0;
+    bool is_first_copy_ = false;                   ///< this run has begun with a first copy
+    std::uint64_t taken_before_ = 0;               ///< like `taken_`, for the snapshot and the log of earlier runs
+    std::optional<std::uint64_t> stored_before_;   ///< the size of the chunk store at the start
+    std::optional<std::uint64_t> written_before_;  ///< the part of `taken_before_` that was in the directory
+    std::uint64_t logged_before_ = 0;              ///< the part that is in the log itself
 };
 
 }  // namespace lockstep::detail

@@ -76,7 +76,7 @@ public:
 
     void log_opened(sync::root_location root) {
         unsent_.start(std::move(root));
-        download_.start(member_.log().last_index());
+        download_.start(member_.log().last_index(), committed().bytes());
         conflict_copies_.find_in(committed());
         conflict_copies_.start(member_.log().last_index());
     }
@@ -91,7 +91,7 @@ public:
         const bool is_new = !conflict_copies_.is_replayed(index);
         if (is_new) ++commands_;
         const std::uint64_t bytes = command.content.empty() ? 0 : command.size;
-        download_.applied(index, bytes);
+        download_.applied(index, bytes, command.chunked);
         if (command.session.node == condition_.options.id) unsent_.committed(bytes);
         board_.names().see(command);
         if (is_new && outcome.kind == folder::outcome_kind::conflict_copy) ++conflicts_;
@@ -141,11 +141,10 @@ public:
     }
     bool is_note_due() const { return board_.is_due(rt_.now()); }
     void send_note(const node_status& own) {
-        const auto note = board_.update(own, rt_.now());
-        if (!note) return;
-        const bool is_repeated = std::exchange(last_note_, *note) == *note;
+        board_.update(own, rt_.now());
         for (const node_id peer : member_.members().peers())
-            if (!is_repeated || !member_.links().rests(peer)) member_.send(peer, *note, channel::urgent);
+            if (const auto note = board_.note_for(peer, member_.links().rests(peer)))
+                member_.send(peer, *note, channel::urgent);
     }
     /// Both return false for a report of another kind.
     bool takes_note(node_id from, const synced_report& r) {
@@ -189,7 +188,6 @@ private:
     single_disk single_disk_;
     stand_in<Member, Condition> stand_in_{member_, condition_};
     status_board board_{condition_.options.machine_name};
-    synced_report last_note_;
     download_progress download_;
     unsent_edits<Runtime, FileSystem, Condition> unsent_{rt_, fs_, condition_};
     rule_survey rule_survey_;

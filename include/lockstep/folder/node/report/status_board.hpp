@@ -67,12 +67,14 @@ public:
 
     bool is_due(time_point now) const noexcept { return update_at_ <= now; }
 
-    /// Measures the transfers of a status that fill() has completed. Returns the note for all peers, if one is due.
-    std::optional<synced_report> update(const node_status& s, time_point now) {
+    /// Measures the transfers of a status that fill() has completed. Then call note_for() for each peer.
+    void update(const node_status& s, time_point now) {
         update_at_ = now + update_pause;
-        std::erase_if(notes_, [&](const auto& note) {
-            return std::ranges::find(s.peers, note.first, &peer_status::id) == s.peers.end();
-        });
+        const auto is_gone = [&](const auto& of_peer) {
+            return std::ranges::find(s.peers, of_peer.first, &peer_status::id) == s.peers.end();
+        };
+        std::erase_if(notes_, is_gone);
+        std::erase_if(rests_, is_gone);
         measure(s.transfers, now);
         status_note note{machine_};
         for (const transfer_status& one : s.transfers) {
@@ -81,10 +83,18 @@ public:
             if (one.kind == transfer_kind::receiving)
                 note.transfers.push_back({one.content, one.source, one.bytes, one.arrived, one.path});
         }
-        std::string text = note.text();
-        if (text == told_ && now < repeat_at_) return std::nullopt;
-        told_ = std::move(text);
-        repeat_at_ = now + repeat_after;
+        const std::string former = std::exchange(told_, note.text());
+        has_changed_ = told_ != former;
+        is_note_due_ = has_changed_ || now >= repeat_at_;
+        if (is_note_due_) repeat_at_ = now + repeat_after;
+    }
+
+    /// The note, if the peer must get it now. A link at rest gets no repetitions. But each rest begins with one, since
+    /// the link may have been awake for less than `repeat_after`.
+    std::optional<synced_report> note_for(node_id peer, bool rests) {
+        const bool has_rested = std::exchange(rests_[peer], rests);
+        const bool is_owed = rests ? has_changed_ || !has_rested : is_note_due_;
+        if (!is_owed) return std::nullopt;
         return synced_report{status_note::report_id, {}, told_};
     }
 
@@ -128,7 +138,10 @@ private:
     content_names names_;
     std::map<node_id, heard_note> notes_;
     std::map<key, track> tracks_;
+    std::map<node_id, bool> rests_;  ///< whether the link rested at the last note_for()
     std::string told_;
+    bool has_changed_ = false;  ///< at the last update()
+    bool is_note_due_ = false;
     time_point update_at_{};
     time_point repeat_at_{};
 };

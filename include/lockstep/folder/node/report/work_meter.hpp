@@ -23,6 +23,7 @@ struct work_reading {
     // A node may receive for an hour before it writes the first file. So bytes that have arrived count as done too.
     std::uint64_t received = 0;  ///< a counter of all that the node has received
     std::uint64_t awaited = 0;   ///< at least this much of `left` has not arrived
+    std::uint64_t arriving = 0;  ///< except for up to this much, in a message that is not complete yet
 };
 
 class work_meter {
@@ -41,8 +42,8 @@ public:
         const auto finished =
             static_cast<std::uint64_t>(std::max<std::int64_t>(0, reading.finished - work.finished_before));
         work.bytes = std::max(work.bytes, finished + reading.left);
-        const std::uint64_t arrived =
-            std::min(excess(reading.received, at_rest_.received), excess(work.bytes, reading.awaited));
+        const std::uint64_t absent = excess(reading.awaited, reading.arriving);
+        const std::uint64_t arrived = std::min(excess(reading.received, at_rest_.received), excess(work.bytes, absent));
         work.done = std::max({work.done, work.bytes - reading.left, arrived});
         work.of_done.add(work.done, now);
         work.of_finished.add(work.bytes - reading.left, now);
