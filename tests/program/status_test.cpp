@@ -264,6 +264,18 @@ TEST_CASE("the status names learners and joining nodes, and says whether links a
     CHECK(text(status).ends_with("Links are open: not encrypted, not authenticated.\n"));
 }
 
+TEST_CASE("a learner that is away is no trouble, unless it still lacks its first copy") {
+    object status = status_with_learners();
+    node3(status)["connected"] = false;
+    node3(status)["silent_ms"] = 600'000;
+    CHECK(sentence(status).starts_with("Not in sync: node 3 is unreachable since HH:MM"));
+    status["members"].as_array()[2].as_object()["joining"] = false;
+    CHECK(sentence(status) == "In sync: 2 of 3 nodes hold 12,408 files; node 3 is away since HH:MM");
+    CHECK(count(text(status), "node 3 (learner): away since ") == 1);
+    status["fetching_bytes"] = 3 << 20;
+    CHECK(sentence(status) == "Not in sync: node 1 has yet to receive 3.0 MiB, node 3 is away since HH:MM");
+}
+
 TEST_CASE("the status counts a majority of the voters, not of all nodes") {
     object status = status_with_learners();
     status["leader"] = 0;

@@ -56,6 +56,15 @@ TEST_CASE("an unreachable node is logged once, and once when it is back") {
     CHECK(node.pass(60) == lines{"node 3 is reachable again"});
 }
 
+TEST_CASE("a learner that cannot be reached is logged as away") {
+    log_of_a_node node;
+    node.status.members.list.emplace_back().id = node_id(3);
+    node.status.peers[1].connected = false;
+    CHECK(node.pass(60) == lines{"node 3 is away"});
+    node.status.peers[1].connected = true;
+    CHECK(node.pass(60) == lines{"node 3 is back"});
+}
+
 TEST_CASE("an unreachable node that is removed is not logged as back") {
     log_of_a_node node;
     node.status.peers[1].connected = false;

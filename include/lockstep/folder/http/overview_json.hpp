@@ -22,6 +22,8 @@ inline std::string overview_json(const node_status& status) {
     boost::json::object nodes;
     for (const auto& [id, line] : view::progress_of_nodes(all, now))
         nodes[std::to_string(id)] = boost::json::object{{"tone", tone_of(line.how)}, {"text", line.text}};
+    for (const auto* peer : all.peers)
+        if (all.is_away(*peer)) nodes[std::to_string(wording::number_of(*peer, "id"))].as_object()["tone"] = "warn";
     const auto notes = view::shape_notes(all);
     return boost::json::serialize(boost::json::object{{"in_sync", summary.is_in_sync},
                                                       {"headline", summary.headline},

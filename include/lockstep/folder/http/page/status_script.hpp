@@ -25,8 +25,8 @@ function showVerdict(tone, headline, detail) {
 }
 
 /** @type {(overview: Overview) => Tone} */
-function toneOfCluster({ in_sync: isInSync, offline, nodes, status }) {
-  if (isInSync) return "good";
+function toneOfCluster({ headline, offline, nodes, status }) {
+  if (headline === "In sync") return "good";
   if (offline) return "warn";
   if (status.leader === 0 || status.waiting_for !== "") return "bad";
   const isStuck = status.held.length + status.unwritable.length + status.skipped.length + status.damaged.length > 0;

@@ -74,9 +74,10 @@ struct cluster {
         return found;
     }
     /// The time since the last of the unreachable nodes fell silent. Requires at least one such node.
-    milliseconds shortest_silence() const {
+    milliseconds shortest_silence() const { return shortest_silence_of(unreachable()); }
+    static milliseconds shortest_silence_of(const std::vector<const object*>& nodes) {
         milliseconds shortest = milliseconds::max();
-        for (const auto* peer : unreachable()) shortest = std::min(shortest, time_of(*peer, "silent_ms"));
+        for (const auto* peer : nodes) shortest = std::min(shortest, time_of(*peer, "silent_ms"));
         return shortest;
     }
     std::size_t reachable() const { return size() - count(standing::unreachable); }
@@ -117,6 +118,12 @@ struct cluster {
     /// Whether this node has files and no vote. The cluster goes on without it, so being away is normal.
     bool is_learner() const {
         return is_a(member_kind::data, status) && !member(number_of(status, "id")).empty() && !is_voter(status);
+    }
+    /// Whether the peer is a learner that has had its first copy, and cannot be reached now.
+    bool is_away(const object& peer) const {
+        const bool is_listed = !member(number_of(peer, "id")).empty();
+        return standing_of(peer) == standing::unreachable && is_listed && is_a(member_kind::data, peer) &&
+               !is_voter(peer) && !is_joining(peer);
     }
     bool is_offline() const {
         const bool is_sound = works() || is(node_state::starting);

@@ -102,14 +102,17 @@ inline void add_own_problems(const cluster& all, wall_time now, std::vector<std:
                            (undecided == 1 ? " is" : " are") + " not replicated yet");
 }
 
+/// Returns a text such as "node 3 is unreachable since 10:32" or "2 nodes are away since 10:32", or an empty one.
+inline std::string absence_text(const cluster& all, bool of_learners, wall_time now) {
+    auto absent = all.unreachable();
+    std::erase_if(absent, [&](const object* peer) { return all.is_away(*peer) != of_learners; });
+    if (absent.empty()) return {};
+    return (absent.size() == 1 ? name_of(*absent[0]) + " is " : std::to_string(absent.size()) + " nodes are ") +
+           (of_learners ? "away" : "unreachable") + since(cluster::shortest_silence_of(absent), now);
+}
+
 inline void add_problems_of_peers(const cluster& all, wall_time now, std::vector<std::string>& problems) {
-    const auto unreachable = all.unreachable();
-    if (unreachable.size() == 1)
-        problems.push_back(name_of(*unreachable[0]) + " is unreachable" +
-                           since(time_of(*unreachable[0], "silent_ms"), now));
-    if (unreachable.size() > 1)
-        problems.push_back(std::to_string(unreachable.size()) + " nodes are unreachable" +
-                           since(all.shortest_silence(), now));
+    if (const std::string text = absence_text(all, /*of_learners=*/false, now); !text.empty()) problems.push_back(text);
     for (const auto* peer : all.peers) {
         const standing how = standing_of(*peer);
         if (how != standing::unreachable && all.is_joining(*peer)) {
@@ -151,7 +154,7 @@ inline std::string lost_votes_text(const cluster& all) {
 struct summary {
     std::string detail;
     std::string headline = "Not in sync";
-    bool is_in_sync = false;
+    bool is_in_sync = false;  ///< all nodes are; the headline also says so if only learners are away
 };
 
 inline summary summary_of(const cluster& all, wall_time now) {
@@ -181,15 +184,18 @@ inline summary summary_of(const cluster& all, wall_time now) {
     add_own_problems(all, now, problems);
     const bool is_in_step = problems.empty();
     add_problems_of_peers(all, now, problems);
+    const std::string away = absence_text(all, /*of_learners=*/true, now);
     if (problems.empty() && all.count(standing::unknown) == 0)
-        return {.detail = file_count_text(all, all.size()) + lost_votes_text(all),
+        return {.detail =
+                    file_count_text(all, all.reachable()) + lost_votes_text(all) + (away.empty() ? "" : "; ") + away,
                 .headline = "In sync",
-                .is_in_sync = true};
+                .is_in_sync = away.empty()};
     if (problems.empty())
         return {.detail = "it holds " + counted(number_of(all.status, "files"), "file", "files") + ", and " +
                           std::to_string(all.reachable()) + " of " + std::to_string(all.size()) +
                           " nodes are reachable",
                 .headline = "Node " + text_of(all.status, "id") + " is in sync"};
+    if (!away.empty()) problems.push_back(away);
     std::string text;
     for (const auto& problem : problems) text += (&problem == problems.data() ? "" : ", ") + problem;
     const std::size_t in_step = all.count(standing::in_step) + (is_in_step ? 1 : 0);
@@ -221,8 +227,8 @@ inline std::string line_of(const cluster& all, const object& peer, wall_time now
     if (is_a(member_kind::reader, peer)) return "away" + since(time_of(peer, "silent_ms"), now);
     const std::string why = reason_of(peer, "why_unreachable");
     const std::string address = text_of(peer, "address");
-    return "unreachable" + since(time_of(peer, "silent_ms"), now) + (address.empty() ? "" : " (" + address + ")") +
-           (why.empty() ? "" : ": " + why);
+    return (all.is_away(peer) ? "away" : "unreachable") + since(time_of(peer, "silent_ms"), now) +
+           (address.empty() ? "" : " (" + address + ")") + (why.empty() ? "" : ": " + why);
 }
 
 inline node_line own_line(const cluster& all, wall_time now) {

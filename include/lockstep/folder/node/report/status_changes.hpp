@@ -46,10 +46,23 @@ public:
     }
 
 private:
+    /// False during its first copy.
+    static bool is_learner(const peer_status& peer, const node_status& status) {
+        const auto member = std::ranges::find(status.members.list, peer.id, &member_status::id);
+        const bool is_listed = member != status.members.list.end();
+        return is_listed && peer.kind == member_kind::data && !member->voter && !member->joining;
+    }
+
     void see_peers(const node_status& status, time_point now) {
-        for (const peer_status& peer : status.peers)
-            if (!is_reachable(peer) && peer.kind != member_kind::reader)
-                problems_.see_unreachable(node_text(peer.id), peer.address, peer.why_unreachable, now);
+        for (const peer_status& peer : status.peers) {
+            if (is_reachable(peer) || peer.kind == member_kind::reader) continue;
+            const std::string name = node_text(peer.id);
+            problems_.see_unreachable(name, peer.address, peer.why_unreachable, now);
+            if (!is_learner(peer, status)) continue;
+            // For a learner that is normal, so calmer texts replace the warning.
+            const std::string why = peer.why_unreachable.empty() ? "" : ": " + peer.why_unreachable;
+            problems_.see(name, now, {report::level::info, name + " is away" + why}, name + " is back");
+        }
         problems_.forget_removed_peers([&status](const std::string& name) {
             return std::ranges::any_of(status.peers, [&](const peer_status& p) { return node_text(p.id) == name; });
         });
