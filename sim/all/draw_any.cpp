@@ -110,6 +110,7 @@ public:
 
     void thin_files() {
         if (world_.fork("slow return").one_in(8)) return slow_return();
+        if (world_.fork("slow author").one_in(8)) return slow_author();
         if (world_.fork("failed clones").one_in(6)) return failed_clones();
         begin_folder(one_of(random_, std::array{2u, 3u, 3u, 3u, 3u, 5u}));
         s_.tuned.state_apart = random_.one_in(5);
@@ -134,6 +135,24 @@ public:
         for (auto at = 10s; at < s_.faulty; at += 1s)
             add_edit(at, any_node(), {edit_verb::write, "note" + std::to_string(at.count()), {}, 100});
         const duration crash_at = draw(random_, 11s, 15s);
+        add_fault(s_, crash_at, fault_kind::crash, any_node(), 1s);
+    }
+
+    /// Under an upload limit, nodes pass the chunks of a new file on among themselves. Any node crashes meanwhile.
+    void slow_author() {
+        begin_quiet_folder(random_.between(3, 4));
+        s_.faulty = 10s;
+        tunables& t = s_.tuned;
+        t.node.upload_limit = 500'000;
+        t.node.cuts = {2048, 8192, 32'768};
+        t.node.pulls.query_bytes_max = 128 << 10;
+        t.node.spares.thin_bytes_min = 1000;
+        if (random_.one_in(2)) t.few_spares = 123;
+        t.spare_max = random_.between(200'000, 800'000);
+        add_copy(4s, any_node(), 1, random_.between(1'200'000, 1'600'000));
+        for (duration at = 4s; at < s_.faulty; at += 500ms)
+            add_edit(at, any_node(), {edit_verb::write, "note" + std::to_string(at.count()), {}, 10'000});
+        const duration crash_at = draw(random_, 5s, 9s);
         add_fault(s_, crash_at, fault_kind::crash, any_node(), 1s);
     }
 
