@@ -10,6 +10,7 @@ from typing import Any
 from nodes import Cluster, Node, run_cases, until
 
 ELSEWHERE = "192.0.2.1:8001"  # reserved for documentation, so no machine has it
+RATE = 200 << 10
 
 
 def status(node: Node) -> Any:
@@ -53,7 +54,7 @@ def only_a_learner_joins_without_an_address(nodes: Cluster) -> None:
     server = nodes.add()
     first, second = learner(nodes), learner(nodes)
     expect_edits_to_flow(first, second, "large" * 100_000)
-    until("the learners do not miss each other", lambda: all("In sync" in node.ask("status") for node in nodes.nodes))
+    until("the learners do not miss each other", lambda: all("In sync: 3 of 3" in one.ask("status") for one in nodes.nodes))
     assert "does not reach" not in server.ask("members")
     assert "no address" in refusal(server, "member", "promote", "2")
 
@@ -107,13 +108,12 @@ def a_learner_at_rest_is_quiet_and_hears_of_troubles(nodes: Cluster) -> None:
 
 
 def a_limit_holds_for_all_peers_and_lets_a_note_pass(nodes: Cluster) -> None:
-    rate = 200 << 10
     author = nodes.add("--upload-limit", "200K")
     others = nodes.add(), nodes.add()
     term = status(author)["term"]
     (author.directory / "film").write_bytes(os.urandom(20 << 20))
     first = status(author)["counters"]["bytes_sent"]
-    until("the upload runs", lambda: status(author)["counters"]["bytes_sent"] > first + rate)
+    until("the upload runs", lambda: status(author)["counters"]["bytes_sent"] > first + RATE)
 
     began, before = time.monotonic(), status(author)["counters"]["bytes_sent"]
     author.save("note")
@@ -121,8 +121,48 @@ def a_limit_holds_for_all_peers_and_lets_a_note_pass(nodes: Cluster) -> None:
     assert not any((node.directory / "film").exists() for node in others)
     time.sleep(10)
     after = status(author)
-    assert rate / 2 < (after["counters"]["bytes_sent"] - before) / (time.monotonic() - began) < 1.25 * rate
+    assert RATE / 2 < (after["counters"]["bytes_sent"] - before) / (time.monotonic() - began) < 1.25 * RATE
     assert after["term"] == term
+
+
+def expect_notes_to_pass(nodes: Cluster, limited: Node, author: Node, count: int, size: int) -> None:
+    """`author` gets a copy of many files. Each node in turn saves a note."""
+    for name in ("copy", "notes"):
+        (author.directory / name).mkdir()
+    author.barrier()
+    before = status(limited)
+    began = time.monotonic()
+    for number in range(count):
+        (author.directory / "copy" / str(number)).write_bytes(os.urandom(size))
+    for number, saver in enumerate(2 * nodes.nodes):
+        time.sleep(1)
+        name, saved_at = f"notes/{number}", time.monotonic()
+        saver.save(name)
+        until("the note arrives", lambda: all((node.directory / name).exists() for node in nodes.nodes))
+        # Twice the promise, for a busy machine. The whole copy takes half a minute or more.
+        assert time.monotonic() - saved_at < 4, f"the note of node {saver.number} waits behind the copy"
+    after = status(limited)
+    sent = after["counters"]["bytes_sent"] - before["counters"]["bytes_sent"]
+    assert RATE / 2 < sent / (time.monotonic() - began) < 1.25 * RATE
+    assert after["term"] == before["term"]
+
+
+def notes_pass_small_files_of_a_single_limited_server(nodes: Cluster) -> None:
+    server = nodes.add("--upload-limit", str(RATE))
+    learner(nodes)
+    expect_notes_to_pass(nodes, server, server, 400, 20_000)
+
+
+def notes_pass_medium_files_of_a_single_limited_server(nodes: Cluster) -> None:
+    server = nodes.add("--upload-limit", str(RATE))
+    learner(nodes)
+    expect_notes_to_pass(nodes, server, server, 10, 900_000)
+
+
+def notes_pass_a_copy_that_goes_through_a_limited_leader(nodes: Cluster) -> None:
+    leader = nodes.add("--upload-limit", str(RATE))
+    author, _, _ = nodes.add(), nodes.add(), learner(nodes)
+    expect_notes_to_pass(nodes, leader, author, 100, 60_000)
 
 
 CASES = [
@@ -130,6 +170,9 @@ CASES = [
     only_a_learner_starts_in_another_network,
     a_learner_at_rest_is_quiet_and_hears_of_troubles,
     a_limit_holds_for_all_peers_and_lets_a_note_pass,
+    notes_pass_small_files_of_a_single_limited_server,
+    notes_pass_medium_files_of_a_single_limited_server,
+    notes_pass_a_copy_that_goes_through_a_limited_leader,
 ]
 
 if __name__ == "__main__":

@@ -445,6 +445,45 @@ TEST_CASE("a content is not prepared while only the leader of three nodes has it
     CHECK(t.times == 0);
 }
 
+TEST_CASE("under an upload limit, a content waits for all peers that keep up before it is proposed") {
+    exchange_world w(2);
+    w[1].is_single_voter = true;
+    w[1].upload_limit = 10'000;
+    told t;
+    const auto prepare = [&](std::uint64_t first_chunk) {
+        const made_content c = make_content(first_chunk, 20);
+        REQUIRE(w[1].put(c.all()));
+        w[1].bulk_is_full = true;
+        w[1].exchange->prepare(c.manifest, t.once());
+        REQUIRE(w.pass(3s));
+    };
+    const auto let_chunks_go = [&] {
+        w[1].bulk_is_full = false;
+        w[1].exchange->drained(node_id(2));
+        REQUIRE(w.pass(1s));
+    };
+    prepare(1);
+    CHECK(t.times == 0);
+    SECTION("until the peer has it") {
+        let_chunks_go();
+        CHECK(t.times == 1);
+    }
+    SECTION("until the peer is gone") {
+        w.cut(1, 2);
+        REQUIRE(w.settle());
+        CHECK(t.times == 1);
+    }
+    SECTION("once for a slow peer, and again when that has caught up") {
+        REQUIRE(w.pass(6s));
+        CHECK(t.times == 1);
+        prepare(100);
+        CHECK(t.times == 2);
+        let_chunks_go();
+        prepare(200);
+        CHECK(t.times == 2);
+    }
+}
+
 TEST_CASE("of many prepare queries, few are repeated each second, and the peer keeps fetching all contents") {
     exchange_world w(2);
     w[1].bulk_is_full = true;

@@ -85,6 +85,11 @@ public:
         }
         time_point arriving_at(node_id, channel) const { return bulk_arriving_at; }
         node_id id() const { return self_; }
+        member_options options() const {
+            member_options o;
+            o.upload_limit = upload_limit;
+            return o;
+        }
         node& members() { return *this; }
         node& links() { return *this; }
         node_id leader() const { return w_.leader; }
@@ -94,6 +99,7 @@ public:
             return others;
         }
         bool is_quorum(const std::set<node_id>& nodes) const {
+            if (is_single_voter) return nodes.contains(self_);
             const auto counts = [&](node_id n) { return nodes.contains(n) && !w_.strangers.contains(n); };
             return 2 * static_cast<std::size_t>(std::ranges::count_if(w_.voters, counts)) > w_.voters.size();
         }
@@ -125,6 +131,8 @@ public:
         std::uint64_t answers_sent = 0;
         std::vector<node_id> prepared_for;  ///< the receiver of each delivered prepare_answer
         std::uint64_t prepare_queries = 0;
+        std::uint64_t upload_limit = 0;
+        bool is_single_voter = false;
         bool bulk_is_full = false;
         time_point bulk_arriving_at{};
         std::function<void(chunk_answer&)> forge;

@@ -207,6 +207,7 @@ public:
     void unreachable(node_id peer) {
         fetcher_.unreachable(peer);
         gatherer_.unreachable(peer);
+        preparer_.unreachable(peer);
         server_.unreachable(peer);
         member_.turn_soon();
     }

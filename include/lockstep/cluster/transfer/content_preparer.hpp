@@ -7,6 +7,7 @@
 #include <lockstep/cluster/codec/node_messages.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/transfer/chunks_ahead.hpp>
+#include <lockstep/cluster/transfer/upload_backlog.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/content/manifest.hpp>
@@ -44,6 +45,7 @@ public:
         preparations_[ticket] = {manifest, file, {}, std::move(done), rt_.now(), rt_.now() + renew_after};
         for (const node_id peer : member_.members().data_peers())
             member_.send(peer, prepare_query{ticket, manifest, file});
+        wait_for_limit(ticket, manifest);
         if (preparations_.size() == 1) ask_again_at_ = rt_.now() + ask_again_after;
         member_.turn_soon();
         return ticket;
@@ -93,6 +95,7 @@ public:
         else wish->second.arrived = std::move(arrived);
     }
     void handle(node_id from, const prepare_answer& a) {
+        if (a.id == newest_) keeping_up_.insert(from);
         const auto at = preparations_.find(a.id);
         if (at == preparations_.end()) return;
         at->second.ready.insert(from);
@@ -112,7 +115,9 @@ public:
         for (const auto& [manifest, until] : pins_) manifests.push_back(manifest);
     }
 
+    void unreachable(node_id peer) { keeping_up_.erase(peer); }
     void reachable(node_id peer) {
+        keeping_up_.insert(peer);
         for (const auto& [query, until] : withdrawals_)
             if (rt_.now() < until) member_.send(peer, query, channel_of(query));
         for (const auto& [ticket, p] : preparations_)
@@ -136,10 +141,12 @@ public:
     }
 
     void turn() {
+        if (!limited_.empty()) drain_limited();
         const bool needs_peers = !preparations_.empty() && !are_enough({});
         for (auto at = preparations_.begin(); at != preparations_.end();) {
             const auto next = std::next(at);
-            if ((!needs_peers || !at->second.ready.empty()) && prepared(at->second)) {
+            const bool is_held = limited_.contains(at->first) && !have_all(at->second);
+            if (!is_held && (!needs_peers || !at->second.ready.empty()) && prepared(at->second)) {
                 auto done = std::move(at->second.done);
                 preparations_.erase(at);
                 done();
@@ -158,6 +165,9 @@ private:
     /// With this many fetches for peers, what they send ahead is left to their prepare().
     static constexpr std::size_t fetches_ahead_max = 1024;
     static constexpr std::size_t withdrawals_max = 1024;
+    /// Under an upload limit, a content may get only one part in so many, beside the log and a large file.
+    static constexpr std::uint64_t parts_of_limit = 3;
+    static constexpr duration limit_tolerance = std::chrono::seconds(2);
     static constexpr duration ask_again_after = std::chrono::seconds(1);
     /// Bytes of queries that are repeated to one peer after each `ask_again_after`; at least one query is.
     static constexpr std::size_t repeated_bytes_max = 1 << 10;
@@ -285,6 +295,28 @@ private:
         }
     }
 
+    /// The log of a peer waits for a content that cannot be thin. So under an upload limit, such a content travels to all
+    /// peers before it is proposed, while later edits can still overtake it.
+    void wait_for_limit(id ticket, const shared_bytes& manifest) {
+        if (member_.options().upload_limit == 0) return;
+        newest_ = ticket;
+        const auto list = content::decode_manifest(manifest.view());
+        const auto* const files = fetcher_.files();
+        if (list && !(files && files->concerns(list->bytes))) limited_.add(ticket, list->bytes, rt_.now());
+    }
+    /// A peer that is slower than the limit explains is not waited for again until it has caught up.
+    void drain_limited() {
+        const std::uint64_t shares = parts_of_limit * std::max<std::size_t>(keeping_up_.size(), 1);
+        const auto has_arrived = [this](id ticket) {
+            return !preparations_.contains(ticket) || have_all(preparations_.at(ticket));
+        };
+        const auto too_late = [this](id ticket) {
+            std::erase_if(keeping_up_, [&](node_id peer) { return !preparations_.at(ticket).ready.contains(peer); });
+        };
+        limited_.drain(member_.options().upload_limit / shares + 1, rt_.now(), has_arrived, too_late);
+    }
+    bool have_all(const preparation& p) const { return std::ranges::includes(p.ready, keeping_up_); }
+
     bool prepared(const preparation& p) const {
         const node_id leader = member_.leader();
         if (leader == no_node || (leader != member_.id() && !p.ready.contains(leader))) return false;
@@ -305,6 +337,11 @@ private:
     std::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< contents being fetched at a peer's request
     std::deque<withdrawal> withdrawals_;  ///< for peers that were not connected; the oldest comes first
     chunks_ahead ahead_;
+    // Under an upload limit:
+    detail::upload_backlog limited_{limit_tolerance};  ///< by ticket: the contents that wait for `keeping_up_`
+    std::set<node_id> keeping_up_;                     ///< the connected peers, without those that were too slow
+    std::optional<id> newest_;                         ///< the last ticket
+
     time_point forget_peers_at_ = never;
     time_point ask_again_at_ = never;
 };

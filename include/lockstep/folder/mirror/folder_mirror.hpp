@@ -91,6 +91,11 @@ public:
 
     /// Call when folder_mirror_callbacks::is_in_touch has become true.
     void in_touch() { turn_soon(); }
+    /// Call when the limit on the bytes of proposals is no longer 0.
+    void may_propose() {
+        large_reader_.resume();
+        turn_soon();
+    }
     /// Call after a purge. The journal may hold former attributes.
     void purged() {
         if (tracker_.local().has_had_metadata()) writer_.records().compactor().compact_now();

@@ -15,6 +15,7 @@
 #include <lockstep/folder/node/parts/folder_recovery.hpp>
 #include <lockstep/folder/node/parts/folder_session.hpp>
 #include <lockstep/folder/node/parts/folder_start.hpp>
+#include <lockstep/folder/node/parts/log_pace.hpp>
 #include <lockstep/folder/node/parts/server_options.hpp>
 #include <lockstep/folder/node/parts/spare_budget.hpp>
 #include <lockstep/folder/node/parts/spared_directory.hpp>
@@ -493,6 +494,7 @@ private:
             case command_standing::opened: return session_opened();
             case command_standing::decided:
                 locks_.decided(command, outcome.kind);
+                pace_.decided(index, command.content.size(), rt_.now());
                 limit_edits();
                 if (has_mirror()) mirror_->decided(index, command, outcome);
                 return;
@@ -524,7 +526,7 @@ private:
     // --- messages of other members -----------------------------------------------------------------------------------
 
     void handle(node_id from, const synced_report& r) {
-        if (locks_.takes(from, r) || reporter_.takes_note(from, r)) return;
+        if (locks_.takes(from, r) || pace_.takes(from, r) || reporter_.takes_note(from, r)) return;
         if (!tree_.takes(from, r) && !reporter_.takes_progress(from, r)) barriers_.handle(from, r);
     }
     void handle(node_id from, const synced_query& q) {
@@ -545,8 +547,17 @@ private:
     }
 
     void limit_edits() {
+        const auto paced = pace_.present_limits();
+        mirror_options_.proposals_max = std::min(options_.proposals_max, paced.edits);
         mirror_options_.proposal_bytes_max =
-            std::min({options_.proposal_bytes_max, session_.edit_bytes_max(), locks_.edit_bytes_max()});
+            std::min({options_.proposal_bytes_max, session_.edit_bytes_max(), locks_.edit_bytes_max(), paced.bytes});
+    }
+    /// Usually a decision resumes the mirror. Under an upload limit, it may wait without an undecided edit.
+    void follow_pace(time_point now) {
+        const bool was_stopped = mirror_options_.proposal_bytes_max == 0;
+        pace_.turn(now);
+        limit_edits();
+        if (was_stopped && mirror_options_.proposal_bytes_max != 0 && replicates()) mirror_->may_propose();
     }
 
     /// Each check wakes three threads. A node at rest writes nothing that harm to its state could lose.
@@ -571,7 +582,7 @@ private:
         check_state(now);
         if (recovery_.is_due(now)) begin_recovery();
         locks_.turn();
-        limit_edits();
+        follow_pace(now);
         reporter_.watch_contact();
         if (directory_ && kind() == member_kind::reader) aside_room_.turn(root_location());
         if (!member_.core()) return barriers_.expire();
@@ -604,6 +615,7 @@ private:
     std::shared_ptr<state_type> directory_;  ///< the state directory; null until it is open
 
     folder_session<member_type, runtime_type, file_system_type> session_;
+    detail::log_pace<member_type> pace_{member_};
     recovery_type recovery_;
     identity_renewal<member_type, runtime_type, state_type> renewal_;
     detail::folder_start<P, tree_type> start_;
