@@ -82,7 +82,7 @@ auto async_follow(Cluster& node, FeedOf feed_of, std::uint64_t cursor, Token&& t
 
 /// Gives one sentence for a common mistake, where the compiler would list all four functions above.
 template <class Cluster, class FeedOf, class Rep, class Period, class... Rest>
-void async_follow(Cluster&, FeedOf, std::uint64_t, std::chrono::duration<Rep, Period>, Rest&&...) {
+auto async_follow(Cluster&, FeedOf, std::uint64_t, std::chrono::duration<Rep, Period>, Rest&&...) {
     static_assert(sizeof(Rep) == 0, "pass a time limit as lockstep::within(time)");
 }
 
