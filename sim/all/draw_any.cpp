@@ -335,6 +335,7 @@ public:
         add_detours();
         interrupt_work();
         inspect();
+        s_.tuned.rewinds = s_.workload == workload_kind::machine && !s_.tuned.machine_on_disk;
         make_legal(s_.tuned);
         std::erase_if(s_.faults, [this](const fault& f) { return f.at >= s_.faulty; });
         std::erase_if(s_.edits, [this](const planned_edit& e) { return e.at >= s_.faulty; });

@@ -89,6 +89,7 @@ namespace lockstep::sim {
     X(quorum_contact)                                                                                                  \
     X(read_freshness)                                                                                                  \
     X(removals)                                                                                                        \
+    X(rewound_log)                                                                                                     \
     X(running_node_wins)                                                                                               \
     X(same_machine)                                                                                                    \
     X(single_copies)                                                                                                   \

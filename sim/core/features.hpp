@@ -73,6 +73,7 @@ void for_each_feature(const tunables& t, F f) {
     f("refused-xattrs", t.servers.disks_without_xattrs);
     f("rests", on(t.node.rest_after != duration::zero()));
     f("upload-limit", t.node.upload_limit);
+    f("rewinds", on(t.rewinds));
     f("upgrades", on(t.upgraded_max != duration::zero()));
 }
 

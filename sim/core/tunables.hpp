@@ -74,6 +74,7 @@ struct tunables {
     std::uint64_t machine_flaw = 0;  ///< a sim::machine_flaw, for the built-in machine
     bool machine_has_time = false;   ///< the built-in machine has timers
     bool machine_on_disk = false;    ///< the built-in machine is on disk, and takes no flaw
+    bool rewinds = false;            ///< at the end, a copy of a node with a machine in memory is rewound
     /// With keys: the machines that are invited with these roles. Each decimal digit is the number of one.
     std::uint64_t learners = 0, readers = 0, witnesses = 0;
     std::uint64_t lock_users = 0;  ///< scripts that update a counter under a lock, on the machines in turn
@@ -314,6 +315,7 @@ void for_each_tunable(T& t, F f) {
     number("machine-flaw", t.machine_flaw, 0, static_cast<std::uint64_t>(machine_flaw::last));
     flag("machine-has-time", t.machine_has_time);
     flag("machine-on-disk", t.machine_on_disk);
+    flag("rewinds", t.rewinds);
     number("learners", t.learners, 0, 98'765'432);
     number("readers", t.readers, 0, 98'765'432);
     number("witnesses", t.witnesses, 0, 98'765'432);

@@ -47,6 +47,13 @@ public:
         return commands_.size() - 1;
     }
     const drawn_command& command(std::uint64_t number) const { return commands_[number].drawn; }
+    /// The last request of each session, oldest session first.
+    std::vector<request_id> last_requests() const {
+        std::vector<request_id> all;
+        for (const auto& [client, s] : sessions_)
+            if (client != client_id{}) all.push_back({client, s.sent});
+        return all;
+    }
     /// The size of the largest command so far.
     std::size_t command_bytes_max() const noexcept { return bytes_max_; }
 

@@ -11,9 +11,11 @@
 #include <sim/user_machine/machine_clients.hpp>
 #include <sim/user_machine/machine_operator.hpp>
 #include <sim/user_machine/machine_restarts.hpp>
+#include <sim/user_machine/rewind/rewind_run.hpp>
 #include <sim/user_machine/store/node_stores.hpp>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -62,6 +64,7 @@ private:
             o.founding_wait = founding_wait_;
             o.may_found = founding_wait_ != duration::zero();
         }
+        last_options_[id] = o;
         reads_.starts(m, same_.history().size());
         const auto tell = [this, &m, who = s.who](const report& r) {
             if (who->alive && r.severity == report::level::fatal) stop_soon(m.id(), who);
@@ -229,7 +232,21 @@ private:
             return std::ranges::none_of(present, [this](node_id id) { return promises_.has_pending(id); });
         };
         w_.run_until(is_read, w_.now() + what_.calm);
+        if (what_.tuned.rewinds && !subject_.kind.open && !w_.failed()) rewind_a_copy();
         lone_run(w_, subject_, same_).after_cluster();
+    }
+
+    void rewind_a_copy() {
+        std::vector<copied_node> sound;
+        for (const node_id id : members().present()) {
+            const machine_program* const p = site_.serving(id);
+            if (!p || !p->core() || faults_->atlas().is_damaged(id)) continue;
+            sound.push_back(
+                {last_options_.at(id), copy_of(*site_.at(id).disk().find(state_path)), p->node.brief_status().applied});
+        }
+        if (sound.empty()) return;
+        rewind_run(w_, what_.tuned, same_.history(), subject_.kind, hooks_)
+            .run(sound, promises_.last_requests(), node_id(machines().size() + 1));
     }
 
     std::string standings() override {
@@ -302,6 +319,7 @@ private:
     node_invariants invariants_{[this] { return check_nodes(); }};
     std::set<node_id> upgrades_;  ///< the nodes that still run the older version
     std::set<node_id> refused_as_diverged_;
+    std::map<node_id, cluster_options> last_options_;
     std::uint64_t installed_ = 0;
     std::uint64_t upgraded_ = 0;
 };

@@ -424,3 +424,15 @@ TEST_CASE("a start refuses a damaged machine, a foreign one, and one of the othe
     n.stop(1);
     CHECK(has_text(n.refusal<diary<>>(1), "belongs to a machine on disk"));
 }
+
+TEST_CASE("a machine on disk is not rewound, and keeps its commands") {
+    stored_nodes n(1);
+    n.add(1, 3);
+    n.stop(1);
+    cluster_options options = n.options(1);
+    options.found_anew = "rescue";
+    options.found_anew_at = log_index(2);
+    CHECK(error_of(n.make<filed_diary>(options)->async_start(use_future)) == errc::unsupported);
+    n.run(1);
+    CHECK(n.lines(1).size() == 3);
+}

@@ -51,6 +51,7 @@ TEST_CASE("a group names its wrong option, and stores nothing", "[groups]") {
         check_refusal(net.make(1, 1, o), expected, text);
     };
     refuses([](auto& o) { o.founding_wait = 1s; }, errc::invalid_argument, "group_options()");
+    refuses([](auto& o) { o.found_anew_at = log_index(2); }, errc::invalid_argument, "must be 0 for a group");
     refuses([](auto& o) { o.directory = "mine"; }, errc::invalid_argument, "directory: ");
     refuses([](auto& o) { o.founders[1].address = "127.0.0.1:7000"; }, errc::invalid_argument, "on_host()");
     refuses([](auto& o) { o.id = node_id(12); }, errc::invalid_argument, "listed on host 2, but this is host 1");

@@ -112,6 +112,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "machine-flaw",
                                           "machine-has-time",
                                           "machine-on-disk",
+                                          "rewinds",
                                           "learners",
                                           "readers",
                                           "witnesses",

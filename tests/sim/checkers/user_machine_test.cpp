@@ -239,3 +239,20 @@ TEST_CASE("a change of members that is reported as done must be committed") {
     plan.start(w->now() + read.what.faulty);
     CHECK(nodes.run().outcome.checker == "machine_operator");
 }
+
+TEST_CASE("a rewind that keeps a dropped command, a session or a number is detected") {
+    world w(1);
+    const recorded_step kept{log_index(3), {}, 0}, dropped{log_index(5), {}, 1}, own{log_index(100), {}, 7};
+    rewound_log check(w, {kept, dropped});
+    check.goes_on("node 1", log_index(4), {7}, {kept, own});
+    check.old_request_ended(errc::session_expired);
+    check.is_apart({log_index(100), term(9)}, {log_index(5), term(2)});
+    REQUIRE(!w.failed());
+    SECTION("a dropped command") { check.goes_on("node 1", log_index(4), {7}, {kept, dropped, own}); }
+    SECTION("a lost command") { check.goes_on("node 1", log_index(5), {7}, {kept, own}); }
+    SECTION("a session") { check.old_request_ended({}); }
+    SECTION("a client id") { check.is_apart({log_index(5), term(9)}, {log_index(5), term(2)}); }
+    SECTION("a term") { check.is_apart({log_index(100), term(2)}, {log_index(5), term(2)}); }
+    SECTION("a former member") { check.stays_behind(log_index(99), log_index(100)); }
+    CHECK(w.failed().value_or(failure{}).checker == "rewound_log");
+}
