@@ -237,7 +237,7 @@ public:
     /// errc::address_invalid: the address is not "IP:PORT". errc::permission_denied: it is not a loopback address, and
     /// `insecure` is not set. errc::already_exists: the port is open already. errc::unsupported: the node is simulated.
     template <class Port, class Token>
-    auto async_serve(Port port, Token&& token) {
+    auto async_serve(Port port, within time, Token&& token) {
         using access = typename Port::access;
         auto begin = [wanted = std::move(port)](embed::node_host& host, embed::hosted_cluster& node,
                                                 const embed::call_ptr<access>& c) {
@@ -247,7 +247,11 @@ public:
                 else c->fail(opened.error());
             });
         };
-        return on_node<void(error_code, access), access>(std::move(begin), std::forward<Token>(token));
+        return on_node_within<void(error_code, access), access>(time, std::move(begin), std::forward<Token>(token));
+    }
+    template <class Port, class Token>
+    auto async_serve(Port port, Token&& token) {
+        return async_serve(std::move(port), no_limit, std::forward<Token>(token));
     }
 
 private:

@@ -120,6 +120,17 @@ TEST_CASE("a port that cannot be opened leaves nothing behind, and the node goes
     CHECK(error_for({}) == errc::already_exists);
 }
 
+TEST_CASE("async_serve waits for the start, at most for its time limit") {
+    nodes net(1);
+    cluster_options slow = net.options(1);
+    slow.founding_wait = 2s;
+    const auto node = net.make(slow);
+    auto started = node->async_start(use_future);
+    CHECK(error_of(node->async_serve(cluster_port{}, within(1ms), use_future)) == errc::timed_out);
+    CHECK(port_client(serve(*node)).status().at("id") == 1);
+    get(std::move(started));
+}
+
 TEST_CASE("a second node on a directory does not take the socket of the first") {
     nodes net(1);
     net.start_all();
