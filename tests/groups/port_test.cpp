@@ -1,5 +1,6 @@
 // A group has a cluster_port of its own.
 #include <lockstep/cluster_port.hpp>
+#include <lockstep/tls_policies.hpp>
 
 #include <tests/groups/hosts.hpp>
 #include <tests/http/port_client.hpp>
@@ -15,6 +16,7 @@ TEST_CASE("a group serves its status and takes changes until it ends, while its 
     const std::string directory = net.directory(1) + "/groups/2";
     http_test::port_client tcp(get(net.at(1, 2).async_serve(cluster_port{.address = "127.0.0.1:0"}, use_future)).port);
     CHECK(tcp.status().at("group") == 2);
+    CHECK(tcp.status().at("encrypted") == false);
     CHECK(tcp.ask("GET /metrics").body().find("lockstep_term{group=\"2\"}") != std::string::npos);
 
     http_test::port_client owner(directory);
@@ -26,4 +28,11 @@ TEST_CASE("a group serves its status and takes changes until it ends, while its 
     CHECK_THROWS(tcp.status());
     CHECK_FALSE(std::filesystem::exists(directory + "/admin.sock"));
     CHECK(add_line(net.at(1, 1), "line") == 1);
+}
+
+TEST_CASE("the status of a group says that the links of its host are encrypted", "[groups]") {
+    hosts<tls_policies> net(1);
+    net.start_hosts();
+    get(net.start(1, 1).async_serve(cluster_port{}, use_future));
+    CHECK(http_test::port_client(net.directory(1) + "/groups/1").status().at("encrypted") == true);
 }

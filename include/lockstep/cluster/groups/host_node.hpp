@@ -198,6 +198,7 @@ private:
 
     void listen() {
         const bool uses_key = directory_->key() && !has_certificates();
+        parts_.is_encrypted = uses_key || has_certificates();
         if constexpr (secure_streams<typename P::byte_streams>)
             if (uses_key) key_ = streams_.set_key(*directory_->key());
         if (uses_key && key_.empty())

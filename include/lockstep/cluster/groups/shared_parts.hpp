@@ -32,6 +32,7 @@ struct shared_parts {
     std::optional<std::uint64_t> log_progress{};
     time_point log_progress_expires{};
     host_outages outages{};
+    bool is_encrypted = false;  ///< the links, by keys or certificates
 };
 
 }  // namespace lockstep::detail

@@ -52,11 +52,12 @@ template <class P, bool TakesStores>
 struct group_parts {
     group_parts(lent_parts& host, group_id id, report_handler reports, const cluster_options& options,
                 const machine_kind& kind)
-        : observer{[to = std::move(reports)](const report& r) {
+        : is_encrypted(host.is_encrypted), observer{[to = std::move(reports)](const report& r) {
               to({r.severity, with_group_advice(r.text, r.kind), r.kind});
           }},
           group(host, id, options, kind, fs, observer, lockstep::detail::group_tuning(options)) {}
 
+    bool is_encrypted;  ///< the links of the host
     typename P::file_system fs;
     handler_observer observer;
     lockstep::detail::group_node<P, TakesStores> group;
@@ -89,6 +90,11 @@ public:
         cluster_metrics m = this->parts().node.metrics();
         m.group = this->parts().group.rt().group();
         return m;
+    }
+    lockstep::detail::cluster_overview overview() override {
+        lockstep::detail::cluster_overview all = this->parts().node.overview();
+        all.members.encrypted = this->parts().is_encrypted;
+        return all;
     }
 
 private:
