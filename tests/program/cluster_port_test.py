@@ -116,6 +116,20 @@ def dead_member_is_replaced(nodes: Cluster) -> None:
     assert "Links are open" in replace_dead_member(Founders(nodes)).ask("status")
 
 
+def dead_member_is_replaced_with_certificates(nodes: Cluster) -> None:
+    def issue(name: str, *options: str) -> None:
+        command = [tool("openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                   "-subj", f"/CN={name}", "-keyout", f"{name}.key", "-out", f"{name}.pem", *options]
+        subprocess.run(command, cwd=nodes.root, check=True, capture_output=True)
+
+    issue("authority")
+    issue("node", "-CA", "authority.pem", "-CAkey", "authority.key", "-addext", "basicConstraints=CA:FALSE",
+          "-addext", "subjectAltName=IP:127.0.0.1")
+    four = replace_dead_member(Founders(nodes, f"pem={nodes.root}"))
+    assert "\nLinks are encrypted.\n" in four.ask("status")
+    assert "\nlockstep_certificate_expiry_seconds " in request(four.port, "/metrics")[1]
+
+
 def dead_member_is_replaced_by_invitation(nodes: Cluster) -> None:
     def invited(number: int, *options: str) -> Service:
         service = Service(nodes, number, nodes.free_address(), "join=" + one.ask("invite", *options).removesuffix("\n"))
@@ -183,5 +197,6 @@ def another_user_is_refused(nodes: Cluster) -> None:
         check_refused(lockstep("-C", one.directory, "transfer", launcher=launcher), refusal)
 
 
-run_cases([status_and_transfer, dead_member_is_replaced, dead_member_is_replaced_by_invitation, node_removes_itself,
-           node_without_majority, commands_for_files_are_refused, another_user_is_refused], sys.argv[1:])
+run_cases([status_and_transfer, dead_member_is_replaced, dead_member_is_replaced_with_certificates,
+           dead_member_is_replaced_by_invitation, node_removes_itself, node_without_majority,
+           commands_for_files_are_refused, another_user_is_refused], sys.argv[1:])

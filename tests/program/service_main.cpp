@@ -36,6 +36,8 @@ lockstep::cluster_options options_of(std::span<char*> arguments) {
         else if (name == "directory") options.directory = value;
         else if (name == "listen") options.listen = value;
         else if (name == "join") options.join = value;
+        else if (name == "pem")
+            options.certificates = {value + "/authority.pem", value + "/node.pem", value + "/node.key"};
         else options.founders.push_back({lockstep::node_id(std::stoull(name)), value});
     }
     return options;
