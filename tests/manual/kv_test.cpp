@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <future>
 
 using namespace kv_test;
 using namespace program_test;
@@ -84,6 +85,49 @@ TEST_CASE("the key-value server reports each change once to a watch that changes
     CHECK(ask(three, "GET /watch/x").status == 400);
 }
 
+TEST_CASE("a watch of the key-value server fails when its node loses the leader, and the node says why") {
+    kv_cluster c;
+    const std::size_t survivor = (c.leader() + 1) % 3;
+    REQUIRE(ask(c.http[survivor], "POST /watch").status == 200);
+    auto watch = std::async(std::launch::async, [&] { return ask(c.http[survivor], "GET /watch/0"); });
+    REQUIRE(within(patience, [&] {
+        return ask(c.http[survivor], "GET /metrics").body.find("\nlockstep_waits_pending 1\n") != std::string::npos;
+    }));
+    for (const std::size_t other : {survivor + 1, survivor + 2}) c.nodes[other % 3].reset();
+    CHECK(watch.get().status == 503);
+    CHECK(within(patience, [&] {
+        return c.nodes[survivor]->said().find("\nwarning: this node has no leader") != std::string::npos;
+    }));
+}
+
+TEST_CASE("the key-value server prints the log of a stopped node, with one line for each command") {
+    scratch s;
+    const std::string http = free_address(), dir = (s.path / std::string(120, 'd')).string();  // too long for a socket
+    const std::size_t colon = http.find(':');
+    process node(s, {"--dir", dir, "--host", http.substr(0, colon), "--port", http.substr(colon + 1)});
+    REQUIRE(within(patience, [&] { return ask(http, "GET /keys/a").status == 404; }));
+    const std::string index = std::to_string(std::stoull(ask(http, "PUT /keys/a", {}, "x\n\x1b").etag.substr(1)));
+    CHECK(ask(http, "DELETE /keys/a", "If-Match: " + index + "\r\n").status == 204);
+    const outcome too_early = run(s, {"log", dir});
+    CHECK(too_early.code == 1);
+    CHECK(std::ranges::count(too_early.err, '\n') == 1);
+
+    CHECK(node.end(SIGTERM).code == 0);
+    const outcome log = run(s, {"log", dir});
+    CHECK(log.code == 0);
+    CHECK(log.out.starts_with(index + R"( {"key":"a","value":"x\n\u001b"})" + '\n'));
+    CHECK(log.out.ends_with(R"( {"key":"a","value":null,"if_revision":)" + index + "}\n"));
+    CHECK(std::ranges::count(log.out, '\n') == 2);
+}
+
+TEST_CASE("the key-value server ends if it cannot open the operator's port") {
+    scratch s;
+    const taken_port taken;
+    const outcome o = run(s, {"--dir", s.make("state"), "--port", "0", "--admin", taken.address()});
+    CHECK(o.code == 1);
+    CHECK(o.err.find("operator's port " + taken.address()) != std::string::npos);
+}
+
 TEST_CASE("the key-value server hands over on SIGTERM, and tells an unknown outcome from a failure") {
     kv_cluster c;
     const std::size_t old = c.leader(), survivor = (old + 1) % 3, victim = (old + 2) % 3;
@@ -113,6 +157,10 @@ TEST_CASE("the key-value server refuses bad arguments in one line, and creates n
         {{"--port", std::to_string(taken.number)}, "cannot listen on " + taken.address()},
         {{"--host", "no address"}, "no address"},
         {{"--nodes", "nowhere"}, "nowhere"},
+        {{"--addresses", "x=" + free_address()}, "--addresses"},
+        {{"--may-found", "false"}, "--may-found"},
+        {{"--found-anew-at", "4"}, "found_anew"},
+        {{"--key", "node.key"}, "certificates"},
         {{"--dir", ""}, "directory"}};
     for (const auto& [wrong, word] : cases) {
         arguments all{"--dir", dir, "--port", "0"};
