@@ -18,3 +18,4 @@ check docs/site/*.py
 check bench/groups/*.py tests/groups/trial/*.py
 check tests/compile_alone.py tests/program/{nodes,start_notice_test,command_line_test}.py tests/program/container/*.py
 MYPYPATH=tests/program:tests/program/web check tests/sim/play/*.py
+MYPYPATH=tests/program check tests/manual/*.py

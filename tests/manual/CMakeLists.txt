@@ -38,6 +38,26 @@ foreach(program manual_shop manual_changed_shop)
 endforeach()
 set_tests_properties(manual_changed_shop PROPERTIES PASS_REGULAR_EXPRESSION "^seed [0-9]+: `holds` is false")
 
+# The guide for operators, with the bug that it plants in the example kv.
+file(READ ${PROJECT_SOURCE_DIR}/docs/running_a_service.md page)
+file(GLOB kv_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/examples/kv/*pp)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${kv_sources})
+string(REGEX MATCH "add the line `([^`]+)`" request "${page}")
+set(bug "${CMAKE_MATCH_1}")
+foreach(source IN LISTS kv_sources)
+    cmake_path(GET source FILENAME name)
+    file(READ ${source} code)
+    string(REGEX REPLACE "answer apply\\([^{]*{" "\\0 ${bug}" code "${code}")
+    file(CONFIGURE OUTPUT ${manual_dir}/changed/kv/${name} CONTENT "@code@" @ONLY)
+endforeach()
+add_executable(manual_changed_kv ${manual_dir}/changed/kv/main.cpp)
+target_link_libraries(manual_changed_kv PRIVATE lockstep_standard_tls_cluster lockstep_quickest_build)
+add_test(NAME manual_running_a_service COMMAND env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/program python3 -B -u
+    ${CMAKE_CURRENT_SOURCE_DIR}/running_a_service_test.py
+    $<TARGET_FILE:lockstep_main> $<TARGET_FILE:lockstep-kv> $<TARGET_FILE:manual_changed_kv>)
+set_tests_properties(manual_running_a_service PROPERTIES TIMEOUT 600 LABELS manual COST 1900)
+add_to_suites(long manual_running_a_service NEEDS lockstep_main lockstep-kv manual_changed_kv)
+
 target_include_directories(test_manual PRIVATE ${PROJECT_BINARY_DIR}/generated)
 target_compile_definitions(test_manual PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep-kv>" LOCKSTEP_BANK="$<TARGET_FILE:manual_bank>"
