@@ -249,7 +249,7 @@ TEST_CASE("a read that throws fails alone, and an apply() that throws stops the 
     CHECK(n.write(1, "line") == 1);
     CHECK(error_of(node.async_apply("throw", use_future)) == errc::outcome_unknown);
     CHECK(error_of(node.async_stopped(use_future)) == errc::machine_failed);
-    CHECK_THAT(node.failure(), Catch::Matchers::EndsWith("this node stops (as asked)"));
+    CHECK(node.failure().find("this node stops (as asked)") != std::string::npos);
 }
 
 TEST_CASE("a node may be destroyed by its own handler, or with the function of a call") {

@@ -3,7 +3,7 @@
 
 #include <lockstep/gatherer.hpp>
 
-#include <boost/asio/post.hpp>
+#include <boost/asio/io_context.hpp>
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -129,14 +129,14 @@ TEST_CASE("a log reader lists a command that throws, and passes its exception on
 
 TEST_CASE("a log reader replays batches and timers as the node did") {
     nodes n(1);
-    auto node = n.started<batched_alarms>(n.options(1));
+    asio::io_context io;  // a gatherer needs an executor that runs one handler at a time
+    auto node = std::make_unique<cluster<batched_alarms>>(io.get_executor(), n.options(1));
+    get(node->async_start(use_future));
     {
         gatherer<batched_alarms> batches(*node);
-        const auto send = [&] {
-            return std::pair(batches.async_apply(1, use_future), batches.async_apply(2, use_future));
-        };
-        auto answers = get(asio::post(node->get_executor(), std::packaged_task<decltype(send())()>(send)));
-        CHECK(get(std::move(answers.first)) + get(std::move(answers.second)) == 3);
+        auto first = batches.async_apply(1, use_future), second = batches.async_apply(2, use_future);
+        io.run();
+        CHECK(get(std::move(first)) + get(std::move(second)) == 3);
         get(node->async_wait([](const batched_alarms& a) { return a.rings.size() == 2; }, use_future));
     }
     const auto seen = get(node->async_read([](const batched_alarms& a) { return a; }, use_future));
