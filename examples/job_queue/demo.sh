@@ -41,5 +41,6 @@ unset "pids[leader]"
 has_published_all() { [ "$(grep -h publishes node?.out | sort -u | wc -l)" = 30 ]; }
 await has_published_all
 for page in "${pages[@]}"; do await grep -q ' v10$' "site/$page"; done
+for id in "${!pids[@]}"; do await grep -q 'empty queue' "node$id.out"; done
 for id in 1 2 3; do echo "Node $id has published $(grep -c publishes node$id.out) jobs."; done
 echo "Each page shows its last text."

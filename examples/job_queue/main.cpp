@@ -1,4 +1,5 @@
-// Runs workers.hpp on a real node. The web site is a directory that all nodes share.
+// Runs the workers and one client on a real node. The web site is a directory that all nodes share.
+#include "client.hpp"
 #include "workers.hpp"
 
 #include <boost/asio/co_spawn.hpp>
@@ -12,13 +13,12 @@
 #include <iostream>
 #include <memory>
 #include <span>
+#include <tuple>
 #include <vector>
 
 namespace {
 
 using namespace jobs;
-
-constexpr planted_bugs no_bugs;
 
 /// The file of a page holds its fence and its text. A lock makes the check and the write one step.
 void publish(const job& j, lockstep::term fence) {
@@ -33,23 +33,49 @@ void publish(const job& j, lockstep::term fence) {
     std::cout << "publishes job " << j.id << ": " << j.page << '=' << j.text << '\n' << std::flush;
 }
 
-asio::awaitable<void> submit_all(node_type& node, std::vector<queue::command> wanted) {
-    lockstep::request_id request;
-    request.client = co_await open_session(node);
+/// Takes the place of a network protocol: this client reaches only the node in its own process.
+struct own_node {
+    node_type& node;
+    lockstep::node_id id;
+
+    std::vector<lockstep::node_id> nodes() const { return {id}; }
+
+    /// Needs no timer, since each request limits its own time.
+    template <class Request, class Result = std::tuple<lockstep::error_code, typename Request::reply>>
+    asio::awaitable<Result> call(lockstep::node_id, lockstep::duration, Request request) {
+        Result result;
+        try {
+            std::get<1>(result) = co_await request(node);
+        } catch (const boost::system::system_error& e) {
+            if (e.code() == lockstep::errc::halted) throw;  // there is no other node to try
+            std::get<0>(result) = e.code();
+        }
+        co_return result;
+    }
+};
+
+asio::awaitable<void> submit_all(own_node& service, std::vector<queue::command> wanted) {
+    client me(service);
     for (const queue::command& c : wanted) {
-        ++request.number;
-        const queue::answer id = co_await add_job(node, request, c, no_bugs);
+        const queue::answer id = co_await me.apply(c);
         if (id == 0) throw std::runtime_error("the queue is full");
     }
     std::cout << "has submitted " << wanted.size() << " jobs\n" << std::flush;
+
+    backlog copy;
+    do {
+        co_await me.update(copy);
+    } while (!copy.waiting.empty());
+    std::cout << "sees an empty queue\n" << std::flush;
 }
 
-asio::awaitable<void> run(node_type& node, std::vector<queue::command> wanted) {
+asio::awaitable<void> run(node_type& node, lockstep::node_id id, std::vector<queue::command> wanted) {
     const auto [error] = co_await node.async_start(with_error);
     if (error) throw std::runtime_error(node.failure());
     std::filesystem::create_directory("site");
-    start_workers(node, publish, no_bugs);
-    co_await submit_all(node, wanted);
+    start_workers(node, publish);
+    own_node service{node, id};
+    co_await submit_all(service, wanted);
 }
 
 submit job_of(const std::string& argument) {
@@ -80,7 +106,7 @@ int main(int argc, char** argv) try {
 
     asio::io_context io;
     node_type node(io.get_executor(), options, [](const lockstep::report& r) { std::clog << r.text << '\n'; });
-    asio::co_spawn(io, run(node, wanted), &rethrow);
+    asio::co_spawn(io, run(node, options.id, wanted), &rethrow);
     io.run();
 } catch (const std::exception& e) {
     std::cerr << e.what() << '\n';

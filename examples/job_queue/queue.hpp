@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/checksum.hpp>
+#include <lockstep/feed.hpp>
 
 #include <cereal/types/deque.hpp>
 #include <cereal/types/string.hpp>
@@ -32,6 +33,14 @@ struct finish {
     void serialize(auto& ar) { ar(id); }
 };
 
+/// A job was queued, or is finished.
+struct change {
+    std::uint64_t job = 0;
+    bool is_finished = false;
+    void serialize(auto& ar) { ar(job, is_finished); }
+    bool operator==(const change&) const = default;
+};
+
 struct queue {
     using command = std::variant<submit, finish>;
     using answer = std::uint64_t;  ///< the id of the job; 0 if the queue is full
@@ -41,15 +50,18 @@ struct queue {
 
     std::deque<job> waiting;
     std::uint64_t submitted = 0;
+    lockstep::feed<change> changes{16};  ///< short, so that simulated clients sometimes fall behind it
 
     answer apply(const command& c) {
         if (const auto* const done = std::get_if<finish>(&c)) {
-            std::erase_if(waiting, [done](const job& j) { return j.id == done->id; });
+            const std::size_t removed = std::erase_if(waiting, [done](const job& j) { return j.id == done->id; });
+            if (removed != 0) changes.push({done->id, /*is_finished=*/true});
             return done->id;
         }
         if (waiting.size() == waiting_max) return 0;
         const auto& [page, text] = std::get<submit>(c);
         waiting.push_back({++submitted, page, text});
+        changes.push({submitted, /*is_finished=*/false});
         return submitted;
     }
 
@@ -61,7 +73,7 @@ struct queue {
         return next == waiting.end() ? std::nullopt : std::optional(*next);
     }
 
-    void serialize(auto& ar) { ar(waiting, submitted); }
+    void serialize(auto& ar) { ar(waiting, submitted, changes); }
     bool operator==(const queue&) const = default;
 };
 

@@ -78,6 +78,8 @@ TEST_CASE("the examples in the docs match the compiled sources") {
     };
     for (const example& e : {example{"docs/library_layers.md", "tests/program/docs_test.cpp", 1},
                              {"docs/library_layers.md", "examples/embed/main.cpp", 3},
+                             {"docs/simulating_a_service.md", "examples/job_queue/client.hpp", 1},
+                             {"docs/simulating_a_service.md", "examples/job_queue/requests.hpp", 1},
                              {"docs/shared_folder.md", "examples/follow_folder/main.cpp", 1}}) {
         const std::string page = program_test::text_of(std::string(LOCKSTEP_SOURCE_DIR "/") + e.page);
         const auto parts = shown_parts(e.source);
