@@ -42,7 +42,7 @@ set_tests_properties(manual_changed_shop PROPERTIES PASS_REGULAR_EXPRESSION "^se
 file(READ ${PROJECT_SOURCE_DIR}/docs/running_a_service.md page)
 file(GLOB kv_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/examples/kv/*pp)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${kv_sources})
-string(REGEX MATCH "add the line `([^`]+)`" request "${page}")
+string(REGEX MATCH "add[ \n]the[ \n]line[ \n]`([^`]+)`" request "${page}")
 set(bug "${CMAKE_MATCH_1}")
 foreach(source IN LISTS kv_sources)
     cmake_path(GET source FILENAME name)

@@ -157,6 +157,9 @@ def rescue(shell: Shell) -> None:
     assert shell.run(f"{write} -H 'Session: {session}' -H 'Request: 1'") == "410"
     shell.run("stop 1")
     until("the newcomers go on alone", lambda: shell.run(write) == "204")
+    shell.run(f"certify 7 30; {quoted('start 7')}")  # no founder runs any more
+    shell.type("lockstep -C node6 member replace 1 7=127.0.0.7:7000", "node 7 has replaced node 1")
+    await_voters(5, 6, 7)
 
 
 def follow_guide(shell: Shell, lockstep: str, kv: str, kv_with_the_bug: str) -> None:
@@ -176,7 +179,7 @@ def follow_guide(shell: Shell, lockstep: str, kv: str, kv_with_the_bug: str) -> 
     rescue(shell)
 
     # The remedies that the page only describes: a backup, and a corrected program on the old directories.
-    shell.run(f"stop 5 6; {quoted('start 2 --dir backup')}")
+    shell.run(f"stop 5 6 7; {quoted('start 2 --dir backup')}")
     shell.type("curl 127.0.0.2:8080/keys/colour", "red")
     install("lockstep-kv", kv)
     shell.run("stop 2; rm -r node1; mv node1.before node1; for id in 1 2 4; do start $id; done")

@@ -1,4 +1,4 @@
-// The changes of a cluster_status, as a node reports them to its program: docs/running_a_service.md.
+// The changes of a cluster_status, as a node reports them to its program: docs/concepts/operations.md.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
