@@ -42,6 +42,7 @@ public:
             if (now) made.result = *now;
             if (old) made.former_path = *before.path_of(id);
             made.is_directory = (now ? now : old)->type == folder::entry_type::directory;
+            made.top_entry = (now ? after : before).resolve(made.top()).value_or(root_entry);
             made.withdraws = old && old->type != folder::entry_type::file && (!now || now->where != old->where);
             if (now && now->type == folder::entry_type::symlink) {
                 made.target = as_text(command.content.view());
@@ -66,6 +67,7 @@ private:
         std::optional<folder::entry> result{};  ///< empty for a removal
         std::string target{};                   ///< of a link
         std::string former_target{};
+        entry_id top_entry{};  ///< a directory that is removed and made anew is another one
         bool is_directory = false;
         bool withdraws = false;  ///< a directory or link leaves its name
         bool may_wait = false;   ///< for the files of a new release
@@ -78,8 +80,9 @@ private:
         bool holds_back(const edit& later) const {
             const bool is_small = !result || result->manifest.empty();
             const bool is_withdrawn = later.withdraws && (!may_wait || later.former_path == former_target);
+            const bool shares_top = top() == later.top() && top_entry == later.top_entry;
             return is_small && author == later.author && index < later.index &&
-                   (is_withdrawn || top() == later.top() || (!top().empty() && top() == later.target));
+                   (is_withdrawn || shares_top || (!top().empty() && top() == later.target));
         }
     };
 
