@@ -299,6 +299,10 @@ bool provenance::amends_copy(const folder::command& command, const folder::tree&
     const entry_id file = saved->second.first;
     edit_credits& credits = nodes_.at(command.session.node)->credits;
     const auto is_saved_at = [&](const std::string& path) {
+        const folder::entry* const copy = before.find(command.entry);
+        if (command.what == folder::operation::remove && copy &&
+            contents_[file].contains(edit_history::key(copy->hash)))
+            return true;  // the save that has made the copy was itself an earlier version
         if (command.what == folder::operation::remove)
             return std::ranges::any_of(contents_[file], [&](std::uint64_t earlier) {
                 const auto back = credits.find(path, aspect::content, earlier);
@@ -315,6 +319,22 @@ bool provenance::amends_copy(const folder::command& command, const folder::tree&
     };
     // The user may have renamed the file since the conflict.
     return is_saved_at(saved->second.second) || (after.find(file) && is_saved_at(*after.path_of(file)));
+}
+
+/// Whether a removal by the same node, which has lost against an edit, explains the command.
+bool provenance::follows_lost_removal(const folder::command& command, const folder::tree& before) const {
+    const folder::entry* const subject = before.find(command.entry);
+    if (!subject) return false;
+    const auto saved = saved_as_.find(command.entry);
+    return std::ranges::any_of(lost_removals_, [&](const auto& lost) {
+        const auto& [node, file] = lost;
+        if (node != command.session.node) return false;
+        if (command.what == folder::operation::move) return command.entry == file;
+        if (command.what != folder::operation::remove || command.entry == file) return false;
+        const bool is_its_copy = saved != saved_as_.end() && saved->second.first == file;
+        return is_its_copy ||
+               (contents_.contains(file) && contents_.at(file).contains(edit_history::key(subject->hash)));
+    });
 }
 
 void provenance::applied(log_index index, const folder::command& command, const folder::tree& after) {
@@ -355,11 +375,13 @@ void provenance::applied(log_index index, const folder::command& command, const 
     note_copy(command, before, after);
     audit books(nodes_.at(id)->credits, command, before, after, has_old_formats_);
     if (const std::string change = books.unfounded_change(); !change.empty()) {
-        if (amends_copy(command, before, after)) return;
+        if (amends_copy(command, before, after) || follows_lost_removal(command, before)) return;
         if (command.what == folder::operation::create && nodes_.at(id)->moves_in_doubt.erase(command.path) != 0) return;
         if (!nodes_.at(id)->faults.overlap() || !books.is_harmless(is_new_path)) fail(change, command.path);
         return;
     }
+    if (command.what == folder::operation::remove && after.find(command.entry))
+        lost_removals_.emplace(id, command.entry);
     if (const std::string change = books.unfounded_metadata(); !change.empty()) return fail(change, command.path);
     if (const std::string path = books.directory_with_other_mode(directories_); !path.empty())
         return fail("a change of a returning directory's mode", path);

@@ -3,6 +3,8 @@
 // - Bytes that a power failure has torn may only become a conflict copy or a new file. After a clean stop, that does
 //   not hold for the mixed pages of two versions.
 // - A save that follows a lost one may replace the conflict copy. One that restores an earlier version may remove it.
+// - A removal that loses against an edit may remove that copy too. The edited file may take its path back from a new
+//   one, which is removed if it has an earlier content of that file.
 // - A command that changes nothing needs a call too, but does not use it up.
 // - After two overlapping faults, a node may make a conflict copy, or repeat a command without effect. A directory or an
 //   uncommitted file may return.
@@ -71,6 +73,7 @@ private:
 
     void note_copy(const folder::command& command, const folder::tree& before, const folder::tree& after);
     bool amends_copy(const folder::command& command, const folder::tree& before, const folder::tree& after);
+    bool follows_lost_removal(const folder::command& command, const folder::tree& before) const;
 
     world& world_;
     std::string root_;
@@ -83,6 +86,7 @@ private:
     std::map<entry_id, folder::entry> directories_;         ///< the last state of each, also after its removal
     std::map<entry_id, std::set<std::uint64_t>> contents_;  ///< all that each entry has had
     std::map<entry_id, std::string> temporary_names_;       ///< the last one of each entry that was moved from one
+    std::set<std::pair<node_id, entry_id>> lost_removals_;
     /// For each conflict copy: the entry against which it has lost, and the path at which it was saved.
     std::map<entry_id, std::pair<entry_id, std::string>> saved_as_;
 };
