@@ -48,6 +48,24 @@ private:
             if (!random_.one_in(5)) add(at + 1500ms, desktop, {edit_verb::save, path, {}, any_size()});
             add_saves(at + 1s, laptop, path);
         }
+        add_replaced_directory(at, laptop, desktop);
+    }
+
+    /// `cp -a project new; rm -r project; mv new project`, perhaps with an edit in the copy.
+    void add_replaced_directory(duration at, node_id laptop, node_id desktop) {
+        using enum edit_verb;
+        const std::string project = "project" + std::to_string(s_.edits.size()), anew = project + "-new";
+        add(at, desktop, {mkdir, project, {}});
+        add(at + 100ms, desktop, {write, project + "/text", {}, any_size()});
+        add(at + 1500ms, desktop, {save, project + "/text", {}, any_size()});
+        at += 1s;
+        const duration pause_max = random_.one_in(2) ? duration(2ms) : away_for / 6;
+        const auto next = [&] { return at += draw(random_, 1ms, pause_max); };
+        add(next(), laptop, {mkdir, anew, {}});
+        add(next(), laptop, {copy, project + "/text", anew + "/text"});
+        if (random_.one_in(3)) add(next(), laptop, {append, anew + "/text", {}, any_size()});
+        add(next(), laptop, {remove_tree, project, {}});
+        add(next(), laptop, {move, anew, project});
     }
 
     void add_saves(duration at, node_id laptop, const std::string& path) {
@@ -57,7 +75,7 @@ private:
             const edit_verb verb = one_of(random_, std::array{write, save, append, remove});
             add(next(), laptop, {verb, path, {}, verb == remove ? 0 : any_size()});
         }
-        if (random_.one_in(3)) add(next(), laptop, {copy, path + "-twin", path});
+        if (random_.one_in(3)) add(next(), laptop, {random_.one_in(3) ? move : copy, path + "-twin", path});
     }
 
     random_generator random_;

@@ -1,6 +1,5 @@
-// Checks that the saves of one node make at most one conflict copy of a file, and none if the file is back at a version
-// that the cluster has had. nothing_lost.hpp shows that the copy has the last save.
-// Exception: a file that was removed and made anew with other bytes is a new file, and its copy may stay.
+// Checks that the saves of one node make at most one conflict copy of a file, and none if the file is removed, or back at
+// a version that the cluster has had. nothing_lost.hpp shows that the copy has the last save.
 // A scenario asks for this with `set single-copies`. Each file may meet one conflict, and nobody may edit the copies.
 // Source: docs/operating/files.md, "Conflicts".
 #pragma once
@@ -24,7 +23,10 @@ public:
     void applied(log_index index, const folder::command& command, const folder::tree& after) {
         if (index <= judged_) return;
         judged_ = index;
-        if (command.what == folder::operation::create) created_with_[command.entry] = command.hash;
+        const entry_id fresh{command.session, command.sequence};
+        const std::pair file(command.session.node, command.entry);
+        if (command.what == folder::operation::write && after.find(fresh)) copy_of_[file] = fresh;
+        if (command.what == folder::operation::remove && copy_of_.contains(file)) removed_.insert(copy_of_.at(file));
         diff(std::exchange(tree_, after), after, [&](entry_id id, const folder::entry*, const folder::entry* now) {
             if (now && !folder::conflict_mark_of(now->where.name)) versions_.emplace(*after.path_of(id), now->hash);
         });
@@ -39,21 +41,19 @@ public:
             const std::string path = *tree_.path_of(e.id), original = folder::without_conflict_marks(path);
             if (!copied.emplace(mark->node, original).second)
                 w.fail(exit_class::correctness, path + " is the second conflict copy of its node", "a second copy");
-            else if (versions_.contains({original, e.hash}) && !was_other_file(e))
+            else if (versions_.contains({original, e.hash}))
                 w.fail(exit_class::correctness, path + " is only an old version of its file", "a needless copy");
+            else if (removed_.contains(e.id))
+                w.fail(exit_class::correctness, path + " is a save that its user has removed", "a removed copy");
         });
     }
 
 private:
-    bool was_other_file(const folder::entry& e) const {
-        const auto created = created_with_.find(e.id);
-        return created != created_with_.end() && created->second != e.hash;
-    }
-
     log_index judged_;
     folder::tree tree_;  ///< at `judged_`
     std::set<std::pair<std::string, content_hash>> versions_;
-    std::map<entry_id, content_hash> created_with_;
+    std::map<std::pair<node_id, entry_id>, entry_id> copy_of_;  ///< by the node and the file that it has saved
+    std::set<entry_id> removed_;                                ///< copies whose node has then removed that file
 };
 
 }  // namespace lockstep::sim

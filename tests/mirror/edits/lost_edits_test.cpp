@@ -100,6 +100,23 @@ TEST_CASE("a file that is back at its base leaves no conflict copy") {
     CHECK(t.has_only({"theirs", "again"}));
 }
 
+TEST_CASE("a save that is removed leaves no conflict copy, unless the user may have seen the copy") {
+    outdated_file t;
+    t.save("first");
+    const bool is_on_disk = GENERATE(false, true);
+    if (is_on_disk) {
+        sync::local_record copy = t.local("plan");
+        copy.id = t.log.at(t.name_of_copy()).id;
+        copy.where.name = t.name_of_copy();
+        copy.disk = sync_test::on_disk(11);
+        t.tracker.placed(copy);
+    }
+    while (t.proposed().empty()) t.vanishes("plan");
+    t.decide();
+    t.decide();
+    CHECK((is_on_disk ? t.has_only({"theirs", "first"}) : t.has_only({"theirs"})));
+}
+
 TEST_CASE("a removed file that returns as it was makes no conflict copy") {
     outdated_file t;
     while (t.proposed().empty()) t.vanishes("plan");
@@ -117,6 +134,7 @@ TEST_CASE("a removed file that returns as it was makes no conflict copy") {
         t.decide();
         CHECK(t.has_only({"theirs", "new"}));
         t.changes("plan", 11, "base");
+        t.decide();
         t.decide();
         CHECK(t.has_only({"theirs"}));
     }

@@ -189,6 +189,12 @@ TEST_CASE("a node may make one conflict copy of a file, and it must have new byt
         CHECK(n.verdict().empty());
         n.write_text("a/1", "last", /*loses=*/true);
     }
+    SECTION("a copy of a save that was removed") {
+        n.write_text("a/1", "first", /*loses=*/true);
+        folder::command removal = n.about(folder::operation::remove, "a/1", folder::entry_type::file);
+        removal.entry = n.tree.resolve("a/1").value();
+        n.commit(removal);
+    }
     SECTION("a copy of the old version") { n.write_text("a/1", "text", /*loses=*/true); }
     n.copies.at_end(n.w);
     CHECK(n.failed_checker() == "single_copies");

@@ -56,7 +56,8 @@ struct undecided {
     std::uint64_t scanned_in = 0;  ///< for an edit of a known file: as in its finding
     /// For an edit of a displaced file (see displaced_item): the file's name in staging. Otherwise empty.
     std::string staged;
-    /// For a command that brings a save to this node's conflict copy: the file that was saved. Otherwise root_entry.
+    /// For a command that settles a conflict, and that the local tree does not show: the file on this disk that it is
+    /// about, such as the one whose save goes to this node's conflict copy. Otherwise root_entry.
     entry_id saved_file;
 
     /// The entry that is busy until the command is decided.
@@ -169,6 +170,12 @@ public:
     /// If the cluster removed a directory and created `anew` at the same path, reuses the directory on the disk for
     /// `anew`, so that the files in it need not move. Returns false in any other case.
     LOCKSTEP_DECL bool adopt_directory(entry_id anew, const folder::tree& committed);
+    /// Takes the link that this disk has at the place of the link `anew` for an old version of it, so that one rename
+    /// replaces it. Returns false if it cannot. Precondition: the cluster has removed the entry that has this place.
+    LOCKSTEP_DECL bool adopt_link(const folder::entry& anew);
+    /// If `copy` is a conflict copy of this node that is not at its place yet: the file in which the user has saved it.
+    /// A later edit of that file may still amend or withdraw the copy.
+    LOCKSTEP_DECL std::optional<entry_id> file_behind_copy(entry_id copy, const folder::tree& committed) const;
     /// Call before planning the disk steps for an entry. If the cluster removed the top directory of an empty,
     /// unmounted volume, only the mount point is left to remove. Puts the mount point's inode into the local record, so
     /// that the removal finds the directory that it expects.
@@ -248,6 +255,8 @@ public:
     /// Call for a damaged file that needs no repair.
     void end_suspicion(entry_id file) { set_suspect(file, false); }
 
+    /// Whether a command for the entry is undecided, or its move is delayed.
+    bool has_edit(entry_id entry) const { return by_entry_.contains(entry) || delayed_.contains(entry); }
     /// Whether this node must not write, move or remove the file or directory. Either a user's edit of it is pending or
     /// cannot be proposed, or it is missing (see held_entry), or another local record has the same inode.
     bool is_busy(entry_id entry) const {
@@ -380,10 +389,20 @@ private:
     LOCKSTEP_DECL void scan_between_writes(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void find_new(const finding& found, std::uint64_t generation, const folder::tree& committed);
     LOCKSTEP_DECL void find_changed(const finding& found, std::uint64_t generation, const folder::tree& committed = {});
-    LOCKSTEP_DECL void propose_save(folder::command save, const local_record& old, const known_record& moved_here,
-                                    const folder::tree& committed, std::uint64_t generation);
+    LOCKSTEP_DECL void propose_save(folder::command save, const local_record& old, const folder::tree& committed,
+                                    std::uint64_t generation);
     LOCKSTEP_DECL void amend_copy(folder::command save, const folder::entry& copy, bool is_undone,
                                   const folder::tree& committed, std::uint64_t generation);
+    LOCKSTEP_DECL void withdraw(const folder::entry& copy, const folder::tree& committed, std::uint64_t generation,
+                                entry_id saved_file);
+    LOCKSTEP_DECL void follow_lost_edits(const folder::command& command, const folder::outcome& outcome,
+                                         const folder::tree& committed, std::uint64_t generation);
+    LOCKSTEP_DECL void withdraw_removed_save(const detail::edit_base& refused, const folder::tree& committed,
+                                             std::uint64_t generation);
+    LOCKSTEP_DECL void settle_successor(const std::string& path, const folder::tree& committed,
+                                        std::uint64_t generation);
+    LOCKSTEP_DECL void propose_committed_move(const folder::entry& entry, const folder::placement& where,
+                                              const folder::tree& committed, std::uint64_t generation);
     LOCKSTEP_DECL bool find_returned(const finding& found, local_record record, const folder::tree& committed,
                                      std::uint64_t generation);
     LOCKSTEP_DECL void find_replaced(const finding& found, const local_record& old, std::uint64_t generation);
@@ -411,6 +430,8 @@ private:
     LOCKSTEP_DECL void list_below(entry_id directory, std::size_t count_max, std::vector<entry_id>& ids) const;
     LOCKSTEP_DECL void remove_leaf(entry_id entry, std::string path, std::uint64_t generation);
     LOCKSTEP_DECL bool wait_for_busy_below(entry_id directory, entry_id top, std::uint64_t generation);
+    LOCKSTEP_DECL void take_outcome(log_index index, const folder::command& command, const undecided& proposal,
+                                    const folder::outcome& outcome, const folder::tree& committed);
     LOCKSTEP_DECL void decided_create(log_index index, const folder::command& command, const folder::outcome& outcome,
                                       const folder::tree& committed);
     LOCKSTEP_DECL void skip_refused(entry_id entry);
@@ -483,7 +504,6 @@ private:
     LOCKSTEP_DECL void scan_when_decided(entry_id entry, scan_target target, std::uint64_t generation);
     LOCKSTEP_DECL void release_scans(entry_id entry);
     LOCKSTEP_DECL static void merge_equal(std::vector<requested_scan>& scans);
-    bool has_edit(entry_id entry) const { return by_entry_.contains(entry) || delayed_.contains(entry); }
     LOCKSTEP_DECL void scan_when_parent_known(const std::string& path, std::uint64_t generation);
 
     /// An entry that recent scans did not find at its path.

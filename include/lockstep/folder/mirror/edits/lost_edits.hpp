@@ -2,14 +2,18 @@
 // reaches the disk. Pure.
 #pragma once
 
+#include <lockstep/folder/mirror/local/staging.hpp>
 #include <lockstep/folder/tree/conflict_mark.hpp>
 #include <lockstep/folder/tree/conflict_original.hpp>
 #include <lockstep/folder/tree/local_entry.hpp>
+#include <lockstep/folder/tree/path.hpp>
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 namespace lockstep::sync::detail {
 
@@ -34,16 +38,47 @@ inline const folder::entry* own_conflict_copy(const folder::tree& committed, nod
     return copy;
 }
 
-/// For each file with an edit that is undecided or has lost: the committed version that the disk had before that edit.
+/// `path` as users know it. While one directory takes the place of another, the old one has a temporary name.
+inline std::string without_temporary_names(std::string_view path) {
+    std::string lasting;
+    while (!path.empty()) {
+        const auto [name, rest] = folder::split_first(path);
+        lasting = folder::join(lasting, name_before_temporary(name).value_or(std::string(name)));
+        path = rest;
+    }
+    return lasting;
+}
+
+/// The committed version that the disk had before an edit that is undecided or has lost.
+struct edit_base {
+    folder::local_entry version;
+    entry_id copy{};              ///< the conflict copy of a lost write; root_entry if none is known
+    std::string path{};           ///< empty unless the file was removed
+    content_hash removed_hash{};  ///< of the bytes that the file had then
+
+    /// Whether `now` has the bytes and the rights of this version.
+    bool is_like(const folder::local_entry& now) const {
+        return version.type == now.type && version.hash == now.hash && version.mode == now.mode &&
+               version.metadata->only(now.metadata->known()) == *now.metadata;
+    }
+};
+
 class edit_bases {
 public:
     /// Call when a write is proposed. The oldest base of the entry stays.
-    void overwritten(const folder::local_entry& old) { bases_.try_emplace(old.id, base{old, {}}); }
-    /// Call when a removal is proposed.
-    void removed(const folder::local_entry& old, const std::string& path) {
-        forget(old.id);
-        bases_[old.id] = {old, path};
-        removed_from_[path] = old.id;
+    void overwritten(const folder::local_entry& old) { bases_.try_emplace(old.id, edit_base{old}); }
+    /// The base of the next edit of `file`.
+    edit_base base_of(const folder::local_entry& file) const {
+        return bases_.contains(file.id) ? bases_.at(file.id) : edit_base{file};
+    }
+    /// Call when the removal of a file with the bytes `hash` is proposed.
+    void removed(edit_base base, const content_hash& hash, const std::string& path) {
+        const entry_id id = base.version.id;
+        forget(id);
+        base.path = without_temporary_names(path);
+        base.removed_hash = hash;
+        removed_from_[base.path] = id;
+        bases_[id] = std::move(base);
     }
     /// Call when a write has become a conflict copy.
     void lost(entry_id id, entry_id copy) {
@@ -63,28 +98,22 @@ public:
     /// Whether `now` has the bytes and the rights of its entry's base.
     bool is_base(const folder::local_entry& now) const {
         const auto at = bases_.find(now.id);
-        return at != bases_.end() && is_like(at->second.version, now);
+        return at != bases_.end() && at->second.is_like(now);
     }
-    /// The base of the file that was removed from `path`, if `now` has its bytes and rights.
-    std::optional<folder::local_entry> removed_like(const std::string& path, const folder::local_entry& now) const {
+
+    // These answer for removals that are undecided or refused.
+    bool has_removals() const noexcept { return !removed_from_.empty(); }
+    std::optional<edit_base> removal_of(entry_id id) const {
+        const auto at = bases_.find(id);
+        return at == bases_.end() || at->second.path.empty() ? std::nullopt : std::optional(at->second);
+    }
+    std::optional<edit_base> removal_at(const std::string& path) const {
         const auto at = removed_from_.find(path);
-        if (at == removed_from_.end() || !is_like(bases_.at(at->second).version, now)) return std::nullopt;
-        return bases_.at(at->second).version;
+        return at == removed_from_.end() ? std::nullopt : removal_of(at->second);
     }
 
 private:
-    struct base {
-        folder::local_entry version;
-        std::string path;  ///< empty unless the file was removed
-        entry_id copy{};
-    };
-
-    static bool is_like(const folder::local_entry& base, const folder::local_entry& now) {
-        return base.type == now.type && base.hash == now.hash && base.mode == now.mode &&
-               base.metadata->only(now.metadata->known()) == *now.metadata;
-    }
-
-    std::map<entry_id, base> bases_;
+    std::map<entry_id, edit_base> bases_;
     std::map<std::string, entry_id> removed_from_;
 };
 

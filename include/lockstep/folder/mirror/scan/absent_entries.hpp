@@ -115,6 +115,7 @@ private:
         generations_.insert(next.generation);
         waiters_.emplace(known.id, std::move(next));
         unsought_.insert(known.id);
+        tracker_.located(known.id, tracker_.whereabouts_of(known.id));  // so that it counts as missing
     }
 
     void hurry(waiter& one, std::uint64_t generation) {

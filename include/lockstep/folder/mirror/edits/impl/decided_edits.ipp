@@ -20,6 +20,14 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
     const undecided proposal = std::move(at->second);
     undecided_.erase(at);
     proposal_bytes_ -= proposal.bytes;
+    take_outcome(index, command, proposal, outcome, committed);
+    follow_lost_edits(command, outcome, committed, proposal.generation);
+}
+
+LOCKSTEP_DECL void edit_tracker::take_outcome(log_index index, const folder::command& command,
+                                              const undecided& proposal, const folder::outcome& outcome,
+                                              const folder::tree& committed) {
+    using kind = folder::outcome_kind;
     const bool makes_new = command.what == operation::create || command.what == operation::replace;
     const entry_id fresh{command.session, command.sequence};
     for (entry_id id : {proposal.subject(), fresh}) {
@@ -37,7 +45,7 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
         return;
     }
     if (proposal.saved_file != root_entry) {
-        // The file keeps its old base version, so the cluster's version replaces it next.
+        // The file keeps its old versions, so the cluster's state replaces it next.
         unconfirmed_.insert(proposal.saved_file);
         if (outcome.kind == kind::invalid) skip_refused(proposal.saved_file);
         return;
@@ -95,6 +103,7 @@ inline folder::outcome outcome_after(const folder::command& c, const folder::tre
     folder::outcome out;
     out.kind = kind::applied;
     out.entry = c.what == operation::create || c.what == operation::replace ? fresh : c.entry;
+    if (c.what == operation::remove && committed.find(c.entry)) out.kind = kind::refused;
     if (committed.find(out.entry)) return out;
     if (c.what == operation::write && committed.find(fresh)) {
         out.kind = kind::conflict_copy;
@@ -176,6 +185,21 @@ LOCKSTEP_DECL bool edit_tracker::adopt_directory(entry_id anew, const folder::tr
     if (local_.find(*there)->type != folder::entry_type::directory || !change_id(*there, anew, committed)) return false;
     for (entry_id id : local_.children(anew)) unconfirmed_.insert(id);
     unconfirmed_.insert(*there);
+    return true;
+}
+
+LOCKSTEP_DECL bool edit_tracker::adopt_link(const folder::entry& anew) {
+    const auto there = local_.child(anew.where.parent, anew.where.name);
+    if (!there || local_.find(anew.id) || is_busy(*there) || is_busy(anew.id)) return false;
+    local_record record = *local_.find(*there);
+    if (record.type != folder::entry_type::symlink || is_local_version(record)) return false;
+    // The versions stay, so that a user's edit of the old link conflicts with the new one.
+    drop(*there);
+    record.id = anew.id;
+    put(record);
+    note_state(anew.id);
+    notes_.emplace_back(edit_recorded{*there});
+    unconfirmed_.insert({anew.id, *there});
     return true;
 }
 

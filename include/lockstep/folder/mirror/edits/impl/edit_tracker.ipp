@@ -312,8 +312,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     const bool may_be_new = found.content_changed && (!old.stamps_trusted || old.disk.birth_ns == 0);
     sync_found(found, record, may_be_new || !same_inode(old.disk, found.disk));
     scan_once_trusted(found, generation);
-    if (found.content_changed && why == flaw::none)
-        propose_save(std::move(command), old, moved_here, committed, generation);
+    if (found.content_changed && why == flaw::none) propose_save(std::move(command), old, committed, generation);
     else propose(std::move(command), generation);
     undecided_.rbegin()->second.scanned_in = found.scanned_in;
 }

@@ -7,44 +7,126 @@
 
 namespace lockstep::sync {
 
-/// Proposes a write, once the local tree has its effect. `old` is the record before it. `moved_here` is the record of
-/// another file, if a user has renamed that one over the old file.
+/// Proposes a write, once the local tree has its effect. `old` is the record before it.
 LOCKSTEP_DECL void edit_tracker::propose_save(folder::command save, const local_record& old,
-                                              const known_record& moved_here, const folder::tree& committed,
-                                              std::uint64_t generation) {
-    // After `mv b a`, the bytes may be the last copy of b, even if a once had them too.
-    const bool is_other_file = moved_here && moved_here->hash == save.hash;
-    const local_record now = *local_.find(old.id);
-    // A file that was removed and made anew has itself become the conflict copy of the removed one.
-    if (const auto removed = bases_.removed_like(save.path, now); removed && !is_other_file) {
-        const folder::entry* const self = committed.find(old.id);
-        if (self && self->content_version == old.content_version && committed.find(removed->id) &&
-            folder::original_name(committed, old.id) == old.where.name)
-            return amend_copy(std::move(save), *self, /*is_undone=*/true, committed, generation);
-    }
+                                              const folder::tree& committed, std::uint64_t generation) {
     const folder::entry* const copy =
         detail::own_conflict_copy(committed, session_.node, old, save.hash, bases_.copy_of(old.id));
     if (!copy) bases_.overwritten(old);
     if (!copy || has_edit(copy->id) || gone_.find(old.id)) return propose(std::move(save), generation);
-    amend_copy(std::move(save), *copy, bases_.is_base(now) && !is_other_file, committed, generation);
+    amend_copy(std::move(save), *copy, bases_.is_base(*local_.find(old.id)), committed, generation);
 }
 
 /// Proposes `save`, a write that builds on the bytes of this node's conflict copy, as an edit of that copy. If the file
 /// is back at the version from before the conflict, nothing of this node needs to be kept, and the copy is removed.
 LOCKSTEP_DECL void edit_tracker::amend_copy(folder::command save, const folder::entry& copy, bool is_undone,
                                             const folder::tree& committed, std::uint64_t generation) {
-    sometimes(probe::conflict_copy_amended, !is_undone);
-    sometimes(probe::conflict_copy_withdrawn, is_undone);
     const entry_id file = save.entry;
-    folder::command command = is_undone ? move_to(copy.where, copy) : std::move(save);
-    command.what = is_undone ? folder::operation::remove : folder::operation::write;
-    command.entry = copy.id;
-    command.where = copy.where;
+    if (is_undone) return withdraw(copy, committed, generation, file);
+    sometimes(probe::conflict_copy_amended);
+    save.entry = copy.id;
+    save.where = copy.where;
+    save.path = *committed.path_of(copy.id);
+    save.content_base = copy.content_version;
+    save.placement_base = copy.placement_version;
+    save.parent_modes = folder::detail::modes_above(committed, copy.where.parent, save.path);
+    propose(std::move(save), generation, /*staged=*/{}, file);
+}
+
+/// Proposes to remove a needless copy. The cluster refuses that if somebody changes or moves it meanwhile.
+LOCKSTEP_DECL void edit_tracker::withdraw(const folder::entry& copy, const folder::tree& committed,
+                                          std::uint64_t generation, entry_id saved_file) {
+    sometimes(probe::conflict_copy_withdrawn);
+    folder::command command = move_to(copy.where, copy);
+    command.what = folder::operation::remove;
     command.path = *committed.path_of(copy.id);
     command.content_base = copy.content_version;
-    command.placement_base = copy.placement_version;
-    if (!is_undone) command.parent_modes = folder::detail::modes_above(committed, copy.where.parent, command.path);
-    propose(std::move(command), generation, /*staged=*/{}, file);
+    propose(std::move(command), generation, /*staged=*/{}, saved_file);
+}
+
+/// Call after each decision. A removal that has lost against another node's edit may leave files of this node behind:
+/// the conflict copy of an earlier save, and a new file at the same path.
+LOCKSTEP_DECL void edit_tracker::follow_lost_edits(const folder::command& command, const folder::outcome& outcome,
+                                                   const folder::tree& committed, std::uint64_t generation) {
+    // `mv f.bak f` is a write even if it brings the bytes of the base.
+    if (command.what == folder::operation::write && bases_.copy_of(command.entry) == outcome.entry) {
+        const known_record file = local_.find(command.entry);
+        const folder::entry* const copy = committed.find(outcome.entry);
+        if (file && copy && file->hash == copy->hash && bases_.is_base(*file) && !has_edit(file->id))
+            return withdraw(*copy, committed, generation, file->id);
+    }
+    if (!bases_.has_removals()) return;
+    if (const auto refused = bases_.removal_of(command.entry); refused && command.what == folder::operation::remove) {
+        withdraw_removed_save(*refused, committed, generation);
+        return settle_successor(refused->path, committed, generation);
+    }
+    std::set<entry_id> changed(outcome.touched.begin(), outcome.touched.end());
+    changed.insert(outcome.entry);  // a snapshot tells no more
+    for (const entry_id id : changed)
+        if (const auto path = local_.path_of(id)) settle_successor(*path, committed, generation);
+}
+
+/// The user has removed the save that the copy holds. A copy that has reached this disk stays, since the user may have
+/// removed the file because of it.
+LOCKSTEP_DECL void edit_tracker::withdraw_removed_save(const detail::edit_base& refused, const folder::tree& committed,
+                                                       std::uint64_t generation) {
+    folder::local_entry saved = refused.version;
+    saved.hash = refused.removed_hash;
+    const folder::entry* const copy = detail::own_conflict_copy(committed, session_.node, saved, {}, refused.copy);
+    if (!copy || local_.find(copy->id) || has_edit(copy->id)) return;
+    // After a restart, the lost save stands in for the base. Without its copy, those bytes are news to the cluster.
+    if (refused.version.hash == saved.hash) bases_.forget(saved.id);
+    withdraw(*copy, committed, generation, root_entry);
+}
+
+/// Settles the conflict between a file whose removal from `path` was refused, and its successor: the file that this
+/// disk has there now. The edit that has beaten the removal keeps the name. The successor is needless if it has the
+/// bytes from before that edit, as after `cp -a d new; rm -r d; mv new d`, and otherwise it is the conflict copy.
+LOCKSTEP_DECL void edit_tracker::settle_successor(const std::string& path, const folder::tree& committed,
+                                                  std::uint64_t generation) {
+    const auto base = bases_.removal_at(path);
+    const known_record here = base ? local_.find_path(path) : std::nullopt;
+    if (!here || here->type == folder::entry_type::directory) return;
+    const folder::entry* const winner = committed.find(base->version.id);
+    const folder::entry* const successor = committed.find(here->id);
+    if (!winner || !successor || winner == successor || has_edit(winner->id) || has_edit(successor->id)) return;
+    if (successor->content_version != here->content_version) return;  // another node has edited it too
+
+    const bool is_copy = successor->where.parent == winner->where.parent &&
+                         folder::original_name(committed, successor->id) == winner->where.name;
+    if (is_copy && base->is_like(*here)) return withdraw(*successor, committed, generation, successor->id);
+
+    // If the successor has the name, the winner is in the old directory, and would lose when the two are merged.
+    if (detail::without_temporary_names(*committed.path_of(winner->id)) != committed.path_of(successor->id)) return;
+    if (base->is_like(*here)) {
+        withdraw(*successor, committed, generation, successor->id);
+    } else {
+        // restore_name() makes it the conflict copy.
+        const folder::placement aside{successor->where.parent, temporary_name(successor->where.name, next_id())};
+        propose_committed_move(*successor, aside, committed, generation);
+    }
+    propose_committed_move(*winner, successor->where, committed, generation);
+    bases_.forget(winner->id);
+}
+
+/// Proposes a move that no user has made. This disk follows it as it follows another node's.
+LOCKSTEP_DECL void edit_tracker::propose_committed_move(const folder::entry& entry, const folder::placement& where,
+                                                        const folder::tree& committed, std::uint64_t generation) {
+    folder::command command = move_to(where, entry);
+    command.path = folder::join(*committed.path_of(where.parent), where.name);
+    command.parent_modes = folder::detail::modes_above(committed, where.parent, command.path);
+    propose(std::move(command), generation, /*staged=*/{}, entry.id);
+}
+
+LOCKSTEP_DECL std::optional<entry_id> edit_tracker::file_behind_copy(entry_id copy,
+                                                                     const folder::tree& committed) const {
+    const std::string name = copy.session.node == session_.node ? folder::original_name(committed, copy) : "";
+    if (name.empty() || committed.is_directory(copy)) return std::nullopt;
+    if (const known_record here = local_.find(copy))
+        return here->where.name == name ? std::optional(copy) : std::nullopt;
+    const auto original = committed.child(committed.find(copy)->where.parent, name);
+    const known_record here = original ? local_.find(*original) : std::nullopt;
+    return here && here->content_version == committed.find(*original)->content_version ? std::nullopt : original;
 }
 
 /// After `git checkout old; git checkout main`, a file that the old branch lacks is back as it was. If the cluster has
@@ -52,20 +134,21 @@ LOCKSTEP_DECL void edit_tracker::amend_copy(folder::command save, const folder::
 /// it. `record` describes the file. Returns false if it is to be proposed as a new one.
 LOCKSTEP_DECL bool edit_tracker::find_returned(const finding& found, local_record record, const folder::tree& committed,
                                                std::uint64_t generation) {
-    const auto base = bases_.removed_like(found.path, record);
-    if (!base) return false;
-    if (by_entry_.contains(base->id)) {
-        scan_when_decided(base->id, found.path, generation);
+    const auto removal = bases_.removal_at(found.path);
+    if (!removal || !removal->is_like(record)) return false;
+    const folder::local_entry& base = removal->version;
+    if (by_entry_.contains(base.id)) {
+        scan_when_decided(base.id, found.path, generation);
         return true;
     }
-    bases_.forget(base->id);
-    const folder::entry* const now = committed.find(base->id);
-    if (!now || now->type != record.type || local_.find(base->id)) return false;
+    bases_.forget(base.id);
+    const folder::entry* const now = committed.find(base.id);
+    if (!now || now->type != record.type || local_.find(base.id)) return false;
     sometimes(probe::removed_file_returned_unchanged);
-    record.id = base->id;
-    record.content_version = base->content_version;
-    record.placement_version = base->placement_version;
-    record.metadata = base->metadata;
+    record.id = base.id;
+    record.content_version = base.content_version;
+    record.placement_version = base.placement_version;
+    record.metadata = base.metadata;
     put(record);
     drifted_.insert(record.id);
     unconfirmed_.insert(record.id);

@@ -95,8 +95,9 @@ LOCKSTEP_DECL void edit_tracker::remove_leaf(entry_id entry, std::string path, s
     command.path = std::move(path);
     command.content_base = version_seen(old);
     sync_names_in(old.where.parent);
+    detail::edit_base base = bases_.base_of(old);
     drop(entry);
-    if (old.type != folder::entry_type::directory) bases_.removed(old, command.path);
+    if (old.type != folder::entry_type::directory) bases_.removed(std::move(base), old.hash, command.path);
     propose(std::move(command), generation);
 }
 
