@@ -13,7 +13,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// One user, who never uses a name twice.
+/// One user, who never uses the name of a file twice.
 class site_keeper {
 public:
     site_keeper(scenario& s, node_id node) : s_(s), node_(node), random_(world(s.seed).fork("sites", node.value)) {}
@@ -70,7 +70,13 @@ private:
         const std::string link = new_name("link");
         add({edit_verb::symlink, link, release_});
         add({edit_verb::move, link, "current" + std::to_string(node_.value)});
-        if (!former.empty()) add({edit_verb::remove_tree, former, {}});
+        if (former.empty()) return;
+        add({edit_verb::remove_tree, former, {}});
+        if (!random_.one_in(3)) return;
+        // The next deployment begins to fill the old name again.
+        at_ += draw(random_, 1ms, 300ms);
+        add({edit_verb::mkdir, former, {}});
+        add_file(former);
     }
 
     scenario& s_;

@@ -154,15 +154,20 @@ public:
     }
     /// Applies the log on node `i`, at most up to index `up_to`.
     void deliver(std::size_t i, std::size_t up_to = static_cast<std::size_t>(-1)) {
+        apply(i, up_to);
+        rt_.run_until_idle();
+    }
+    /// Like deliver(), but the mirror has done no work yet.
+    void apply(std::size_t i, std::size_t up_to = static_cast<std::size_t>(-1)) {
         site& s = (*this)[i];
         while (s.applied < std::min(up_to, log_.size())) {
             const folder::command& c = log_[s.applied++];
             const log_index index(s.applied);
             const auto outcome = folder::apply(s.committed, index, c);
             s.sync->stale(outcome.touched, index, c.session.node);
+            if (c.type == folder::entry_type::symlink && !c.content.empty()) s.sync->linked(as_text(c.content.view()));
             if (c.session == s.session && c.what != folder::operation::open_session) s.sync->decided(index, c, outcome);
         }
-        rt_.run_until_idle();
     }
     /// Gives node `i` the result of the whole log at once, as a snapshot does. Its mirror has done no work yet.
     void install(std::size_t i) {

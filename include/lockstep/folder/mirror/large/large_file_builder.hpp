@@ -47,18 +47,20 @@ public:
     large_file_builder(const large_file_builder&) = delete;
     large_file_builder& operator=(const large_file_builder&) = delete;
 
-    /// If the wanted version is built, returns its file name in staging; the caller then owns the file. Otherwise
-    /// starts the build if necessary and returns nullopt: call again once it has ended. Discards a build of any
-    /// other version of the file.
+    /// If the wanted version is built, returns its file name in staging; the caller then owns the file. Otherwise does
+    /// what prepare() does and returns nullopt: call again once the build has ended.
     std::optional<std::string> take(const wanted_large_file& wanted) {
+        if (!prepare(wanted)) return std::nullopt;
+        const building done = std::move(buildings_.extract(wanted.entry).mapped());
+        return done.taken.empty() ? done.builder->name() : done.taken;
+    }
+    /// Returns whether the wanted version is built, and starts its build if necessary. Discards a build of any other
+    /// version of the file.
+    bool prepare(const wanted_large_file& wanted) {
         const auto at = buildings_.find(wanted.entry);
         if (at != buildings_.end() && at->second.what.version == wanted.version &&
-            at->second.what.volume == wanted.volume) {
-            if (!at->second.whole) return std::nullopt;
-            std::string name = at->second.taken.empty() ? at->second.builder->name() : at->second.taken;
-            buildings_.erase(at);
-            return name;
-        }
+            at->second.what.volume == wanted.volume)
+            return at->second.whole;
         if (at != buildings_.end()) drop(at);
         building& b = buildings_[wanted.entry];
         b.what = wanted;
@@ -66,7 +68,7 @@ public:
         b.builder = new_builder(b);
         queue_.add(wanted.entry, wanted.size);
         start_waiting();
-        return std::nullopt;
+        return false;
     }
     /// Cancels the build of an entry's file and deletes it from staging, because it is no longer needed.
     void forget(entry_id entry) {

@@ -35,6 +35,8 @@ public:
         recent_.try_emplace(sha256(as_bytes(target)), target);
     }
 
+    bool knows(const content_hash& hash) const { return find(hash) != nullptr; }
+
     /// Resolves the link at `path`. `hash` is the hash of the link's target text. `Tree` is folder::tree or local_tree.
     template <class Tree>
     link_way way(const Tree& tree, std::string path, content_hash hash) const {

@@ -180,7 +180,7 @@ inline void compare_with(finding& found, const local_record& known, bool content
     found.what = content_changed || attributes ? finding::kind::changed : finding::kind::refreshed;
     found.content_changed = content_changed;
     found.entry = known.id;
-    if (!content_changed) found.content = {};
+    if (!content_changed && !link) found.content = {};  // link_targets.hpp may lack the target
 }
 
 /// Whether the file's bytes differ from `known` without a sign of a write.

@@ -94,6 +94,7 @@ private:
     sync::link_way way_of(const sync::finding& link) {
         if (link.content.empty()) return {};
         targets_.remember(as_text(link.content.view()));
+        if (link.what == sync::finding::kind::refreshed) return {};
         sync::link_way way = targets_.way(local_, link.path, link.hash);
         // The target may lead through other waiting symlinks. The local tree lacks their new targets, so add them here.
         std::set<std::string> all(way.begin(), way.end());

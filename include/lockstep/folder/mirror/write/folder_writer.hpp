@@ -21,6 +21,7 @@
 #include <lockstep/folder/mirror/write/prior_reads.hpp>
 #include <lockstep/folder/mirror/write/publications.hpp>
 #include <lockstep/folder/mirror/write/record_syncs.hpp>
+#include <lockstep/folder/mirror/write/shown_releases.hpp>
 #include <lockstep/folder/mirror/write/step_scans.hpp>
 #include <lockstep/folder/mirror/write/taken_names.hpp>
 #include <lockstep/folder/mirror/write/unwritable.hpp>
@@ -94,6 +95,7 @@ public:
     }
     /// Call when a scan of the path, or the read of a large file there, has ended.
     void was_read(const std::string& path) {
+        releases_.was_read(path);
         for (entry_id id : reads_.take_waiting(path))
             if (backlog_.since(id)) plan_again(id);
     }
@@ -116,6 +118,7 @@ public:
         scans_.batch_begins();
         if (!context_.scanned_once) return confirm_some();
         early_.clear();
+        if (releases_.read_links()) return {};
         if (backlog_.empty()) reads_.forget_all();
         names_.free(tracker_.local(), [this](entry_id id) { plan_again(id); });
         // Short flows get every other batch, and the oldest entries get the rest.
@@ -236,6 +239,16 @@ private:
     /// Whether the file or directory must be left alone, for example because a user's edit of it is not committed yet.
     bool is_busy(entry_id id) const { return tracker_.is_busy(id) || large_reader_.is_read(id); }
 
+    /// Whether the entry is a conflict copy of this node that the user's next edit may make needless. It must not take
+    /// its place before that edit is known: from then on, it is the user's to remove.
+    bool awaits_next_save(entry_id id) const {
+        const auto file = tracker_.file_behind_copy(id, committed_);
+        if (!file) return false;
+        if (tracker_.has_edit(*file) || (*file != id && tracker_.is_missing(*file))) return true;
+        const auto path = tracker_.local().path_of(*file);
+        return path && context_.scans.awaits(*path);
+    }
+
     /// A read-only directory is opened and closed for each attempt inside it. That must not cause the next attempt.
     bool is_opened_for_steps(entry_id id) const {
         const folder::entry* const e = committed_.find(id);
@@ -268,6 +281,9 @@ private:
 
     std::vector<sync::disk_action> plan_some(std::vector<entry_id> entries, std::size_t steps_max) {
         if (entries.empty()) return {};
+        const bool is_stuck = context_.now() - progress_at_ > publication_wait_max && builder_.idle();
+        if (!publications_.empty() && is_stuck) publications_.give_up();
+        releases_.defer_changes(entries);
         bool anew = false;
         for (entry_id id : entries) {
             if (!publications_.contains(id) || obstacles_.must_reuse_directory(id))
@@ -277,11 +293,12 @@ private:
         if (anew) local_tree_corrected();
         forget_left_overs(entries);
         std::set<entry_id> todo(entries.begin(), entries.end());
-        const bool is_stuck = context_.now() - progress_at_ > publication_wait_max && builder_.idle();
-        if (!publications_.empty() && is_stuck) publications_.give_up();
         const bool publishes = !publications_.empty();
-        const folder::tree published =
-            publishes ? publications_.next_tree([this](entry_id id) { return obstacles_.arrival_of(id); }) : committed_;
+        const auto arrival_of = [this](entry_id id) {
+            return releases_.waits_for_link(id) ? sync::arrival::not_awaited : obstacles_.arrival_of(id);
+        };
+        const folder::tree published = publishes ? publications_.next_tree(arrival_of) : committed_;
+        if (releases_.adopt_links(entries, published)) local_tree_corrected();
         const folder::tree next = obstacles_.with_left_overs_aside(names_.next_tree(published, committed_), entries);
         const folder::plan plan = plan_for(next, entries, steps_max);
         for (entry_id id : plan.deferred) {
@@ -327,7 +344,10 @@ private:
                           std::size_t steps_max) const {
         return folder::make_plan(
             wanted, tracker_.local(), entries,
-            [&](entry_id id) { return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted); },
+            [&](entry_id id) {
+                return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted) ||
+                       awaits_next_save(id);
+            },
             folder::plan_limits{steps_max, options_.batch_bytes_max}, context_.rights.metadata);
     }
 
@@ -624,6 +644,7 @@ private:
     detail::batch_contents<Context> contents_{context_, large_reader_, builder_, backlog_, unwritable_};
     taken_names names_;
     write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};
+    detail::shown_releases<Context> releases_{context_, backlog_, publications_, obstacles_, builder_};
     cross_volume_steps volumes_{tracker_, options_.batch_actions_max};
     std::string volume_;          // the path of the volume that the latest batch writes to
     bool is_writing_ = false;     // a batch is in progress; on a busy disk, it takes seconds

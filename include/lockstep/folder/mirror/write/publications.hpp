@@ -46,10 +46,25 @@ public:
     /// Like add(), after a start or an installed snapshot, when the order of the changes is unknown.
     void add_unordered(entry_id id, log_index index) {
         const folder::entry* const e = committed_.find(id);
-        if (!e || !(is_link(*e) || is_renamed_directory(*e)) || !is_change(*e)) return;
+        if (!e || !(is_link(*e) || is_renamed_directory(*e))) return;
+        // A link that has switched away and back is no change, but shown_releases.hpp needs to know of it.
+        if (!is_change(*e) && !(is_link(*e) && local_.find(id)->content_version != e->content_version)) return;
         const bool replaces = local_.child(e->where.parent, e->where.name).has_value();
         if (replaces || waiting_.size() < new_names_max) wait(id, index);
     }
+    /// Lets a new directory take its name only once it has all that was committed up to `index`.
+    void add_directory(entry_id id, log_index index) { wait(id, index); }
+    /// Calls f(link, index) for each committed link that waits. Leaves out those that wait for unwritable files, as
+    /// keep_whole() does.
+    template <class F>
+    void for_each_link(F f) const {
+        for (const auto& [id, p] : waiting_) {
+            const folder::entry* const e = committed_.find(id);
+            if (e && is_link(*e) && p.awaits != arrival::after_repair) f(*e, p.index);
+        }
+    }
+    /// The index of the oldest switch that this disk lacks. Precondition: !empty().
+    log_index first_switch() const noexcept { return first_switch_; }
     bool empty() const noexcept { return waiting_.empty(); }
     bool contains(entry_id id) const { return waiting_.contains(id); }
     /// Stops waiting, so that links and directories switch to their incomplete releases. Publications that wait for
