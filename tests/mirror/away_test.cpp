@@ -13,7 +13,7 @@ namespace native = std::filesystem;
 
 namespace {
 
-using texts = std::multiset<std::string>;
+using copy_contents = std::multiset<std::string>;
 
 /// Node 1 has edited `project/plan`, and node 2 does not know that yet.
 struct offline_laptop : world {
@@ -35,13 +35,13 @@ struct offline_laptop : world {
                                  {.what = lockstep::hint::kind::name, .path = to, .moved_here = true}});
     }
     /// The contents of the conflict copies, once the nodes are equal.
-    texts comes_home() {
+    copy_contents comes_home() {
         scans();
         deliver(2);
         settle();
         REQUIRE(same());
         CHECK(read(1, "project/plan") == "theirs");
-        texts copies;
+        copy_contents copies;
         for (const auto& file : native::directory_iterator(at("project")))
             if (const std::string name = file.path().filename().string(); name != "plan")
                 copies.insert(read(2, "project/" + name));
@@ -138,7 +138,7 @@ TEST_CASE("an edit keeps its name in a directory that an offline node has replac
     native::remove_all(w.at("project"));
     if (is_slow) w.scans();
     w.renames("new", "project");
-    CHECK(w.comes_home() == (text == "base" ? texts{} : texts{"mine"}));
+    CHECK(w.comes_home() == (text == "base" ? copy_contents{} : copy_contents{"mine"}));
 }
 
 TEST_CASE("the release that a node shows stays as it is while the cluster fills its name again") {
