@@ -2,6 +2,7 @@
 // with crashes and failing calls on the way, and gets a new member. The other copies go on as the former cluster.
 #pragma once
 
+#include <sim/members/census.hpp>
 #include <sim/user_machine/rewind/rewind_site.hpp>
 #include <sim/user_machine/rewind/rewound_log.hpp>
 #include <sim/user_machine/watched_machine.hpp>
@@ -57,7 +58,7 @@ private:
 
     static recorded_steps steps_of(const machine_history& history) {
         recorded_steps steps;
-        for (std::size_t i = 0; i < history.size(); ++i) steps.push_back(recorded(history[i]));
+        for (std::size_t i = 0; i < history.size(); ++i) steps.push_back(record_of(history[i]));
         return steps;
     }
     bool has_failed() const { return outer_.failed().has_value(); }

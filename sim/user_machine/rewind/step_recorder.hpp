@@ -24,7 +24,7 @@ struct recorded_step {
 };
 using recorded_steps = std::vector<recorded_step>;
 
-inline recorded_step recorded(const history_step& step) {
+inline recorded_step record_of(const history_step& step) {
     return {step.at.index, step.at.now, step.is_timer ? recorded_step::timer : step.number};
 }
 
@@ -63,7 +63,7 @@ public:
             return byte_reader(bytes).number<std::uint64_t>();
         };
         if (const std::uint64_t count = number(); count != own_snapshot) {
-            while (steps_.size() < count) steps_.push_back(recorded(history_[steps_.size()]));
+            while (steps_.size() < count) steps_.push_back(record_of(history_[steps_.size()]));
             return;
         }
         for (std::uint64_t left = number(); left != 0; --left)
@@ -78,7 +78,7 @@ private:
     const history_step* last_in_history() const {
         if (steps_.size() > history_.size()) return nullptr;
         const history_step& step = history_[steps_.size() - 1];
-        return recorded(step) == steps_.back() ? &step : nullptr;
+        return record_of(step) == steps_.back() ? &step : nullptr;
     }
 
     const machine_history& history_;
