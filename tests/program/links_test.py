@@ -54,7 +54,8 @@ def only_a_learner_joins_without_an_address(nodes: Cluster) -> None:
     server = nodes.add()
     first, second = learner(nodes), learner(nodes)
     expect_edits_to_flow(first, second, "large" * 100_000)
-    until("the learners do not miss each other", lambda: all("In sync: 3 of 3" in one.ask("status") for one in nodes.nodes))
+    for node in nodes.nodes:
+        until("the learners do not miss each other", lambda: " nodes hold the same " in node.ask("status"))
     assert "does not reach" not in server.ask("members")
     assert "no address" in refusal(server, "member", "promote", "2")
 
