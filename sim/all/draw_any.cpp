@@ -110,8 +110,8 @@ public:
 
     void thin_files() {
         if (world_.fork("slow return").one_in(8)) return slow_return();
-        if (world_.fork("slow author").one_in(8)) return slow_author();
         if (world_.fork("failed clones").one_in(6)) return failed_clones();
+        if (world_.fork("slow author").one_in(8)) return slow_author();
         begin_folder(one_of(random_, std::array{2u, 3u, 3u, 3u, 3u, 5u}));
         s_.tuned.state_apart = random_.one_in(5);
         if (random_.one_in(6)) s_.tuned.mounts = random_.between(1, s_.nodes);
