@@ -64,7 +64,8 @@ TEST_CASE("hosts with certificates link without keys, unless one names another h
     CHECK(net.reports_soon("does not name the host " + ip));
     net.start(1, 1);
     net.start(2, 1);
-    CHECK(error_of(net.at(1, 1).async_apply("early", within{1s}, use_future)));
+    CHECK(error_of(net.at(1, 1).async_apply("early", within{7s}, use_future)));
+    CHECK(net.reports().find("is unreachable") == std::string::npos);  // one cause gives one report
 
     cluster_options with_own = net.options(2);
     with_own.certificates = options_naming(2, "IP:" + ip).certificates;

@@ -194,6 +194,15 @@ concept checks_certificates = transport<T> && requires(T& t) {
     {t.require_certificates()};
 };
 
+namespace detail {
+/// Calls the optional member that goes with `checks_certificates`.
+template <class Transport>
+bool has_explained([[maybe_unused]] const Transport& t, [[maybe_unused]] node_id peer) {
+    if constexpr (requires { t.has_explained(peer); }) return t.has_explained(peer);
+    else return false;
+}
+}  // namespace detail
+
 /// A transport that can begin to listen after it has started without an address.
 template <class T>
 concept listens_later = transport<T> && requires(T& t, const std::string& address) {

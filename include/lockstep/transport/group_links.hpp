@@ -136,6 +136,8 @@ public:
         if constexpr (measures_links<Transport>) return detail::worded_for_hosts(transport_.why_unconnected(host));
         else return {};
     }
+    /// Whether the transport has reported why the host is not connected.
+    bool has_explained(node_id host) const { return detail::has_explained(transport_, host); }
     /// As they were given to start() or set_hosts().
     const std::vector<peer_address>& listed_hosts() const noexcept { return list_.peers; }
     duration round_trip(node_id host) const {

@@ -33,9 +33,11 @@ public:
     /// Call once in `look_interval`. `links` is a group_links.
     template <class Links>
     std::vector<report> look(const Links& links, time_point now) {
-        for (const peer_address& host : links.listed_hosts())
-            if (!links.reaches(host.node))
-                hosts_.see_unreachable(name_of(host), host.address, links.why_unconnected(host.node), now);
+        for (const peer_address& host : links.listed_hosts()) {
+            if (links.reaches(host.node)) continue;
+            if (links.has_explained(host.node)) hosts_.prolong(name_of(host), now);
+            else hosts_.see_unreachable(name_of(host), host.address, links.why_unconnected(host.node), now);
+        }
         hosts_.forget_removed_peers(
             [&links](const std::string& name) { return std::ranges::count(links.listed_hosts(), name, name_of) != 0; });
         std::vector<report> reports;

@@ -49,6 +49,7 @@ public:
     virtual bool is_connected(node_id to, channel on) const = 0;
     virtual duration round_trip(node_id peer) const = 0;
     virtual std::string why_unconnected(node_id peer) const = 0;
+    virtual bool has_explained(node_id peer) const = 0;
     virtual transport_counters counters() const = 0;
     virtual void stop() = 0;
     /// The bytes of one group must not vouch for the leader of another.
@@ -83,6 +84,7 @@ public:
         if constexpr (measures_links<Transport>) return inner_.why_unconnected(peer);
         else return is_connected(peer, channel::control) ? "" : "there is no connection";
     }
+    bool has_explained(node_id peer) const override { return detail::has_explained(inner_, peer); }
     transport_counters counters() const override { return inner_.counters(); }
     void stop() override { inner_.stop(); }
 

@@ -230,10 +230,7 @@ public:
         return is_silent ? "it is connected, but does not answer" : "";
     }
     /// Whether the transport has reported why the peer is not connected.
-    bool has_explained([[maybe_unused]] node_id peer) const {
-        if constexpr (requires { transport_.has_explained(peer); }) return transport_.has_explained(peer);
-        else return false;
-    }
+    bool has_explained(node_id peer) const { return detail::has_explained(transport_, peer); }
     /// How long ago the peer last sent something, without the silence of a rest. If it sent nothing yet: how long ago
     /// this node started.
     duration silence_of(node_id peer) const {

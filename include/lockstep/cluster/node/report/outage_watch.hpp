@@ -83,9 +83,9 @@ private:
         });
         return unreachable;
     }
-    bool is_reported_elsewhere([[maybe_unused]] const peer_address& peer) const {
+    bool is_reported_elsewhere(const peer_address& peer) const {
         if constexpr (reports_through_host<Runtime>) return rt_.is_host_down(peer.address);
-        else return false;
+        else return member_.links().has_explained(peer.node);
     }
 
     void see_no_cluster(time_point now) {
