@@ -361,6 +361,27 @@ private:
         // A backup may list no other member if some have joined later. A network file system hides a copy.
         if (s_.founders == 0 && s_.tuned.machine_flaw == 0 && s_.tuned.shared_disks == 0)
             ranges::push_back(s_.faults, draw_copied_states(world_, s_.nodes, s_.faulty));
+        vary_certificates();
+    }
+    /// Certificates matter where members change, and most of all if a node has not heard of its leader.
+    void vary_certificates() {
+        random_generator random = world_.fork("certificates");
+        if (s_.founders == 0 || random.one_in(3)) return;
+        s_.tuned.certificates = true;
+        s_.tuned.messages = false;
+        if (s_.founders > 1 && s_.founders <= 5 && random.one_in(2)) plan_newer_leader(random);
+    }
+    /// A newcomer takes the lead while a founder is cut off. Then a second one joins, which knows only the founders.
+    void plan_newer_leader(random_generator& random) {
+        const duration end = s_.faulty;
+        const node_id away(random.between(1, s_.founders)), newer(s_.founders + 1);
+        s_.nodes = s_.founders + 2;
+        s_.faults.clear();  // with them, the newcomer seldom gets the lead in time
+        if (s_.founders >= 3) add_fault(s_, end / 8, fault_kind::cut, away, draw(random, end / 2, end * 3 / 4));
+        add_fault(s_, end / 8, fault_kind::invite);
+        add_fault(s_, end * 3 / 8, fault_kind::promote, newer);
+        add_fault(s_, end * 5 / 8, fault_kind::transfer, newer);
+        add_fault(s_, draw(random, end * 5 / 8, end * 7 / 8), fault_kind::invite);
     }
     /// One node is away again and again, and returns by a checkpoint. With more faults, the others would commit too little.
     void begin_checkpoints() {

@@ -1,6 +1,7 @@
 // Checks that a node of a cluster with keys sends data only to keys that it admits. The key must be one that a
 // configuration has listed, and the sender's own file `members` must not show that its owner was removed. Anybody else
 // gets only a refusal, a join request or the answer to one. No configuration lists a removed key under a new id.
+// A node with certificates never sends without encryption.
 // Source: docs/internals/formats/frames.md.
 #pragma once
 
@@ -51,6 +52,11 @@ public:
     /// For an open cluster that gets keys: the rules hold for a node once it has stored them.
     void wrote_if_keyed(const link_write& what) {
         if (const auto known = stored_(what.from); known && known->value.keyed) wrote(what);
+    }
+
+    void wrote_with_certificates(const link_write& what) {
+        world_.judged(checker_id::admitted_keys);
+        if (what.to.empty()) wrong(what.from, "sends on a connection without encryption");
     }
 
 private:

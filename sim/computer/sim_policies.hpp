@@ -60,6 +60,8 @@ public:
                      unique_function<void(result<shared_bytes>)> answered) {
         visit([&](auto& t) { t.ask_to_join(address, inviter, std::move(request), std::move(answered)); });
     }
+    /// Precondition: the machine has no message-level model.
+    void require_certificates() { std::get<stream_transport<sim_runtime, sim_streams>>(which_).require_certificates(); }
     void limit_upload(std::uint64_t bytes_per_second) {
         if (auto* const t = std::get_if<stream_transport<sim_runtime, sim_streams>>(&which_))
             t->limit_upload(bytes_per_second);

@@ -89,6 +89,8 @@ public:
         if (what_.keys) network_.watch_writes([this](const link_write& write) { admitted_.wrote(write); });
         else if (std::ranges::count(what_.faults, fault_kind::secure, &fault::kind) != 0)
             network_.watch_writes([this](const link_write& write) { admitted_.wrote_if_keyed(write); });
+        else if (what_.workload == workload_kind::machine && has_certificates(what_.tuned))
+            network_.watch_writes([this](const link_write& write) { admitted_.wrote_with_certificates(write); });
         attendant_ = std::make_unique<attendant>(w_, *faults_);
         if (hooks_.after_event) w_.set_after_event(hooks_.after_event);
         if (hooks_.prepare) hooks_.prepare(w_);

@@ -103,7 +103,10 @@ struct tunables {
     bool single_copies = false;    ///< enables folder/checkers/single_copies.hpp
     /// For a service: the odds that an answer becomes outcome_unknown while the faults last; 0: never.
     std::uint64_t lost_answers_one_in = 0;
+    bool certificates = false;  ///< the nodes of the machine workload have them, unless `messages` is set
 };
+
+inline bool has_certificates(const tunables& t) { return t.certificates && !t.messages; }
 
 inline newcomer_role role_of(const tunables& t, node_id machine) {
     if (machine.value == 1) return newcomer_role::member;  // the founder has no invitation
@@ -371,6 +374,7 @@ void for_each_tunable(T& t, F f) {
     number("behind-firewall", t.network.behind_firewall, 0, 9);
     time("rest-after", t.node.rest_after, seconds(1), seconds(10));
     number("upload-limit", t.node.upload_limit, 500'000, 10'000'000);
+    flag("certificates", t.certificates);
 }
 
 /// Disables random faults.

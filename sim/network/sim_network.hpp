@@ -5,6 +5,7 @@
 // Keys need no cryptography here: the network tells each end of a secure connection the key that the other end has set.
 // A program calls set_key() itself, so a run needs no setup for keys. New keys and secrets have their own random
 // generator, and do not shift a run's schedule. A checker sees who writes to which key through watch_writes().
+// A certificate is a key that is derived from the name of a host. It has no chain and no dates.
 #pragma once
 
 #include <sim/network/links.hpp>
@@ -205,6 +206,8 @@ public:
     LOCKSTEP_DECL void write(std::vector<shared_bytes> buffers, unique_function<void(error_code)> done);
     LOCKSTEP_DECL void close();
     public_key peer_key() const { return connection_->ends[1 - end_].key; }
+    bool is_certified() const { return !peer_key().empty(); }
+    LOCKSTEP_DECL bool is_certified_for(const std::string& address) const;
 
 private:
     detail::endpoint& self() { return connection_->ends[end_]; }
@@ -236,6 +239,11 @@ public:
         LOCKSTEP_ASSERT(!key_.empty());
         dial(address, key_, std::move(connected));
     }
+    /// `files.certificate` is no path, but an address at the host that the certificate names.
+    LOCKSTEP_DECL certificate_fault use_certificates(const certificate_files& files,
+                                                     unique_function<void(const lockstep::report&)> tell);
+    static std::chrono::seconds certificate_expiry() { return std::chrono::days(90); }
+    static bool is_certificate_error(const error_code&) { return false; }
     /// Empty until set_key().
     const public_key& key() const noexcept { return key_; }
     /// Tells the network's watcher of a write.
@@ -276,7 +284,7 @@ private:
     public_key key_;
 };
 
-static_assert(secure_streams<sim_streams>);
+static_assert(certified_streams<sim_streams>);
 
 }  // namespace lockstep::sim
 

@@ -60,6 +60,7 @@ private:
         o.listen = address_of(id.value);
         for (const node_id founder : founders_of(what_)) o.founders.push_back({founder, address_of(founder.value)});
         restarts_.update_addresses(o);
+        if (has_certificates(what_.tuned)) o.certificates = {"authority", o.listen, "key"};
         if (id == operator_.empty_founder()) {
             o.founding_wait = founding_wait_;
             o.may_found = founding_wait_ != duration::zero();
@@ -200,7 +201,7 @@ private:
     void end_workload() override { clients_.stop(); }
 
     std::string stuck() override {
-        operator_.give_up_stranded();
+        operator_.give_up_stranded(has_certificates(what_.tuned));
         if (leader() == no_node) return "no leader";
         if (std::string why = operator_.stuck(); !why.empty() && !are_some_left_out()) return why;
         std::string why;

@@ -30,7 +30,8 @@ public:
     machine_operator(world& w, const machine_site& site, census& members, fault_plan& plan,
                      std::function<bool(const fault&, node_id)> restart, std::function<bool()> holds_back)
         : onlooker(w), site_(site), members_(members), plan_(plan), restart_(std::move(restart)),
-          holds_back_(std::move(holds_back)), random_(w.fork("operator")), last_(members.present().size()) {
+          holds_back_(std::move(holds_back)), random_(w.fork("operator")), last_(members.present().size()),
+          last_founder_(last_) {
         for (const auto& m : site.machines) m->set_in_service(members.has_joined(m->id()));
         plan.set_members([this](const fault& f, node_id id) { return carry_out(f, id); });
         plan.disks().set_wiped([this, founders = members.present()](const machine& m) {
@@ -46,10 +47,12 @@ public:
     }
 
     /// Switches off the members that nobody can reach. An open cluster has no invitation that would bring them back.
-    void give_up_stranded() {
-        const auto may_know = [this](node_id id, node_id other) {
+    /// With certificates, a node that has no cluster yet admits only the founders.
+    void give_up_stranded(bool has_certificates) {
+        const auto may_know = [this, has_certificates](node_id id, node_id other) {
             const machine_program* const p = site_.serving(id);
-            return !p || !p->core() || std::ranges::count(p->node.status().members, other, &member_info::id) != 0;
+            if (p && !p->core()) return !has_certificates || other <= last_founder_;
+            return !p || std::ranges::count(p->node.status().members, other, &member_info::id) != 0;
         };
         const std::set<node_id> stranded = stranded_members(members_, may_know);
         if (stranded == members_.present()) return;
@@ -204,6 +207,7 @@ private:
     std::function<bool()> holds_back_;
     random_generator random_;
     node_id last_;  ///< the last computer that is a founder or was switched on
+    const node_id last_founder_;
     node_id empty_founder_;
     std::map<node_id, disk_id> moved_;  ///< until the next start has succeeded
     std::deque<member_change> waiting_;

@@ -150,6 +150,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "disks-without-xattrs",
                                           "upgraded-from",
                                           "behind-firewall",
+                                          "certificates",
                                           "round-trip"};
     return name.starts_with("host-") || std::ranges::find(apart, name) != std::end(apart);
 }

@@ -5,6 +5,13 @@
 #include <lockstep/testing/pretend_keys.hpp>
 
 namespace lockstep::sim {
+namespace detail {
+
+inline private_key key_of_host(const std::string& address) {
+    return {sha256(as_bytes(std::string_view(address).substr(0, address.rfind(':')))).bytes};
+}
+
+}  // namespace detail
 
 // --- making a connection --------------------------------------------------------------------------------------------
 
@@ -38,6 +45,16 @@ LOCKSTEP_DECL public_key sim_streams::set_key(const private_key& key) {
     const auto found = network_.listeners_.find(address_);
     if (found != network_.listeners_.end() && found->second.who == who_) found->second.key = key_;
     return key_;
+}
+
+LOCKSTEP_DECL certificate_fault sim_streams::use_certificates(const certificate_files& files,
+                                                              unique_function<void(const lockstep::report&)>) {
+    set_key(detail::key_of_host(files.certificate));
+    return {};
+}
+
+LOCKSTEP_DECL bool sim_stream::is_certified_for(const std::string& address) const {
+    return peer_key() == testing::pretend_public_key(detail::key_of_host(address));
 }
 
 /// `key` is empty for a clear connection.

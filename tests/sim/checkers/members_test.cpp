@@ -155,6 +155,12 @@ TEST_CASE("a stranger gets only a refusal, and a removed member nothing from a n
         CHECK_THAT(b.verdict(), has_part("no configuration lists"));
         CHECK(b.failed_checker() == "admitted_keys");
     }
+    SECTION("a node with certificates that sends in clear") {
+        b.checker.wrote_with_certificates({n3, stranger, welcome});
+        CHECK(b.verdict().empty());
+        b.checker.wrote_with_certificates({n3, {}, welcome});
+        CHECK(b.failed_checker() == "admitted_keys");
+    }
     SECTION("a removed member") {
         stored = {log_index(2), c};
         b.checker.wrote({n3, member, welcome});
