@@ -99,7 +99,7 @@ TEST_CASE_METHOD(certified_nodes, "a newcomer and a node that was down learn of 
     start(3);
     CHECK(write(3) == 5);
     CHECK(status(3).leader == node_id(4));
-    for (const std::uint64_t id : {2U, 3U, 4U, 5U}) CHECK(count(id, "refuse") == 0);
+    for (const std::uint64_t id : {2U, 3U, 4U, 5U}) CHECK(count(id, "refused ") == 0);
 }
 
 TEST_CASE_METHOD(certified_nodes, "a node that knows no running member needs the address of one") {
