@@ -44,6 +44,21 @@ TEST_CASE("the port of a cluster gives its metrics, and its status with the memb
     CHECK(client.ask("POST /status").result_int() == 405);
 }
 
+TEST_CASE("a follower of an idle cluster never lists the other follower as unreachable") {
+    nodes net(3);
+    net.start_all();
+    port_client client(serve(net[2]));
+    REQUIRE(port_client(net.directory(2)).ask("POST /transfer?node=1").result_int() == 200);
+    REQUIRE(answers_soon(client, "GET /readyz", is_well));
+    for (int look = 0; look < 24; ++look) {
+        std::this_thread::sleep_for(250ms);
+        const boost::json::object status = client.status();
+        const boost::json::value& other = status.at("peers").at(1);
+        const bool are_followers = status.at("leader") == 1;
+        if (are_followers && other.at("connected") == true) CHECK(other.at("why_unreachable") == "");
+    }
+}
+
 TEST_CASE("only the socket changes a cluster, even if the port is on loopback") {
     nodes net(3);
     net.start_all();

@@ -11,6 +11,7 @@
 #include <lockstep/raft/core.hpp>
 
 #include <cstddef>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -43,6 +44,19 @@ void add_addresses(const Member& member, std::vector<member_info>& brief) {
     for (std::size_t i = 0; i < brief.size(); ++i) brief[i].address = std::move(full.list.at(i).address);
 }
 
+namespace detail {
+
+/// Empty if the peer is reachable. Two followers have nothing to say to each other, so only their connection counts.
+template <class Member>
+std::string why_peer_is_unreachable(const Member& member, node_id peer) {
+    static_assert(offers_core<Member> && offers_monitors<Member>);
+    const bool beats = member.is_leader() || member.leader() == peer;
+    if (!beats && member.links().is_connected(peer)) return {};
+    return member.condition().why_unreachable(peer);
+}
+
+}  // namespace detail
+
 template <class Member>
 detail::cluster_overview overview_of(const Member& member) {
     static_assert(detail::offers_core<Member> && detail::offers_storage<Member> && detail::offers_monitors<Member>);
@@ -52,7 +66,7 @@ detail::cluster_overview overview_of(const Member& member) {
                                         member.records().identity().disk, /*listed_names=*/0);
     for (const peer_address& peer : observable_peers(member))
         all.peers.push_back({peer.node, peer.address, member.links().is_connected(peer.node),
-                             member.condition().why_unreachable(peer.node), member.links().silence_of(peer.node)});
+                             detail::why_peer_is_unreachable(member, peer.node), member.links().silence_of(peer.node)});
     return all;
 }
 

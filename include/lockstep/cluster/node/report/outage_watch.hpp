@@ -4,6 +4,7 @@
 #include <lockstep/cluster/member/lasting_problems.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/member/node_names.hpp>
+#include <lockstep/cluster/node/report/machine_members.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 
@@ -67,10 +68,7 @@ private:
         std::vector<node_id> unreachable;
         const std::vector<peer_address> peers = member_.members().known().peers();
         for (const peer_address& peer : peers) {
-            // Two followers have nothing to say to each other, so only their connection counts.
-            const bool beats = member_.is_leader() || member_.leader() == peer.node;
-            if (!beats && member_.links().is_connected(peer.node)) continue;
-            const std::string why = member_.condition().why_unreachable(peer.node);
+            const std::string why = why_peer_is_unreachable(member_, peer.node);
             if (why.empty()) continue;
             unreachable.push_back(peer.node);
             if (is_reported_elsewhere(peer)) problems_.prolong(node_text(peer.node), now);
