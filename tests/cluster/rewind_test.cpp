@@ -149,6 +149,25 @@ TEST_CASE("a rewind to a command that throws drops nothing") {
     CHECK(lines_of(n.start(rewinding(n.options(1), bad - 1))).empty());
 }
 
+TEST_CASE("a node warns that a name which has founded its cluster cannot rewind it") {
+    nodes n(1);
+    n.start_all();
+    write_and_stop(n, {"kept"});
+    n.start(rewinding(n.options(1), log_index{}, "first"));
+    write_and_stop(n, {"mistake"});
+    const log_index kept = index_of(diary_history(n.directory(1)), "kept");
+    SECTION("the same name") {
+        CHECK(lines_of(n.start(rewinding(n.options(1), kept, "first"))) == line_list{"kept", "mistake"});
+        CHECK(n.reported("needs a new name"));
+    }
+    SECTION("a new name, which then stays set") {
+        n.start(rewinding(n.options(1), kept, "second"));
+        n.destroy(1);
+        CHECK(lines_of(n.start(rewinding(n.options(1), kept, "second"))) == line_list{"kept"});
+        CHECK_FALSE(n.reported("needs a new name"));
+    }
+}
+
 TEST_CASE("a rewind keeps the ids of members whose addition it drops") {
     nodes n(1);
     n.start_all();

@@ -67,7 +67,12 @@ public:
 
     /// Adds the rewind to the arguments of member::start(), if one is due. `stored` is the newest snapshot.
     void prepare(member_start& with, const snapshot_record& stored, snapshot_record_writer write) {
-        if (kept_ == log_index{} || !founds_anew(with.identity, member_.options().found_anew)) return;
+        if (kept_ == log_index{} || !with.identity.founding) return;
+        if (!founds_anew(with.identity, member_.options().found_anew)) {
+            // A rewind leaves a snapshot beyond its index. Without one, the name was used for something else.
+            if (kept_ >= stored.at.index) member_.observe(report::level::warning, used_name_text(kept_));
+            return;
+        }
         is_due_ = true;
         log_base_ = stored.log_base;
         write_ = std::move(write);

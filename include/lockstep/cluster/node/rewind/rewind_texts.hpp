@@ -16,6 +16,11 @@ inline std::string missing_state_text(const std::string& path, log_index first, 
                            : ". Another member's log may be longer");
 }
 
+inline std::string used_name_text(log_index wanted) {
+    return "the log is not rewound to index " + std::to_string(wanted.value) +
+           ", because the name in found_anew has already founded this cluster. A rewind needs a new name";
+}
+
 /// Follows the message of a node whose machine has failed at the entry after `applied`.
 inline std::string rewind_advice(log_index applied) {
     return ". If every node stops there, correct the program, or print the entry with log_reader and drop it and all "
