@@ -122,6 +122,15 @@ TEST_CASE("a learner is promoted only if it would not hold up commits") {
     CHECK(m.voters() == ids{1});
 }
 
+TEST_CASE("an addition says that the newcomer does not answer, as with a wrong address") {
+    moves m({1, 2, 3}, {4});
+    m.record(4).joining = true;
+    m.of(4).report.in_sync = false;
+    CHECK(m.settle() == "node 4 to complete its first copy");
+    m.down(4);
+    CHECK(m.settle() == "node 4 to answer");
+}
+
 TEST_CASE("nobody is promoted unasked while a voter is away") {
     moves m({1, 2, 3}, {4, 5});
     m.down(2);

@@ -71,7 +71,8 @@ private:
             // The goal ends with the promotion. Otherwise a later loss of the disk would change the voters unasked.
             if (member.goal == raft::member_goal::voter && present_.is_voter(node, of(node).disk))
                 member.goal = raft::member_goal::automatic;
-            if (member.joining && !is_leaving(node)) wait_for(node, " to complete its first copy");
+            if (member.joining && !is_leaving(node))
+                wait_for(node, of(node).answers ? " to complete its first copy" : " to answer");
         }
     }
 
