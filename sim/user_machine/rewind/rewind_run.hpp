@@ -209,6 +209,7 @@ private:
         options.founders = {{self_, options.listen}};
         options.id = id;
         options.listen = machine_address(id.value);
+        if (!options.certificates.empty()) options.certificates.certificate = options.listen;
         options.found_anew.clear();
         options.found_anew_at = {};
         site_.add(options, {file_type::directory, 0700, 0, {}, {}});
