@@ -68,7 +68,7 @@ inline openssl_ptr<X509_STORE> trust(const std::vector<openssl_ptr<X509>>& autho
 /// The error with which a peer that trusts `authorities` would refuse `own` now.
 inline error_code verify_own(const tls_identity& own, X509_STORE* authorities) {
     STACK_OF(X509)* intermediates = nullptr;
-    SSL_CTX_get0_chain_certs(own.context(), &intermediates);
+    SSL_CTX_get0_chain_certs(own.context(), static_cast<void*>(&intermediates));
     const openssl_ptr<X509_STORE_CTX> check(X509_STORE_CTX_new());
     LOCKSTEP_ASSERT(check && X509_STORE_CTX_init(check.get(), authorities, own.certificate(), intermediates) == 1);
     X509_VERIFY_PARAM* const rules = X509_STORE_CTX_get0_param(check.get());
