@@ -42,7 +42,9 @@ public:
         return error_of(at(id).async_start(use_future)) ? at(id).failure() : "";
     }
     node& start(const cluster_options& o) {
-        REQUIRE(try_start(o.id.value, o) == "");
+        const std::string failure = try_start(o.id.value, o);
+        INFO(failure);
+        REQUIRE(failure.empty());
         return at(o.id.value);
     }
     node& start(std::uint64_t id) { return start(options(id)); }
@@ -208,7 +210,7 @@ TEST_CASE_METHOD(certified_nodes, "a start with wrong certificate options fails 
     o.certificates = issue(1);
     CHECK(try_start(1, o).starts_with("certificates: such a node needs an id"));
     o.certificates = {};
-    REQUIRE(try_start(1, o) == "");
+    REQUIRE(try_start(1, o).empty());
     write(1);
     o.id = node_id(1);
     o.certificates = issue(1);

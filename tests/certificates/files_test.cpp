@@ -34,8 +34,8 @@ struct certified_ends {
 
     /// Only the reports of the listener are kept.
     void start(const certificate_files& of_listener, const certificate_files& of_dialler) {
-        REQUIRE(listener.use_certificates(of_listener, [this](const report& r) { reports.push_back(r); }).text == "");
-        REQUIRE(dialler.use_certificates(of_dialler, [](const report&) {}).text == "");
+        REQUIRE(listener.use_certificates(of_listener, [this](const report& r) { reports.push_back(r); }).text.empty());
+        REQUIRE(dialler.use_certificates(of_dialler, [](const report&) {}).text.empty());
         REQUIRE(listener.listen(address, [this](std::shared_ptr<tls_stream> s) {
             accepted = std::move(s);
             accepted->read(input, [this](result<std::size_t> count) { read = count.error(); });
