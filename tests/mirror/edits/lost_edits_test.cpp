@@ -24,6 +24,13 @@ struct outdated_file : sync_test::tracked {
         changes("plan", 10, text);
         decide();
     }
+    void restart(sync::local_tree records) {
+        folder::command open;
+        open.session = {mine.node, 2};
+        log.add(open);
+        tracker = sync::edit_tracker();
+        tracker.start(open.session, std::move(records));
+    }
     std::string name_of_copy() const {
         std::string name;
         log.committed.for_each([&](const folder::entry& e) {
@@ -46,14 +53,7 @@ TEST_CASE("later saves replace the node's own conflict copy") {
     outdated_file t;
     t.save("first");
     SECTION("in the same run") {}
-    SECTION("after a restart") {
-        const sync::local_tree records = t.tracker.local();
-        folder::command open;
-        open.session = {t.mine.node, 2};
-        t.log.add(open);
-        t.tracker = sync::edit_tracker();
-        t.tracker.start(open.session, records);
-    }
+    SECTION("after a restart") { t.restart(t.tracker.local()); }
     t.save("second");
     t.changes("plan", 10, "last");
     CHECK(t.tracker.is_busy(t.log.at("plan").id));
@@ -115,6 +115,26 @@ TEST_CASE("a save that is removed leaves no conflict copy, unless the user may h
     t.decide();
     t.decide();
     CHECK((is_on_disk ? t.has_only({"theirs", "first"}) : t.has_only({"theirs"})));
+}
+
+TEST_CASE("a conflict copy stays if a power failure may have lost the record that the file was replaced") {
+    outdated_file t;
+    t.save("first");
+    sync::local_tree records = t.tracker.local();
+    sync::local_record plan = t.local("plan");
+    plan.doubted = true;
+    records.put(plan);
+    t.restart(records);
+    SECTION("and the user saves the file") {
+        t.save("on top of theirs");
+        CHECK(t.has_only({"theirs", "first", "on top of theirs"}));
+    }
+    SECTION("and the user removes the file") {
+        while (t.proposed().empty()) t.vanishes("plan");
+        t.decide();
+        t.decide();
+        CHECK(t.has_only({"theirs", "first"}));
+    }
 }
 
 TEST_CASE("a removed file that returns as it was makes no conflict copy") {

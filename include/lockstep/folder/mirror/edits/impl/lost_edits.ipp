@@ -10,8 +10,11 @@ namespace lockstep::sync {
 /// Proposes a write, once the local tree has its effect. `old` is the record before it.
 LOCKSTEP_DECL void edit_tracker::propose_save(folder::command save, const local_record& old,
                                               const folder::tree& committed, std::uint64_t generation) {
+    // A power failure can lose the record that the cluster's version has reached the disk. The save then builds on that
+    // version, and the copy is the only file with the lost edit.
     const folder::entry* const copy =
-        detail::own_conflict_copy(committed, session_.node, old, save.hash, bases_.copy_of(old.id));
+        old.doubted ? nullptr
+                    : detail::own_conflict_copy(committed, session_.node, old, save.hash, bases_.copy_of(old.id));
     if (!copy) bases_.overwritten(old);
     if (!copy || has_edit(copy->id) || gone_.find(old.id)) return propose(std::move(save), generation);
     amend_copy(std::move(save), *copy, bases_.is_base(*local_.find(old.id)), committed, generation);
