@@ -10,11 +10,12 @@ namespace lockstep::sync {
 /// Proposes a write, once the local tree has its effect. `old` is the record before it.
 LOCKSTEP_DECL void edit_tracker::propose_save(folder::command save, const local_record& old,
                                               const folder::tree& committed, std::uint64_t generation) {
-    // A power failure can lose the record that the cluster's version has reached the disk. The save then builds on that
-    // version, and the copy is the only file with the lost edit.
+    // A crash can lose the record that the cluster's version has reached the disk. The save then builds on that version,
+    // and the copy is the only file with the lost edit. So a copy is amended only in the run that has proposed its bytes.
+    const bool is_of_this_run = bases_.base_of(old).version.hash != old.hash;
     const folder::entry* const copy =
-        old.doubted ? nullptr
-                    : detail::own_conflict_copy(committed, session_.node, old, save.hash, bases_.copy_of(old.id));
+        is_of_this_run ? detail::own_conflict_copy(committed, session_.node, old, save.hash, bases_.copy_of(old.id))
+                       : nullptr;
     if (!copy) bases_.overwritten(old);
     if (!copy || has_edit(copy->id) || gone_.find(old.id)) return propose(std::move(save), generation);
     amend_copy(std::move(save), *copy, bases_.is_base(*local_.find(old.id)), committed, generation);
@@ -73,12 +74,11 @@ LOCKSTEP_DECL void edit_tracker::follow_lost_edits(const folder::command& comman
 /// removed the file because of it.
 LOCKSTEP_DECL void edit_tracker::withdraw_removed_save(const detail::edit_base& refused, const folder::tree& committed,
                                                        std::uint64_t generation) {
+    if (refused.removed_hash == refused.version.hash) return;  // no save of this run, as in propose_save()
     folder::local_entry saved = refused.version;
     saved.hash = refused.removed_hash;
     const folder::entry* const copy = detail::own_conflict_copy(committed, session_.node, saved, {}, refused.copy);
     if (!copy || local_.find(copy->id) || has_edit(copy->id)) return;
-    // After a restart, the lost save stands in for the base. Without its copy, those bytes are news to the cluster.
-    if (refused.version.hash == saved.hash) bases_.forget(saved.id);
     withdraw(*copy, committed, generation, root_entry);
 }
 

@@ -97,8 +97,7 @@ LOCKSTEP_DECL void edit_tracker::remove_leaf(entry_id entry, std::string path, s
     sync_names_in(old.where.parent);
     detail::edit_base base = bases_.base_of(old);
     drop(entry);
-    const content_hash removed = old.doubted ? content_hash{} : old.hash;  // see propose_save()
-    if (old.type != folder::entry_type::directory) bases_.removed(std::move(base), removed, command.path);
+    if (old.type != folder::entry_type::directory) bases_.removed(std::move(base), old.hash, command.path);
     propose(std::move(command), generation);
 }
 
