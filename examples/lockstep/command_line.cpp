@@ -48,6 +48,9 @@ void add_cluster_options(CLI::App& command, run_arguments& given) {
              "where the other nodes reach this one, behind NAT or with 0.0.0.0 (default: --listen)");
     add_text(command, "--join", "INVITATION", given.join,
              "join a cluster with an invitation from `lockstep invite`; @FILE reads it from a file");
+    command.add_flag("--take", given.take,
+                     "with --join: make the directory equal to the cluster's, and send nothing that is in it; files "
+                     "that differ or are extra move to .lockstep/aside");
     command.add_flag("--reader", given.reader,
                      "run only as a reader, which receives the files and changes none; it needs no --listen");
     add_text(command, "--cluster", "NAMES", given.cluster,

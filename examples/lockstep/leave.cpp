@@ -143,9 +143,11 @@ int leave(const std::string& directory) {
     std::printf("%s belongs to no cluster any more. Its files are unchanged.\n", printable(directory).c_str());
     for (const node_place& place : places)
         if (!place.aside().empty()) std::printf("Moved aside: %s\n", printable(place.aside()).c_str());
-    const std::string versions = control + "/" + std::string(lockstep::sync::aside_name);
-    if (std::error_code ignored; std::filesystem::is_directory(versions, ignored))
-        std::printf("The reader's local versions stay in %s\n", printable(versions).c_str());
+    for (const std::string_view name : {lockstep::sync::aside_name, lockstep::sync::taken_name}) {
+        const std::string versions = control + "/" + std::string(name);
+        if (std::error_code ignored; std::filesystem::is_directory(versions, ignored))
+            std::printf("The node's local versions stay in %s\n", printable(versions).c_str());
+    }
     for (node_place& place : places)
         if (place.withholds_files())
             complain("this node has withheld private files that .lockstepignore does not name. A new node withholds "

@@ -53,6 +53,21 @@ std::uint64_t disk_use_of(const std::string& directory) {
     return bytes;
 }
 
+bool has_users_files(const std::string& directory) {
+    namespace fs = std::filesystem;
+    std::error_code error;
+    for (fs::directory_iterator at(directory, error); !error && at != fs::end(at); at.increment(error))
+        if (const fs::path name = at->path().filename(); name != ".lockstep" && name != "lost+found") return true;
+    return false;
+}
+
+std::string fate_of_files(const lockstep::node_status& status) {
+    if (status.is_taking) return "this node takes the cluster's files: those that differ here, or are extra, go aside";
+    if (status.kind != lockstep::member_kind::data) return {};
+    return "the files in this directory are merged into the cluster, and reach every node. A join with --take would "
+           "send none of them";
+}
+
 std::string room_warning(const std::string& state, std::uint64_t needed) {
     std::error_code error;
     const std::filesystem::space_info disk = std::filesystem::space(state, error);

@@ -18,6 +18,11 @@ bool is_joining(const lockstep::node_status& status);
 /// The disk space of the files below `directory`. In a huge directory it is a lower bound, so that a start stays quick.
 std::uint64_t disk_use_of(const std::string& directory);
 
+/// Whether a join would find anything in the directory.
+bool has_users_files(const std::string& directory);
+/// What a join does with those files, for its first lines. Empty for a reader and a witness without --take.
+std::string fate_of_files(const lockstep::node_status& status);
+
 /// A warning if the disk of `state` has fewer than `needed` bytes free. Otherwise empty.
 std::string room_warning(const std::string& state, std::uint64_t needed);
 

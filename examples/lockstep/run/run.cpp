@@ -96,6 +96,7 @@ public:
         const bool is_first_start =
             settings_.node.id == lockstep::no_node && is_apart_ && recorded_directory(state_).empty();
         if (is_first_start) first_size_ = disk_use_of(directory_);
+        joins_with_files_ = !settings_.node.join.empty() && !holds_state(state_) && has_users_files(directory_);
         stop_on_hangup(signals_);
         await_signal();
         node_->start([this](const lockstep::start_result& result) { result.code ? refused(result) : started(); });
@@ -190,6 +191,7 @@ private:
             allow_group(*settings_.admin_group);
         }
         if (settings_.found_on_request) std::remove(founding_request(state_).c_str());
+        if (joins_with_files_) tell_fate_of_files();
         if (first_size_) tell_state_place();
         const bool has_joined = !settings_.node.join.empty() || node_->status().members.list.size() > 1;
         if (first_size_ && has_joined) first_copy_.begin(rt_.now());
@@ -213,6 +215,10 @@ private:
         };
         lockstep::offload(rt_, lockstep::lane::files, std::move(share),
                           [this](const lockstep::result<>&) { is_sharing_ = false; });
+    }
+
+    void tell_fate_of_files() {
+        if (const std::string text = fate_of_files(node_->status()); !text.empty()) write(level::info, text);
     }
 
     void tell_state_place() {
@@ -316,6 +322,7 @@ private:
     lockstep::status_changes changes_;
     first_copy first_copy_;
     std::optional<std::uint64_t> first_size_;  ///< at the first start: the disk use of the directory
+    bool joins_with_files_ = false;
     bool was_token_private_ = false;
     bool is_serving_ = false;
     bool is_sharing_ = false;  ///< a job of share_again() runs

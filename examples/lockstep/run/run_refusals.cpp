@@ -31,7 +31,9 @@ lockstep::option_names names_of_options() {
             .promote = "`lockstep member promote ID`",
             .owners = "--owners",
             .xattrs = "--xattrs",
-            .hide_conflicts = "--hide-conflicts"};
+            .hide_conflicts = "--hide-conflicts",
+            .take = "--take",
+            .join = "--join"};
 }
 
 std::string advice_for(lockstep::report_kind kind, const std::string& directory) {

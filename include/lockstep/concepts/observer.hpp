@@ -36,6 +36,8 @@ struct option_names {
     std::string owners = "the option owners";
     std::string xattrs = "the option xattrs";
     std::string hide_conflicts = "the option hide_conflicts";
+    std::string take = "the option take";
+    std::string join = "the option join";
 };
 
 /// observe() runs on the event loop and must not call the node. After a `fatal` report the node has stopped for good.

@@ -95,6 +95,7 @@ struct member_options {
     std::vector<peer_address> addresses{};  ///< dialled besides the stored addresses, as those in `founders` are
     bool takes_all_kinds = false;           ///< the node can work as a reader or a witness, and so invites them
     bool reader = false;                    ///< the node joins and starts only as a reader
+    bool take = false;                      ///< a join gives the key the purpose `taking`
     /// The node finds its cluster by a list of names. Without `advertise`, its address comes from set_address().
     bool has_names = false;
     node_id preferred_leader{};        ///< the voter to which this member hands over when it leads

@@ -32,7 +32,12 @@ enum class key_purpose : std::uint8_t {
     joining = 1,   ///< such a key never founds a cluster
     securing = 2,  ///< the node is a member of an open cluster, until a committed configuration lists the keys
     secured = 3,   ///< such a configuration is stored
+    taking = 4,    ///< in place of `joining`, until a node with member_options::take has its first copy
 };
+
+constexpr bool is_for_joining(key_purpose purpose) noexcept {
+    return purpose == key_purpose::joining || purpose == key_purpose::taking;
+}
 
 /// What a state directory says about the members, if its identity is `configured`.
 struct member_files {

@@ -72,7 +72,7 @@ inline void write_files(metrics_writer& out, const node_status& s) {
     out.gauge("history_oldest_timestamp_seconds", "Unix time at which the history begins.",
               std::chrono::milliseconds(s.history_oldest_ms));
     out.gauge("conflict_copies", "Conflict copies of the last day that still exist.", s.conflict_copies.size());
-    out.gauge("aside_files", "Local versions that a reader keeps in .lockstep/aside.", s.aside.count);
+    out.gauge("aside_files", "Local versions that this node keeps in .lockstep/aside.", s.aside.count);
     out.gauge("unverified_bytes", "Bytes that the check after a boot has still to read.", s.unverified_bytes);
     out.gauge("damaged_files", "Damaged files on this node that are not repaired yet.", s.damaged.count);
     out.begin("gauge", "problem_paths", "Paths on this node that need a person.");

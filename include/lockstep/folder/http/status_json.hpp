@@ -167,6 +167,7 @@ inline std::string to_json(const node_status& s) {
         {"unwritable", detail::to_json_array(s.unwritable)},
         {"left_over", detail::to_json_array(s.left_over)},
         {"aside", detail::to_json_array(s.aside)},
+        {"taking", s.is_taking},
         {"damaged", detail::to_json_array(s.damaged)},
         {"ignore_error", detail::json_text(s.ignore_error)},
         {"warnings", std::move(warnings)},

@@ -60,8 +60,8 @@ struct mirror_context {
                                 .unreadable = options.unreadable,
                                 .changing_scans_max = options.changing_scans_max,
                                 .removals_at_once = options.proposals_max / 4 + 1}};
-    sync::set_back set_back{tracker, committed};  ///< used only on a reader
-    sync::scan_queue scans{};                     ///< any part adds scans, and folder_reader runs them
+    sync::set_back set_back{tracker, committed, options.is_taking};  ///< used only if `options.is_reader`
+    sync::scan_queue scans{};  ///< any part adds scans, and folder_reader runs them
     unconfirmed_edits unconfirmed{};
     sync::link_targets link_targets{root.native_path};
     sync::recent_contents recent_contents{};  ///< of the large files that were read or built

@@ -11,7 +11,6 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/policies.hpp>
-#include <lockstep/folder/mirror/barrier/fleeting_names.hpp>
 #include <lockstep/folder/mirror/context.hpp>
 #include <lockstep/folder/mirror/displaced/displaced_edits.hpp>
 #include <lockstep/folder/mirror/edits/doubtful_edits.hpp>
@@ -25,6 +24,7 @@
 #include <lockstep/folder/mirror/scan/folder_reader.hpp>
 #include <lockstep/folder/mirror/scan/ignore_keeper.hpp>
 #include <lockstep/folder/mirror/scan/rights_keeper.hpp>
+#include <lockstep/folder/mirror/taking.hpp>
 #include <lockstep/folder/mirror/write/folder_writer.hpp>
 
 #include <algorithm>
@@ -84,7 +84,7 @@ public:
 
     /// Queues scans of the paths that the watcher reported.
     void hinted(const std::vector<hint>& hints) {
-        for (const hint& h : hints) fleeting_.hinted(h);
+        for (const hint& h : hints) flusher_.hinted(h);
         reader_.hinted(hints);
         turn();
     }
@@ -110,6 +110,8 @@ public:
     /// Those of the file on this disk. Null if it has none.
     sync::shared_rules ignore_rules() const { return ignore_.rules().view().file.rules; }
     bool is_first_scan() const noexcept { return !context_.scanned_once; }
+    bool is_taking() const noexcept { return context_.options.is_taking; }
+    std::string obstacle_to_taking() const { return taking_.obstacle(); }
 
     /// Call with entries that vanished together with the root's marker, before the marker is made again.
     void hold_removals(const std::vector<entry_id>& entries) { reader_.hold_removals(entries); }
@@ -206,16 +208,8 @@ public:
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
     /// is never called. `*until` may move to an earlier time; null means no deadline.
     void flush(unique_function<void()> done, std::shared_ptr<const time_point> until = {}) {
-        auto scan = [this, until = std::move(until), done = std::move(done)]() mutable {
-            begin_flush(std::move(done), std::move(until));
-        };
-        auto look = [this, then = std::move(scan)]() mutable {
-            const bool small = tracker_.local().size() <= context_.options.barrier_files_max;
-            if (!small || context_.watcher.counters().polling) then();
-            else reader_.find_unseen_changes(std::move(then));
-        };
-        context_.watcher.flush(alive_.guard(
-            [this, then = std::move(look)](error_code) mutable { fleeting_.make_durable(std::move(then)); }));
+        if (is_taking()) taking_.postpone(std::move(done), std::move(until));
+        else flusher_.flush(std::move(done), std::move(until));
     }
 
     /// Whether saves of some file wait, because it is saved all the time. flush() sends them.
@@ -231,7 +225,7 @@ public:
 
     /// The first committed log index whose changes are not all on this disk yet, if any.
     std::optional<log_index> first_behind() const {
-        return awaits_first_scan_ ? log_index{1} : displaced_.first_behind(writer_.first_behind());
+        return awaits_first_scan_ || is_taking() ? log_index{1} : displaced_.first_behind(writer_.first_behind());
     }
     /// Like first_behind(), but passes over the entries that wait for a person, and adds those to `passed`.
     std::optional<log_index> first_awaited(std::set<entry_id>& passed) const {
@@ -317,7 +311,7 @@ public:
 
     /// See folder_node::untrack().
     result<> untrack(const std::string& path) {
-        if (!is_running() || !has_seen_disk()) return make_error_code(errc::would_block);
+        if (!is_running() || !has_seen_disk() || is_taking()) return make_error_code(errc::would_block);
         const auto top = committed_.resolve(path);
         if (!top) return make_error_code(errc::not_found);
         if (!untracks_.add(*top, context_.generation)) return make_error_code(errc::would_block);
@@ -339,7 +333,7 @@ public:
         return started_ && !busy_ && context_.scans.idle() && reader_.absent().idle() && writer_.idle() &&
                displaced_.idle() && tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() &&
                large_reader_.idle() && builder_.idle() && ignore_.next_due() == never &&
-               context_.set_back.size() == 0 && untracks_.empty();
+               context_.set_back.size() == 0 && untracks_.empty() && !is_taking();
     }
     void stop() { stopped_ = true; }
 
@@ -364,18 +358,6 @@ private:
         if (e.type != folder::entry_type::file || !e.manifest.empty()) return false;
         const sync::known_record here = tracker_.local().find(e.id);
         return here && !here->parked && here->held == sync::hold::none && sync::holds(*here, e);
-    }
-
-    /// Starts the scans that a flush waits for. Call once the watcher has reported all earlier changes.
-    void begin_flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
-        reader_.scan_for_barrier();
-        displaced_.barrier_begins(context_.generation);
-        auto flushed = [this, then = std::move(done)] {
-            ignore_.removals().end_decided();
-            then();
-        };
-        context_.flushes.add(context_.generation++, std::move(flushed), std::move(until));
-        turn();
     }
 
     // --- turns ------------------------------------------------------------------------------------------------------
@@ -403,6 +385,7 @@ private:
         if (moves && context_.room_for_proposals() != 0) propose_moves();
         if (!untracks_.empty() && !paused_for_ && context_.room_for_proposals() != 0) untrack_some();
         finish_flushes();
+        if (end_taking()) return;
         // Try the kinds of work round-robin, so that constant edits cannot starve any of them.
         for (int tried = 0; tried < kinds_of_work; ++tried) {
             last_tried_ = static_cast<disk_work>((static_cast<int>(last_tried_) + 1) % kinds_of_work);
@@ -446,7 +429,7 @@ private:
         }
         if (all_scanned) ignore_.scans_ended();
         finish_flushes();
-        set_timer();
+        if (!end_taking()) set_timer();
     }
 
     time_point next_due() const {
@@ -456,7 +439,7 @@ private:
         const time_point proposal_due =
             context_.room_for_proposals() != 0 ? std::min(displaced_.next_due(), names_.next_due()) : never;
         return std::min({reader_.next_due(), proposal_due, writer_.next_due(), doubtful_.next_due(),
-                         tracker_.delayed().next_due(context_.now())});
+                         tracker_.delayed().next_due(context_.now()), taking_.next_due()});
     }
 
     void set_timer() {
@@ -539,6 +522,14 @@ private:
         for (entry_id id : context_.set_back.take())
             writer_.add(id, context_.scanned_once ? context_.committed_index : log_index{1});
         writer_.plan_deferred();
+        if (is_taking()) last_tried_ = disk_work::scan;  // a scan would find new edits before these are aside
+    }
+
+    /// Returns true if the job that ends the taking has started.
+    bool end_taking() {
+        if (paused_for_ || context_.rights.is_undecided || !taking_.advance([this] { end_turn(); })) return false;
+        busy_ = true;
+        return true;
     }
 
     void changed(entry_id id, log_index index, node_id author = no_node) {
@@ -667,7 +658,6 @@ private:
     sync::untrack_queue untracks_{committed_, tracker_};
     log_index whole_at_;
     detail::rights_keeper<context_type> rights_{context_};
-    detail::fleeting_names<context_type> fleeting_{context_};
     doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_, context_.node.thin};
     large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};
     displaced_edits<context_type> displaced_{context_, large_reader_};
@@ -675,6 +665,8 @@ private:
     folder_writer<context_type> writer_{context_, large_reader_, builder_, displaced_};
     large_file_builder<context_type> builder_{context_,
                                               [this](const auto& file, error_code e) { large_file_built(file, e); }};
+    detail::flush_starter<context_type> flusher_{context_, reader_, displaced_, ignore_, [this] { turn(); }};
+    detail::taking<context_type> taking_{context_, flusher_, writer_, displaced_, large_reader_, ignore_};
 
     std::vector<entry_id> distrusted_;          ///< until the next turn
     std::vector<sync::local_record> verified_;  ///< likewise

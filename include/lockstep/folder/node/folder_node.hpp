@@ -219,6 +219,8 @@ public:
         barriers_.fill(s);
         start_.fill(s);
         if (has_mirror()) mirror_->fill(s);
+        s.is_taking = directory_ && directory_->is_taking() && kind() != member_kind::witness;
+        if (s.is_taking) s.warnings.push_back(detail::taking_text(replicates() ? mirror_->obstacle_to_taking() : ""));
         budget_.fill(s, tree_.spares().status());
         servers_.fill(s);
         s.damaged = tree_.spares().damaged();
@@ -357,6 +359,12 @@ private:
             auto write = [state = directory_, text = std::move(rules)] { return state->write_ignore_rules(text); };
             offload(rt_, lane::files, std::move(write), [](const result<>&) {});
         };
+        callbacks.note_taken = [state = directory_] { return state->note_taken(); };
+        callbacks.taken = [this] {
+            directory_->taken();
+            set_mirror_role();
+            observe(report::level::info, "this node has taken the cluster's files");
+        };
         return callbacks;
     }
 
@@ -427,11 +435,18 @@ private:
         if (phase_ != folder_phase::starting) return;
         LOCKSTEP_ASSERT(directory_ && !mirror_);
         if (member_.kind() == member_kind::witness) return begin_work(folder_phase::witnessing);
-        mirror_options_.is_reader = member_.kind() == member_kind::reader;
+        set_mirror_role();
         mirror_ = std::make_unique<mirror_type>(rt_, fs_, watcher_, directory_->journal(), tree_.exchange(),
                                                 root_location(), mirror_options_, committed(), callbacks_for_mirror());
         phase_ = folder_phase::recovering;
         begin_recovery();
+    }
+
+    void set_mirror_role() {
+        mirror_options_.is_taking = directory_->is_taking();
+        mirror_options_.stays_reader = kind() == member_kind::reader;
+        mirror_options_.is_reader = mirror_options_.stays_reader || mirror_options_.is_taking;
+        mirror_options_.may_have_taken = is_for_joining(directory_->files().purpose);
     }
 
     void begin_session() {

@@ -147,6 +147,11 @@ struct node_options {
     /// After this time without work, the node rests: it sends and wakes as little as it can, and checks its state
     /// directory only once in this time. With 0 it never rests.
     duration rest_after = std::chrono::seconds(10);
+
+    /// With `join`, at the first start: the node makes its directory equal to the cluster's, and sends nothing that was
+    /// there. Other files go to `.lockstep/aside`, as do edits until the first copy is complete. A later start goes on
+    /// with that by itself, and ignores this option.
+    bool take = false;
 };
 
 namespace detail {

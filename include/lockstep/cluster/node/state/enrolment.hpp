@@ -66,13 +66,13 @@ private:
         if (files_->identity() && !invitation_) return finish(files_->identity()->node);
         if constexpr (member<P>::can_have_keys) {
             if (files_->identity()) return files_->is_copy() ? examine_copy() : examine_established();
-            if (files_->held().key) return enrol();
+            if (files_->held().key) return enrol_again();
             // The probes have stored a key. A new one would found a cluster without asking anybody.
             if (member_.options().has_names)
                 return member_.life().refuse_start(
                     {errc::not_found, member_.options().directory + " vanished during the start"});
             if (auto why = member_.try_listen(); why.code) return member_.life().refuse_start(std::move(why));
-            const key_purpose purpose = invitation_ ? key_purpose::joining : key_purpose::founding;
+            const key_purpose purpose = invitation_ ? purpose_of_join() : key_purpose::founding;
             work([key = streams_.new_key(), purpose](files_type& files) { return files.create(key, purpose); },
                  [this] { enrol(); });
         } else {
@@ -105,10 +105,18 @@ private:
                                            "needs none, unless the leader runs version 0.5 or older");
     }
 
+    key_purpose purpose_of_join() const { return member_.options().take ? key_purpose::taking : key_purpose::joining; }
+
+    /// An earlier attempt has left a key. If either attempt has the option `take`, the node takes.
+    void enrol_again() {
+        if (!member_.options().take) return enrol();
+        work([](files_type& files) { return files.set_purpose(key_purpose::taking); }, [this] { enrol(); });
+    }
+
     void enrol() {
         key_ = streams_.set_key(*files_->held().key);
         if (const auto& members = files_->held().members) return finish_as_listed(members->value);
-        if (!invitation_ && files_->held().purpose == key_purpose::joining)
+        if (!invitation_ && is_for_joining(files_->held().purpose))
             return refuse(errc::invalid_argument, "this node has begun to join a cluster: start it with an invitation "
                                                   "again. To found a cluster instead, remove " +
                                                       member_.options().directory);
@@ -155,7 +163,7 @@ private:
         const auto& members = files_->held().members;
         const auto& key = files_->held().key;
         const auto start = [this] { finish(files_->identity()->node); };
-        if (!members && files_->held().purpose == key_purpose::joining) return start();  // its log has the members
+        if (!members && is_for_joining(files_->held().purpose)) return start();  // its log has the members
         if (!members || !key) return refuse_state(explain(join_answer{join_verdict::has_cluster}));
         for (const auto& [node, record] : members->value.members)
             if (hash_of(record.key) == invitation_->inviter) return start();

@@ -86,8 +86,9 @@ public:
     }
 
     /// Precondition: held() has a key.
-    start_result let_key_found() {
-        held_.purpose = key_purpose::founding;
+    start_result let_key_found() { return set_purpose(key_purpose::founding); }
+    start_result set_purpose(key_purpose purpose) {
+        held_.purpose = purpose;
         const result<> written = write_key(fs_, *directory_, *held_.key, held_.purpose);
         return written ? start_result{} : failed(written.error(), "/key");
     }

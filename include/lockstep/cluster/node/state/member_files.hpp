@@ -45,7 +45,7 @@ start_result read_member_files(FileSystem& fs, typename FileSystem::directory& s
     if (const auto key = storage::read_file(fs, state, key_file_name)) {
         auto& bytes = files.key.emplace().bytes;
         if (key->size() == bytes.size() + 1) files.purpose = static_cast<key_purpose>(key->back());
-        const bool has_purpose = files.purpose >= key_purpose::joining && files.purpose <= key_purpose::secured;
+        const bool has_purpose = files.purpose >= key_purpose::joining && files.purpose <= key_purpose::taking;
         if (key->size() != bytes.size() && !has_purpose) return failed(key_file_name, errc::corrupt);
         std::memcpy(bytes.data(), key->data(), bytes.size());
     } else if (key.error() != errc::not_found) {

@@ -1,4 +1,5 @@
-// Queues a reader's local versions on their way from staging to `.lockstep/aside`, and reports them.
+// Queues a reader's local versions on their way from staging to `.lockstep/aside`, and reports them. A node
+// that takes the cluster's files (../taking.hpp) does the same, but never deletes one.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -91,15 +92,20 @@ private:
 
     static std::string kept_text(const std::string& kept_as) { return "the local version is kept as " + kept_as; }
 
+    sync::aside_rules rules() const {
+        const mirror_options& o = context_.options;
+        return {.top = o.is_taking && o.stays_reader ? sync::taken_name : sync::aside_name,
+                .deletes_oldest = o.is_reader && !o.is_taking};
+    }
+
     template <class Done>
     void move(Done done) {
         for (sync::displaced_item& item : queue_)
             item.volume = sync::present_volume(context_.tracker.local(), item.volume, item.volume_number);
         offload(
             context_.rt, lane::files,
-            [&fs = context_.fs, journal = context_.journal, root = context_.root, items = queue_]() mutable {
-                return sync::aside_mover(fs, *journal).run(root, std::move(items));
-            },
+            [&fs = context_.fs, journal = context_.journal, root = context_.root, items = queue_,
+             how = rules()]() mutable { return sync::aside_mover(fs, *journal, how).run(root, std::move(items)); },
             alive_.guard([this, done](sync::aside_moves result) {
                 if (result.fatal == errc::halted) return;
                 if (result.fatal) return context_.reports.write_failed(".lockstep/aside", result.fatal);
@@ -125,8 +131,9 @@ private:
         told_.erase(one.item.staged);
         if (one.kept_as.empty()) return;
         list_.add({one.item.path, one.kept_as});
+        const std::string why = context_.options.is_taking ? "takes the cluster's files" : "is a reader";
         context_.node.observe({report::level::warning,
-                               one.item.path + ": set back, because this node is a reader; " + kept_text(one.kept_as)});
+                               one.item.path + ": set back, because this node " + why + "; " + kept_text(one.kept_as)});
     }
 
     void retry(const sync::aside_move& one) {
@@ -164,7 +171,7 @@ private:
     std::optional<log_index> behind_;
     sync::aside_list list_;
     time_point move_at_ = never;
-    time_point survey_at_ = context_.options.is_reader ? time_point{} : never;
+    time_point survey_at_ = context_.options.is_reader || context_.options.may_have_taken ? time_point{} : never;
     lifetime alive_;
 };
 

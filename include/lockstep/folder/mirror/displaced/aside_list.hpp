@@ -41,14 +41,15 @@ struct aside_list {
 };
 
 /// The `.lockstep/aside` of a volume, relative to the root.
-inline std::string aside_path(const std::string& volume) {
-    return folder::join(folder::join(volume, control_directory), aside_name);
+inline std::string aside_path(const std::string& volume, std::string_view top = aside_name) {
+    return folder::join(folder::join(volume, control_directory), top);
 }
 
 /// Calls f(aside_file) for each version on a volume. Leaves out directories that cannot be listed. Blocking.
 template <file_system FileSystem, class F>
-void for_each_aside(FileSystem& fs, typename FileSystem::directory& root, const std::string& volume, F f) {
-    std::vector<aside_file> directories{{"", aside_path(volume)}};
+void for_each_aside(FileSystem& fs, typename FileSystem::directory& root, const std::string& volume, F f,
+                    std::string_view top = aside_name) {
+    std::vector<aside_file> directories{{"", aside_path(volume, top)}};
     while (!directories.empty()) {
         const aside_file above = std::move(directories.back());
         directories.pop_back();
@@ -76,12 +77,13 @@ aside_list survey_aside(FileSystem& fs, const root_location& where, const std::v
     std::set<std::string> unseen;
     for (const aside_file& file : list.named) unseen.insert(file.kept_as);
     list.count = 0;
+    const auto add = [&](aside_file file) {
+        ++list.count;
+        const bool is_named = unseen.erase(file.kept_as) != 0;
+        if (!is_named && list.named.size() < 2 * named_paths::named_max) list.named.push_back(std::move(file));
+    };
     for (const std::string& volume : volumes)
-        for_each_aside(fs, root->root, volume, [&](aside_file file) {
-            ++list.count;
-            const bool is_named = unseen.erase(file.kept_as) != 0;
-            if (!is_named && list.named.size() < 2 * named_paths::named_max) list.named.push_back(std::move(file));
-        });
+        for (const std::string_view top : {aside_name, taken_name}) for_each_aside(fs, root->root, volume, add, top);
     for (const std::string& gone : unseen) list.erase_name(gone);
     list.named.resize(std::min(list.named.size(), named_paths::named_max));
     return list;

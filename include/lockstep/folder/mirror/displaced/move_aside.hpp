@@ -32,13 +32,18 @@ struct aside_moves {
     std::vector<std::string> deleted{};  ///< the paths of older versions
 };
 
+struct aside_rules {
+    std::string_view top = aside_name;  ///< the directory in `.lockstep`
+    bool deletes_oldest = true;         ///< only aside_versions_max versions of each path stay
+};
+
 /// `Journal` has the same requirements as in materialiser.hpp.
 template <file_system FileSystem, class Journal>
 class aside_mover {
     using directory = typename FileSystem::directory;
 
 public:
-    aside_mover(FileSystem& fs, Journal& journal) : fs_(fs), journal_(journal) {}
+    aside_mover(FileSystem& fs, Journal& journal, aside_rules rules = {}) : fs_(fs), journal_(journal), rules_(rules) {}
 
     /// Returns one move for each item, in the same order.
     aside_moves run(const root_location& where, std::vector<displaced_item> items) {
@@ -82,7 +87,7 @@ private:
         }
         LOCKSTEP_TRY(or_stop(fs_.sync_directory(to->handle)));
         LOCKSTEP_TRY(or_stop(fs_.sync_directory(*staging)));
-        delete_oldest(*to);
+        if (rules_.deletes_oldest) delete_oldest(*to);
         return {};
     }
 
@@ -91,7 +96,7 @@ private:
         auto control = fs_.open_directory_at(root, path);
         if (!control) return control.error();
         shelf at{std::move(*control), std::move(path)};
-        LOCKSTEP_TRY(enter(at, aside_name));
+        LOCKSTEP_TRY(enter(at, rules_.top));
         while (!parent.empty()) {
             const std::string_view name = parent.substr(0, parent.find('/'));
             LOCKSTEP_TRY(enter(at, aside_directory_name(name)));
@@ -155,6 +160,7 @@ private:
 
     FileSystem& fs_;
     Journal& journal_;
+    aside_rules rules_;
     aside_moves out_;
     std::set<std::string> durable_;  ///< the directories whose names this job has fsynced
 };

@@ -26,8 +26,9 @@ public:
     /// No edit waits longer, even if others keep coming.
     static constexpr duration wait_max = std::chrono::seconds(2);
 
-    /// Lifetime: both arguments must outlive this object.
-    set_back(edit_tracker& tracker, const folder::tree& committed) : tracker_(tracker), committed_(committed) {}
+    /// `proposes_later`: the node only takes its first copy this way. Lifetime: the references must outlive this object.
+    set_back(edit_tracker& tracker, const folder::tree& committed, bool proposes_later = false)
+        : tracker_(tracker), committed_(committed), last_id_(proposes_later ? beyond_commands : 0) {}
 
     /// Whether only its hash can tell that a large file is a local version.
     bool needs_hash(const finding& found) const {
@@ -62,6 +63,9 @@ public:
 
 private:
     using kind = finding::kind;
+
+    /// The id of a new entry has the sequence number of its command. No session reaches this one.
+    static constexpr std::uint64_t beyond_commands = 1'000'000'000'000'000;
 
     /// The edit tracker proposes nothing for the other findings.
     bool is_edit(const finding& found) const {
@@ -206,7 +210,7 @@ private:
     edit_tracker& tracker_;
     const local_tree& local_ = tracker_.local();
     const folder::tree& committed_;
-    std::uint64_t last_id_ = 0;  ///< each run has a session number of its own, so no id repeats
+    std::uint64_t last_id_;  ///< each run has a session number of its own, so no id repeats
     std::set<entry_id> waiting_;
     time_point first_at_{};  ///< when the first and the last of `waiting_` were found
     time_point last_at_{};

@@ -1,6 +1,7 @@
 // Callbacks from the mirror to the node that owns it. All are called on the event loop.
 #pragma once
 
+#include <lockstep/base/result.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/content/chunk.hpp>
@@ -8,6 +9,7 @@
 #include <lockstep/folder/mirror/local/thin_files.hpp>
 #include <lockstep/folder/tree/command.hpp>
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -34,6 +36,9 @@ struct folder_mirror_callbacks {
     /// Optional. Call folder_mirror::follow_rights() when the answer may have changed.
     unique_function<replicated_rights()> rights;
     unique_function<bool()> has_leader;  ///< optional
+    /// Only for mirror_options::is_taking. Durably notes that the taking has ended. Blocking: runs on a lane.
+    std::function<result<>()> note_taken;
+    unique_function<void()> taken;  ///< after that; it must update the options
 };
 
 }  // namespace lockstep

@@ -52,6 +52,11 @@ struct mirror_options {
     /// Local edits are set back instead of proposed (edits/set_back.hpp).
     bool is_reader = false;
     std::string owners_name;  ///< for messages; empty if the node has that option
+
+    /// The node has joined with the option `take`, and `is_reader` is set until its first copy is complete (taking.hpp).
+    bool is_taking = false;
+    bool stays_reader = false;    ///< after the taking
+    bool may_have_taken = false;  ///< so there may be files aside, even if the node is no reader
 };
 
 }  // namespace lockstep

@@ -23,6 +23,7 @@ inline constexpr std::string_view former_markers_name = "former";  ///< earlier 
 inline constexpr std::string_view staging_name = "staging";
 inline constexpr std::string_view contents_name = "contents";  ///< old versions of files that are stored once
 inline constexpr std::string_view aside_name = "aside";        ///< where a reader keeps local versions
+inline constexpr std::string_view taken_name = "taken";        ///< those from a reader's taking, which it never deletes
 inline constexpr std::string_view marks_name = "marks";  ///< directory for the files that a watcher's flush() creates
 inline constexpr std::string_view lock_name = "lock";    ///< locked by the node that replicates the directory
 inline constexpr std::string_view git_ignore_name = ".gitignore";

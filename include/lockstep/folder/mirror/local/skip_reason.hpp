@@ -44,7 +44,7 @@ inline std::string explain(skip_reason why) {
                    "file on another node";
         case skip_reason::rules_unknown: return "it waits until .lockstepignore can be used";
         case skip_reason::mounted_on_reader:
-            return "it is a mount point that the cluster lacks, so this reader leaves it";
+            return "it is a mount point that the cluster lacks, so this node leaves it";
         case skip_reason::oversized_xattrs:
             return "its extended attributes exceed 64 KiB, so the largest stay on this node";
         case skip_reason::refused_xattrs: return "this disk has refused some of its extended attributes";

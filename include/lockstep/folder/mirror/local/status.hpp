@@ -107,8 +107,9 @@ struct mirror_status {
     std::string ignore_error;  ///< why `.lockstepignore` cannot be used; or empty
     /// Options and ignore rules that may not do what a person meant.
     std::vector<std::string> warnings{};
-    named_paths aside{};               ///< on a reader: the local versions below `.lockstep/aside`
+    named_paths aside{};               ///< the local versions that a reader or a taking has moved aside
     std::uint64_t to_write_bytes = 0;  ///< size of the files of `to_write` whose contents this disk lacks
+    bool is_taking = false;            ///< see node_options::take
 
     void add_transfer(transfer_kind kind, transfer_status one) {
         static constexpr const char* names[] = {"reading", "sending", "serving", "receiving", "writing"};

@@ -45,6 +45,9 @@ public:
         renamed_ = std::move(known.renamed);
     }
 
+    /// Call when a node that has worked as a reader begins to send edits. Precondition: may_scan().
+    void follow_disk() noexcept { is_reader_ = false; }
+
     // --- what the cluster does --------------------------------------------------------------------------------------
 
     /// Call when an entry of the committed tree has changed, before that is written.
@@ -332,7 +335,7 @@ private:
     const sync::edit_tracker& tracker_;
     const sync::local_tree& local_;
     folder_mirror_callbacks& callbacks_;
-    const bool is_reader_;
+    bool is_reader_;
     unique_function<void()> ready_;
 
     sync::rules_in_force rules_;

@@ -21,6 +21,7 @@
 #include <lockstep/folder/mirror/write/prior_reads.hpp>
 #include <lockstep/folder/mirror/write/publications.hpp>
 #include <lockstep/folder/mirror/write/record_syncs.hpp>
+#include <lockstep/folder/mirror/write/shielded_files.hpp>
 #include <lockstep/folder/mirror/write/shown_releases.hpp>
 #include <lockstep/folder/mirror/write/step_scans.hpp>
 #include <lockstep/folder/mirror/write/taken_names.hpp>
@@ -330,6 +331,7 @@ private:
         }
         // A delayed link or directory move may have waited for an entry that has just left the backlog.
         if (has_arrived) plan_deferred();
+        if (options_.is_taking) keep_directories_closed(actions);
         keep_one_volume(actions);
         if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, context_.now() + options_.retry_after);
         if (actions.empty()) {
@@ -367,6 +369,13 @@ private:
             if (stays) confirm_or_forget(id, none);
             return stays;
         });
+    }
+
+    void keep_directories_closed(std::vector<sync::disk_action>& actions) {
+        for (sync::disk_action& step : std::exchange(actions, {})) {
+            if (sync::detail::opens_too_early(step, tracker_.local(), committed_)) defer(step);
+            else actions.push_back(std::move(step));
+        }
     }
 
     /// Reduces `actions` to the steps on one volume (mounted file system): that of the first step that can run. The

@@ -31,6 +31,7 @@ inline member_options member_options_of(const node_options& o) {
     m.names = o.names;
     m.takes_all_kinds = true;
     m.reader = o.reader;
+    m.take = o.take;
     m.rest_after = o.rest_after;
     m.upload_limit = o.upload_limit;
     m.disk_lanes.insert(m.disk_lanes.end(), {lane::scan, lane::large});

@@ -83,7 +83,7 @@ public:
         changes_.scope = scope;
         auto job = [&fs = fs_, state = state_, root, disk = recorded_, changes = changes_, tree = committed,
                     older = records_are_older_, past = past_, log = own_log_, state_path = member_.options().directory,
-                    is_reader = member_.kind() == member_kind::reader]() mutable {
+                    is_reader = member_.kind() == member_kind::reader || state_->is_taking()]() mutable {
             if (older || disk.damaged) {
                 past.newest = older ? tree : replay(log, state->identity().node, changes.ended, past);
                 auto matched = sync::match_past_files(fs, root, std::move(disk.synced), past);

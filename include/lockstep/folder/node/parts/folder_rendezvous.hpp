@@ -9,6 +9,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/cluster/member/member.hpp>
 #include <lockstep/cluster/node/state/enrolment_files.hpp>
+#include <lockstep/folder/node/parts/folder_taking.hpp>
 #include <lockstep/folder/node/parts/rendezvous_options.hpp>
 #include <lockstep/folder/node/parts/server_options.hpp>
 #include <lockstep/folder/node/state/state_locks.hpp>
@@ -47,8 +48,9 @@ public:
             tell(std::move(outcome));
         });
         const std::string wrong = check_rendezvous_options(options_, &member<P>::is_address);
-        const start_result refusal =
+        start_result refusal =
             wrong.empty() ? detail::check_server_options(fs_, options_) : start_result{errc::invalid_argument, wrong};
+        if (!refusal.code) refusal = detail::check_take(fs_, options_);
         if (refusal.code) return rt_.post(alive_.guard([this, refusal] { member_.life().refuse_start(refusal); }));
         if constexpr (member<P>::can_have_keys)
             if (!own_.names.empty() && options_.found_anew.empty()) return examine(std::move(enrol));

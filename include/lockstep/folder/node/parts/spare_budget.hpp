@@ -57,8 +57,9 @@ public:
         s.thin_bytes = kept.thin_bytes;
         if (!member_.core()) return;
         if (s.state_kind == node_state::disk_full) {
+            const bool gives_way = s.aside.count != 0 && member_.kind() == member_kind::reader && !s.is_taking;
             const std::string remedy =
-                s.aside.count == 0 ? advice(kept) : "files in .lockstep/aside give way if that makes enough room";
+                !gives_way ? advice(kept) : "files in .lockstep/aside give way if that makes enough room";
             if (!remedy.empty()) s.waiting_for += " (" + remedy + ")";
         }
         if (const transfer_status* const file = too_large_to_send(s))

@@ -11,6 +11,7 @@
 #include <lockstep/folder/mirror/local/status.hpp>
 #include <lockstep/folder/mirror/write/unwritable.hpp>
 #include <lockstep/folder/node/options.hpp>
+#include <lockstep/folder/node/parts/folder_taking.hpp>
 #include <lockstep/folder/node/status.hpp>
 #include <lockstep/folder/tree/path.hpp>
 
@@ -137,6 +138,7 @@ struct node_condition {
     /// Why a barrier still waits for this node's own edits.
     std::string undecided() const {
         LOCKSTEP_ASSERT(phase == folder_phase::replicating);
+        if (mirror()->is_taking()) return detail::taking_text(mirror()->obstacle_to_taking());
         const std::string text = "edits on this node are not committed yet";
         if (const auto why = mirror()->tracker().written_without_end(); !why.empty()) return text + ": " + why;
         if (member.leader() == no_node) return text + ": there is no leader";

@@ -25,7 +25,7 @@ std::vector<std::string> obstacles_to_purge(const Condition& node, log_index ind
     std::vector<std::string> all;
     mirror_status status;
     node.mirror()->fill(status);
-    if (status.aside.count != 0) all.emplace_back("it is a reader with files in .lockstep/aside, which a purge leaves");
+    if (status.aside.count != 0) all.emplace_back("it has files in .lockstep/aside, which a purge leaves");
     node.mirror()->tracker().local().for_each_mount_or_held(
         [&](const sync::local_record& top, const std::string& path) {
             if (sync::is_hold_of_mount(top.held))

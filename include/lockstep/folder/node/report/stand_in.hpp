@@ -54,6 +54,7 @@ public:
     std::string waits_for() const {
         if (!node_.works()) return "its start to end";
         if (!is_reader() && member_.leader() == no_node) return "a leader";
+        if (node_.mirror() && node_.mirror()->is_taking()) return "its first copy";
         if (misses_files()) return "the files that are missing here";
         if (!is_reader() && node_.tree.spares().damaged().count != 0) return "the repair of its damaged files";
         if (stage_ != stage::current) return "the edits that it has missed";

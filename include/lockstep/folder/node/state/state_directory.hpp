@@ -107,6 +107,7 @@ public:
         (void)s.write_note(s.note_);  // record() tries again
         if (s.is_guarded(options) && sync::detail::conclusive(fs.status_at(s.control(), unmarked_name)))
             s.was_unmarked_ = true;
+        s.is_taking_ = s.files().purpose == key_purpose::taking;
         out.state = std::make_shared<state_directory>(std::move(s));
         return out;
     } catch (const sync::detail::shortage& met) {
@@ -168,6 +169,14 @@ public:
         was_unmarked_ = true;
         return sync::write_small_file(fs_, control(), unmarked_name, "the marker was made again\n");
     }
+
+    /// Durably notes that the node has taken the cluster's files. Precondition: is_taking(). Blocking.
+    result<> note_taken() const {
+        return store::drawing([this] { return write_key(fs_, home(), *store::files_.key, key_purpose::joining); });
+    }
+    // Both are for the event loop. Call taken() after note_taken().
+    bool is_taking() const noexcept { return is_taking_; }
+    void taken() noexcept { is_taking_ = false; }
 
     state_locks<FileSystem>& locks() noexcept { return locks_; }
     /// The content that `.lockstep/state-path` must have.
@@ -534,6 +543,7 @@ private:
     std::string state_path_text_;
     std::string ignore_rules_;
     std::optional<rescued_state> rescued_;
+    bool is_taking_ = false;
     bool was_unmarked_ = false;  ///< the marker was made again, and the root may have been emptied with it
 };
 

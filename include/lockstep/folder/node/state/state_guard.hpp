@@ -159,6 +159,7 @@ private:
     member_files newest_files() const {
         if (!member_.core()) return state_->files();
         member_files files = member_.records().files();
+        if (files.purpose == key_purpose::taking && !state_->is_taking()) files.purpose = key_purpose::joining;
         const raft::configuration_at& newest = member_.members().known().committed();
         if (newest.index != log_index{}) files.members = newest;
         return files;

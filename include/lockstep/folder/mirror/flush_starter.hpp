@@ -1,0 +1,64 @@
+// Begins the flushes of barriers and locks: collects the watcher's pending events, and requests the scans that
+// barrier/edit_flushes.hpp then waits for.
+#pragma once
+
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/unique_function.hpp>
+#include <lockstep/folder/mirror/barrier/fleeting_names.hpp>
+#include <lockstep/folder/mirror/displaced/displaced_edits.hpp>
+#include <lockstep/folder/mirror/scan/folder_reader.hpp>
+#include <lockstep/folder/mirror/scan/ignore_keeper.hpp>
+
+#include <memory>
+#include <utility>
+
+namespace lockstep::detail {
+
+/// `Context` is a mirror_context. Runs on the event loop. Lifetime: the arguments must outlive this object.
+template <class Context>
+class flush_starter {
+public:
+    /// `begun` is called when a flush has queued its scans.
+    flush_starter(Context& context, folder_reader<Context>& reader, displaced_edits<Context>& displaced,
+                  ignore_keeper& ignore, unique_function<void()> begun)
+        : context_(context), reader_(reader), displaced_(displaced), ignore_(ignore), begun_(std::move(begun)) {}
+
+    void hinted(const hint& h) { fleeting_.hinted(h); }
+
+    /// See folder_mirror::flush().
+    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
+        auto scan = [this, until = std::move(until), done = std::move(done)]() mutable {
+            begin(std::move(done), std::move(until));
+        };
+        auto look = [this, then = std::move(scan)]() mutable {
+            const bool small = context_.tracker.local().size() <= context_.options.barrier_files_max;
+            if (!small || context_.watcher.counters().polling) then();
+            else reader_.find_unseen_changes(std::move(then));
+        };
+        context_.watcher.flush(alive_.guard(
+            [this, then = std::move(look)](error_code) mutable { fleeting_.make_durable(std::move(then)); }));
+    }
+
+private:
+    /// Starts the scans that a flush waits for. Call once the watcher has reported all earlier changes.
+    void begin(unique_function<void()> done, std::shared_ptr<const time_point> until) {
+        reader_.scan_for_barrier();
+        displaced_.barrier_begins(context_.generation);
+        auto flushed = [this, then = std::move(done)] {
+            ignore_.removals().end_decided();
+            then();
+        };
+        context_.flushes.add(context_.generation++, std::move(flushed), std::move(until));
+        begun_();
+    }
+
+    Context& context_;
+    folder_reader<Context>& reader_;
+    displaced_edits<Context>& displaced_;
+    ignore_keeper& ignore_;
+    unique_function<void()> begun_;
+    fleeting_names<Context> fleeting_{context_};
+    lifetime alive_;
+};
+
+}  // namespace lockstep::detail
