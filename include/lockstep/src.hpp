@@ -76,6 +76,7 @@
 
 #include <lockstep/os/platform.hpp>
 #ifndef LOCKSTEP_PORTABLE
+#include <lockstep/os/impl/account_lookups.ipp>
 #include <lockstep/os/impl/linux_kernel_events.ipp>
 #include <lockstep/os/impl/mount_points.ipp>
 #include <lockstep/os/impl/posix_accounts.ipp>

@@ -26,7 +26,8 @@ bool has_part_without_past(const lockstep::file_metadata& present, const lockste
 }  // namespace
 
 restored_metadata::restored_metadata(node_connection& node)
-    : scope_(restored_scope(node, files_.may_set_owners())), accounts_(files_, scope_.owners) {}
+    : scope_(restored_scope(node, files_.may_set_owners())),
+      accounts_(files_, scope_.owners, lockstep::sync::detail::lookup_wait::unlimited) {}
 
 bool restored_metadata::is_same(const tree_item& present, const tree_item& wanted) {
     left_out_ |= present.metadata->differences(*wanted.metadata) & ~scope_.parts();

@@ -82,6 +82,7 @@ enum class errc {
     lookup_failed,    ///< the machine's database of users and groups did not answer
     rights_refused,   ///< the file system does not store an owner or an ACL
     quota_exceeded,   ///< the quota of a file's new owner is full
+    lookup_pending,   ///< the machine's database of users and groups has not answered yet
 };
 
 /// The error category of `errc`. message() returns a short lower-case phrase without a full stop.
@@ -165,6 +166,7 @@ public:
             case errc::unknown_account: return "this machine has no matching account";
             case errc::lookup_failed: return "an account could not be looked up";
             case errc::rights_refused: return "this disk refuses its owner or its ACL";
+            case errc::lookup_pending: return "an account is still being looked up";
             case errc::quota_exceeded: return "the disk quota of its owner is full";
             case errc::foreign_link:
                 return "the path contains a symbolic link that another user could have placed: name its target instead";

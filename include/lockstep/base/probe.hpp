@@ -85,6 +85,8 @@ namespace lockstep {
     X(open_file_taken_as_it_is)                                                                                        \
     X(edit_waited_for_decision)                                                                                        \
     X(moved_file_seen_before_gone)                                                                                     \
+    X(file_waited_for_account)                                                                                         \
+    X(name_sent_late)                                                                                                  \
     X(rights_proposed_before_move)                                                                                     \
     X(directory_move_delayed)                                                                                          \
     X(found_in_another_directory)                                                                                      \

@@ -32,4 +32,11 @@ concept stores_metadata = requires(F& fs, const typename F::directory& dir, type
     { fs.may_set_owners() } -> std::same_as<bool>;      // and work on the files of all users
 };
 
+/// Optional: find_account_soon() is like find_account(), but waits only for a moment. It then returns an earlier answer,
+/// or fails with lookup_pending while the look-up goes on. It looks for the name of `key`, or else for its number.
+template <class F>
+concept finds_accounts_soon = requires(F& fs, account_kind kind, const system_account& key) {
+    { fs.find_account_soon(kind, key) } -> std::same_as<result<system_account>>;
+};
+
 }  // namespace lockstep

@@ -5,6 +5,7 @@
 #include <lockstep/base/config.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/metadata.hpp>
+#include <lockstep/os/account_lookups.hpp>
 #include <lockstep/os/descriptor.hpp>
 #include <lockstep/os/portable_file_system.hpp>
 
@@ -81,6 +82,9 @@ public:
     LOCKSTEP_DECL result<> set_xattr(file& f, const std::string& name, const std::string* value);
     LOCKSTEP_DECL result<system_account> find_account(account_kind kind, std::uint32_t number) const;
     LOCKSTEP_DECL result<system_account> find_account(account_kind kind, const std::string& name) const;
+    result<system_account> find_account_soon(account_kind kind, const system_account& key) {
+        return lookups_.find(kind, key);
+    }
     LOCKSTEP_DECL file_owner own_accounts() const;
     /// Whether the process has CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_FOWNER and CAP_FSETID.
     LOCKSTEP_DECL bool may_set_owners() const;
@@ -131,7 +135,9 @@ public:
 private:
     LOCKSTEP_DECL result<descriptor> open_beneath(int dir, const std::string& path);
     LOCKSTEP_DECL result<> wait_for_tick_after(std::int64_t ctime_ns) const;
+    LOCKSTEP_DECL static result<system_account> ask_for_account(account_kind kind, const system_account& key);
 
+    detail::account_lookups lookups_{&ask_for_account};
     std::atomic<bool> use_openat2_;
     std::atomic<bool> guards_states_ = false;
     std::atomic<bool> volume_sync_failed_ = false;
@@ -143,7 +149,7 @@ static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_syst
               tells_other_handles<posix_file_system> && releases_cache<posix_file_system> &&
               watches_writes<posix_file_system> && watches_files<posix_file_system> &&
               syncs_volumes<posix_file_system> && writes_synchronously<posix_file_system> &&
-              stores_metadata<posix_file_system>);
+              stores_metadata<posix_file_system> && finds_accounts_soon<posix_file_system>);
 
 }  // namespace lockstep::os
 

@@ -549,7 +549,7 @@ private:
             if (!context_.scanned_once) take(0);
             take(displaced_.oldest_generation());
             take(large_reader_.oldest_generation());
-            take(reader_.absent().oldest_generation());
+            take(reader_.oldest_generation());
             take(ignore_.rules().oldest_generation());
             take(untracks_.oldest_generation());
             return oldest;

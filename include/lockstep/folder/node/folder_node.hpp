@@ -353,6 +353,9 @@ private:
         callbacks.thin = &tree_.spares();
         callbacks.rights = [this] { return servers_.rights(rt_.now()); };
         callbacks.is_in_touch = [this] { return contact_.is_in_touch(); };
+        callbacks.catch_up = [this](unique_function<void(bool)> done) {
+            member_.read_barrier([done = std::move(done)](bool is_current, log_index) { done(is_current); });
+        };
         callbacks.has_leader = [this] { return member_.leader() != no_node; };
         callbacks.store_ignore_rules = [this](std::string rules) {
             // The lane is that of the writes. Errors are ignored, since only the next start needs this file.

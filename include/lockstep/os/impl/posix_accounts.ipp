@@ -46,6 +46,11 @@ LOCKSTEP_DECL result<system_account> posix_file_system::find_account(account_kin
                                       : detail::look_up_account(::getgrnam_r, name.c_str());
 }
 
+LOCKSTEP_DECL result<system_account> posix_file_system::ask_for_account(account_kind kind, const system_account& key) {
+    const posix_file_system own;  // the caller's may be destroyed while a look-up hangs
+    return key.name.empty() ? own.find_account(kind, key.number) : own.find_account(kind, key.name);
+}
+
 LOCKSTEP_DECL file_owner posix_file_system::own_accounts() const { return {{::geteuid()}, {::getegid()}}; }
 
 LOCKSTEP_DECL bool posix_file_system::may_set_owners() const {

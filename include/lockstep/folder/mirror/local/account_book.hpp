@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/concepts/metadata.hpp>
+#include <lockstep/folder/mirror/local/bare_accounts.hpp>
 #include <lockstep/folder/tree/metadata.hpp>
 
 #include <map>
@@ -10,18 +11,44 @@
 
 namespace lockstep::sync::detail {
 
-/// Errors of both translations: unknown_account, lookup_failed. The members need stores_metadata.
+/// A node waits only briefly, so that a slow directory service does not delay the files of other accounts.
+enum class lookup_wait : std::uint8_t { brief, unlimited };
+
+/// Looks for the name of `key`, or else for its number.
+template <class FileSystem>
+result<system_account> look_up(FileSystem& fs, account_kind kind, const system_account& key,
+                               lookup_wait wait = lookup_wait::brief) {
+    if constexpr (finds_accounts_soon<FileSystem>)
+        if (wait == lookup_wait::brief) return fs.find_account_soon(kind, key);
+    return key.name.empty() ? fs.find_account(kind, key.number) : fs.find_account(kind, key.name);
+}
+
+struct named_metadata {
+    file_metadata value;
+    bare_accounts unanswered{};  ///< they lack their names because the look-up has failed, or still runs
+};
+
+/// The members need stores_metadata.
 template <file_system FileSystem>
 class account_book {
 public:
-    account_book(FileSystem& fs, owner_matching how) : fs_(fs), how_(how) {}
+    account_book(FileSystem& fs, owner_matching how, lookup_wait wait = lookup_wait::brief)
+        : fs_(fs), how_(how), wait_(wait) {}
 
     /// Adds the names. A node that matches numbers sends them too, for the nodes that match names.
-    result<file_metadata> for_cluster(file_metadata on_disk) {
-        on_disk.oversized.clear();
-        return translate(std::move(on_disk), named_, &account_book::with_name);
+    named_metadata for_cluster(file_metadata on_disk) {
+        named_metadata named{std::move(on_disk)};
+        named.value.oversized.clear();
+        named.value.change_accounts([&](account_kind kind, system_account& a) {
+            auto answer = named_.find({kind, a});
+            if (answer == named_.end()) answer = named_.emplace(std::pair(kind, a), with_name(kind, a)).first;
+            if (answer->second) a = *answer->second;
+            else named.unanswered.insert({kind, a.number});
+        });
+        return named;
     }
 
+    /// Errors: unknown_account, lookup_failed, lookup_pending.
     result<file_metadata> for_disk(file_metadata committed) {
         return translate(std::move(committed), matched_, &account_book::match);
     }
@@ -49,14 +76,14 @@ private:
 
     result<system_account> with_name(account_kind kind, const system_account& local) {
         if (local.number == 0) return system_account{0, "root"};
-        auto found = fs_.find_account(kind, local.number);
+        auto found = look_up(fs_, kind, {local.number}, wait_);
         if (found.error() == errc::unknown_account) return system_account{local.number};
         return found;
     }
 
     result<system_account> match(account_kind kind, const system_account& wanted) {
         if (how_ == owner_matching::numbers || wanted.number == 0) return system_account{wanted.number};
-        const auto found = wanted.name.empty() ? with_name(kind, wanted) : fs_.find_account(kind, wanted.name);
+        const auto found = wanted.name.empty() ? with_name(kind, wanted) : look_up(fs_, kind, {0, wanted.name}, wait_);
         if (!found) return found.error();
         const bool is_stranger = found->number == 0 || found->name.empty() != wanted.name.empty();
         if (is_stranger) return make_error_code(errc::unknown_account);
@@ -65,6 +92,7 @@ private:
 
     FileSystem& fs_;
     owner_matching how_;
+    lookup_wait wait_;
     answers named_;
     answers matched_;
     std::string failed_at_;

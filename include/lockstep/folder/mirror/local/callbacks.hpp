@@ -29,6 +29,8 @@ struct folder_mirror_callbacks {
     /// Optional. False while the cluster may have ignore rules that this node has missed. Scans then wait for
     /// folder_mirror::in_touch().
     unique_function<bool()> is_in_touch;
+    /// Calls its argument with true once the committed tree has all edits from before the call. With false if it cannot.
+    unique_function<void(unique_function<void(bool)>)> catch_up;
     sync::thin_files* thin = nullptr;  ///< null if the packs have every content
     /// Optional. Like `read_content`, for ignore rules that were committed as chunks.
     unique_function<void(const content_hash& manifest, unique_function<void(std::optional<shared_bytes>)>)>

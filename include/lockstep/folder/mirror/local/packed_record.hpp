@@ -25,6 +25,7 @@ public:
     packed_record(const local_record& r, folder::shared_entry candidate, folder::recent_metadata& recent)
         : held_(r.held), parked_(r.parked), stamps_trusted_(r.stamps_trusted), doubted_(r.doubted),
           maybe_open_(r.maybe_open), subvolume_(r.subvolume), suspect_(r.suspect), unverified_(r.unverified),
+          owes_names_(r.owes_names),
           entry_(candidate && holds(r, *candidate) ? std::move(candidate) : make_record(entry_of(r, recent))),
           disk_(r.disk), listed_ns_(r.listed_ns), volume_(r.volume), seen_(recent.share(r.seen)) {}
 
@@ -42,7 +43,8 @@ public:
                 subvolume_,
                 suspect_,
                 seen_,
-                unverified_};
+                unverified_,
+                owes_names_};
     }
 
     const folder::shared_entry& entry() const noexcept { return entry_; }
@@ -76,6 +78,7 @@ private:
     bool subvolume_ : 1;
     bool suspect_ : 1;
     bool unverified_ : 1;
+    bool owes_names_ : 1;
     folder::shared_entry entry_;
     file_status disk_;
     std::int64_t listed_ns_;

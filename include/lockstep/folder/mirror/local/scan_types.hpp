@@ -1,6 +1,7 @@
 // Requests to the scanner and its results. Values that pass between the event loop and a lane.
 #pragma once
 
+#include <lockstep/folder/mirror/local/bare_accounts.hpp>
 #include <lockstep/folder/mirror/local/ignore_view.hpp>
 #include <lockstep/folder/mirror/local/local_tree.hpp>
 #include <lockstep/folder/mirror/local/options.hpp>
@@ -87,7 +88,9 @@ struct found_metadata {
     folder::shared_metadata named{};  ///< as for the cluster
     metadata_parts offers = 0;        ///< the parts that the cluster does not know, and that somebody has chosen here
     bool yields = false;              ///< no difference is an edit, as on a reader
-    bool needs_scan = false;  ///< the entry has moved, so `offers` is not known, and a failed read is not reported
+    bool needs_scan = false;     ///< the entry has moved, so `offers` is not known, and a failed read is not reported
+    bare_accounts unanswered{};  ///< those of `named` whose look-up has failed, or still runs
+    bool sends_late_names = false;  ///< the edit may add names that an earlier one lacked (scan/account_watch.hpp)
 };
 
 /// Fsyncs an inode through a descriptor that it keeps open, so a user may rename the inode meanwhile. Blocking.

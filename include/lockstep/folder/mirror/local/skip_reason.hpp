@@ -23,6 +23,7 @@ enum class skip_reason : std::uint8_t {
     mounted_on_reader,
     oversized_xattrs,
     refused_xattrs,
+    awaits_account,
 };
 
 inline std::string explain(skip_reason why) {
@@ -47,6 +48,7 @@ inline std::string explain(skip_reason why) {
             return "it is a mount point that the cluster lacks, so this node leaves it";
         case skip_reason::oversized_xattrs:
             return "its extended attributes exceed 64 KiB, so the largest stay on this node";
+        case skip_reason::awaits_account: return "it waits for the look-up of an account";
         case skip_reason::refused_xattrs: return "this disk has refused some of its extended attributes";
     }
     return {};

@@ -12,6 +12,7 @@
 #include <lockstep/folder/mirror/local/options.hpp>
 #include <lockstep/folder/mirror/local/status.hpp>
 #include <lockstep/folder/mirror/scan/absent_entries.hpp>
+#include <lockstep/folder/mirror/scan/account_watch.hpp>
 #include <lockstep/folder/mirror/scan/closing_files.hpp>
 #include <lockstep/folder/mirror/scan/ignore_keeper.hpp>
 #include <lockstep/folder/mirror/scan/incomplete_moves.hpp>
@@ -28,6 +29,7 @@
 #include <lockstep/folder/mirror/scan/waiting_links.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -50,10 +52,11 @@ class folder_reader {
     using directory = typename Context::file_system_type::directory;
 
 public:
-    /// `searched` is called when a search of the whole tree has ended, and prepare() has work.
+    /// `woken` is called when a search of the whole tree or a round of look-ups has ended, and prepare() has work.
     folder_reader(Context& context, large_file_reader<Context>& large, ignore_keeper& ignore,
-                  unique_function<void()> searched)
-        : context_(context), large_(large), ignore_(ignore), absent_(context, ignore, std::move(searched)) {}
+                  const std::function<void()>& woken)
+        : context_(context), large_(large), ignore_(ignore), absent_(context, ignore, woken),
+          accounts_(context, woken) {}
     folder_reader(const folder_reader&) = delete;
     folder_reader& operator=(const folder_reader&) = delete;
 
@@ -128,6 +131,7 @@ public:
         for (auto& target : barrier_scans_.targets()) request_scan(std::move(target));
         for (const auto& [entry, held] : tracker_.held()) request_scan({.path = held.path});
         scan_closing_files(never);
+        accounts_.barrier_begins();
     }
 
     /// Whether a file in the directory at `path` is being read, or will be scanned because of a change.
@@ -168,11 +172,16 @@ public:
         }
         scan_closing_files(context_.now());
         absent_.turn();
+        accounts_.turn();
         queue_.turn(context_.now(), context_.flushes.hurry());
     }
     time_point next_due() const {
         return std::min({queue_.next_due(), listings_.next_due(), closing_.next_due(), ignore_.next_due(),
-                         context_.set_back.next_due()});
+                         context_.set_back.next_due(), accounts_.next_due()});
+    }
+    /// The oldest barrier generation that waits for more than the queued scans.
+    std::optional<std::uint64_t> oldest_generation() const {
+        return detail::older_generation(absent_.oldest_generation(), accounts_.oldest_generation());
     }
 
     const detail::absent_entries<Context>& absent() const noexcept { return absent_; }
@@ -282,6 +291,7 @@ public:
             edits.add(held.path, absent ? barrier_failure::disk_absent : barrier_failure::removal_held,
                       sync::explain(held));
         }
+        accounts_.add_waiting(edits);
         if (auto error = ignore_.error(); !error.empty())
             edits.add(std::string(folder::ignore_file_name), barrier_failure::ignore_error, std::move(error));
         return edits;
@@ -298,9 +308,10 @@ public:
             status.held_files += held.files;
         }
         for (const auto& [path, why] : tracker_.skipped())
-            if (!status.skipped.add(path, sync::explain(why))) break;
+            if (!status.skipped.add(path, accounts_.explain(why))) break;
         status.skipped.count = tracker_.held().size() + tracker_.skipped().size();
         status.unreadable = barrier_scans_.unreadable_count();
+        accounts_.fill(status);
     }
 
 private:
@@ -372,7 +383,7 @@ private:
             if (ignore_.postpones(found)) continue;
             ignore_.removals().renew(found.path);
             const std::uint64_t own_generation = later_.generation_of(found, generation);
-            if (waits_for_its_turn(found, own_generation)) continue;
+            if (accounts_.withholds(found, own_generation) || waits_for_its_turn(found, own_generation)) continue;
             if (found.what == sync::finding::kind::large &&
                 (!options_.is_reader || context_.set_back.needs_hash(found))) {
                 // A new scan of an open file would begin its wait for the writer again.
@@ -571,7 +582,9 @@ private:
             large_.overtake(found.path);
             return context_.rights_log.recognised(found);
         }
+        found.metadata.sends_late_names = known && accounts_.may_send_late_names(found, *known);
         tracker_.find(found, generation, committed_);
+        accounts_.note_owed(found);
     }
 
     /// Whether the finding gives an unchanged file a new stat result, so that postponed writes are worth retrying. A
@@ -603,6 +616,7 @@ private:
     large_file_reader<Context>& large_;
     ignore_keeper& ignore_;
     detail::absent_entries<Context> absent_;
+    detail::account_watch<Context> accounts_;
     detail::scan_turns<Context> turns_{context_};
 
     scan_records<Context> records_{context_};

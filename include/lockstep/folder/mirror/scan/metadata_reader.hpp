@@ -58,9 +58,9 @@ public:
         if (!seen || !now) return seen ? now.error() : seen.error();
         if (*seen != *last_.seen) {
             auto named = accounts_.for_cluster(*seen);
-            if (!named) return named.error();
-            if (!folder::well_formed(*named)) return make_error_code(errc::too_large);
-            last_ = {std::move(*seen), std::move(*named)};
+            if (!folder::well_formed(named.value)) return make_error_code(errc::too_large);
+            last_ = {std::move(*seen), std::move(named.value)};
+            last_.unanswered = std::move(named.unanswered);
         }
         found.metadata = last_;
         found.metadata.yields = request_.is_reader || found.older;

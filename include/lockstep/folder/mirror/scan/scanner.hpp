@@ -366,7 +366,8 @@ private:
             return;
         }
         if (read) {
-            if (!is_told && found.metadata.seen && found.metadata.seen != known->seen)
+            if (!is_told && found.metadata.seen &&
+                (found.metadata.seen != known->seen || has_late_names(*known, *found.metadata.named)))
                 out_.findings.push_back(std::move(found));
             return;
         }

@@ -61,6 +61,7 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
         const sync::known_record local = before != latest.end() ? before->second : tracker.local().find(step.entry);
         sync::local_record record = local ? *local : sync::local_record{};
         static_cast<folder::local_entry&>(record) = step.result;
+        record.owes_names = local && sync::still_owes_names(*local, *record.metadata);
         const bool writes =
             step.what == planned_kind::write_content ||
             (step.what == planned_kind::set_attributes && local && needs_new_inode(*local, record, scope));

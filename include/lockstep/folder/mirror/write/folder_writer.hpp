@@ -585,6 +585,7 @@ private:
 
     void trouble(const sync::disk_action& action, error_code why, const std::string& account = {}) {
         if (why == errc::halted) return;
+        if (why == errc::lookup_pending) return defer(action);
         context_.unconfirmed.add_again(action);
         if (why == errc::cross_device) scans_.scan({});  // look for a newly mounted volume
         if (why == errc::cross_device && volumes_.learn_immovable(action)) return defer(action);

@@ -244,6 +244,7 @@ LOCKSTEP_DECL bool edit_tracker::recognise(const finding& found, std::uint64_t g
     sometimes(probe::unrecorded_file_recognised);
     record.content_version = entry.content_version;
     record.placement_version = entry.placement_version;
+    record.owes_names = false;
     // The next scan compares the metadata with the cluster's, as for a node that has just got its option.
     if (std::exchange(record.seen, {})) scan_again({.path = found.path}, {}, generation);
     put(record);
@@ -352,7 +353,8 @@ LOCKSTEP_DECL void edit_tracker::scan_other_names(const local_record& old, std::
 
 LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t generation) {
     local_record record = *local_.find(found.entry);
-    if (!detail::changes_since(record, found.metadata).empty()) return find_changed(found, generation);
+    if (found.metadata.sends_late_names || !detail::changes_since(record, found.metadata).empty())
+        return find_changed(found, generation);
     if (detail::take_as_seen(record, found.metadata)) unconfirmed_.insert(record.id);
     const bool was_trusted = record.stamps_trusted;
     const bool same = same_state(record.disk, found.disk);
@@ -532,6 +534,7 @@ LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_i
     record.maybe_open = found.maybe_open;
     record.metadata = found.metadata.named;
     record.seen = found.metadata.seen;
+    record.owes_names = !bare_accounts_of(*record.metadata).empty();
     return record;
 }
 

@@ -91,9 +91,9 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     append_le(to, r.placement_version.value);
     // Both flags together mean `unverified`.
     const bool is_trusted = r.stamps_trusted && !r.doubted, is_doubted = r.doubted || r.unverified;
-    append_le(to,
-              static_cast<std::uint8_t>((r.parked ? 1 : 0) | (is_trusted ? 2 : 0) | (is_doubted ? 4 : 0) |
-                                        (version >= 4 && is_subvolume(r) ? 8 : 0) | (r.metadata || r.seen ? 16 : 0)));
+    const int metadata_flags = r.metadata || r.seen ? 16 | (r.owes_names ? 32 : 0) : 0;
+    append_le(to, static_cast<std::uint8_t>((r.parked ? 1 : 0) | (is_trusted ? 2 : 0) | (is_doubted ? 4 : 0) |
+                                            (version >= 4 && is_subvolume(r) ? 8 : 0) | metadata_flags));
     write(to, r.disk);
     if (version < 2) return;
     append_le(to, static_cast<std::uint8_t>(r.disk.mount));
@@ -119,7 +119,7 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     r.content_version = log_index(from.number<std::uint64_t>());
     r.placement_version = log_index(from.number<std::uint64_t>());
     const auto flags = from.number<std::uint8_t>();
-    if (flags > (version >= 5 ? 31 : version == 4 ? 15 : 7)) from.fail();
+    if (flags > (version >= 5 ? 63 : version == 4 ? 15 : 7)) from.fail();
     r.parked = (flags & 1) != 0;
     r.stamps_trusted = (flags & 2) != 0;
     (r.stamps_trusted ? r.unverified : r.doubted) = (flags & 4) != 0;
@@ -132,6 +132,8 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     r.held = static_cast<hold>(held);
     r.listed_ns = from.signed_number();
     if (version >= 3) r.volume = from.number<std::uint64_t>();
+    r.owes_names = (flags & 32) != 0;
+    if (r.owes_names && (flags & 16) == 0) from.fail();
     if ((flags & 16) == 0) return r;
     r.metadata = folder::read_metadata(from);
     r.seen = folder::read_metadata(from);

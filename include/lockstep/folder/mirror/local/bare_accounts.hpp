@@ -1,0 +1,73 @@
+// Accounts that have a number but no name, and the names that a node adds to them later. Pure.
+#pragma once
+
+#include <lockstep/folder/mirror/local/local_record.hpp>
+
+#include <algorithm>
+#include <compare>
+#include <cstdint>
+#include <set>
+#include <string>
+
+namespace lockstep::sync {
+
+struct bare_account {
+    account_kind kind = account_kind::user;
+    std::uint32_t number = 0;
+
+    /// Such as "user 1001".
+    std::string text() const { return (kind == account_kind::user ? "user " : "group ") + std::to_string(number); }
+    friend auto operator<=>(const bare_account&, const bare_account&) = default;
+};
+using bare_accounts = std::set<bare_account>;
+
+/// Calls visit(account_kind, const system_account&) for each user and group.
+template <class Visit>
+void for_each_account(const file_metadata& value, Visit visit) {
+    if (value.owner) {
+        visit(account_kind::user, value.owner->user);
+        visit(account_kind::group, value.owner->group);
+    }
+    if (!value.acls) return;
+    for (const acl_entries* const list : {&value.acls->access, &value.acls->defaults})
+        for (const acl_entry& e : *list)
+            if (e.has_account()) visit(e.tag == acl_tag::user ? account_kind::user : account_kind::group, e.who);
+}
+
+/// Root needs no name.
+inline bare_accounts bare_accounts_of(const file_metadata& value) {
+    bare_accounts all;
+    for_each_account(value, [&](account_kind kind, const system_account& a) {
+        if (a.name.empty() && a.number != 0) all.insert({kind, a.number});
+    });
+    return all;
+}
+
+/// Gives the bare accounts of `record` the names that their numbers have in `named`. Returns the parts that change.
+inline metadata_parts add_late_names(local_record& record, const file_metadata& named) {
+    if (!record.owes_names) return 0;
+    file_metadata value = *record.metadata;
+    value.change_accounts([&](account_kind kind, system_account& bare) {
+        for_each_account(named, [&](account_kind other_kind, const system_account& other) {
+            if (bare.name.empty() && other_kind == kind && other.number == bare.number) bare = other;
+        });
+    });
+    const metadata_parts changed = value.differences(*record.metadata);
+    if (changed != 0) record.metadata = std::move(value);
+    return changed;
+}
+
+inline bool has_late_names(const local_record& record, const file_metadata& named) {
+    if (!record.owes_names) return false;
+    local_record copy = record;
+    return add_late_names(copy, named) != 0;
+}
+
+/// Whether the record keeps `owes_names` when it gets committed metadata. Another node may have sent other numbers.
+inline bool still_owes_names(const local_record& record, const file_metadata& committed) {
+    if (!record.owes_names) return false;
+    const bare_accounts bare = bare_accounts_of(committed);
+    return !bare.empty() && std::ranges::includes(bare_accounts_of(*record.seen), bare);
+}
+
+}  // namespace lockstep::sync
