@@ -87,6 +87,7 @@ namespace lockstep {
     X(moved_file_seen_before_gone)                                                                                     \
     X(file_waited_for_account)                                                                                         \
     X(name_sent_late)                                                                                                  \
+    X(path_waited_for_owner)                                                                                           \
     X(rights_proposed_before_move)                                                                                     \
     X(directory_move_delayed)                                                                                          \
     X(found_in_another_directory)                                                                                      \

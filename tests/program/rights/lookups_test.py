@@ -86,5 +86,22 @@ class Lookups(Servers):
         self.running["a"].terminate()
         self.assertEqual(self.running["a"].wait(PATIENCE_S), 0)
 
+    def test_a_home_that_each_server_makes_is_one_directory(self) -> None:
+        set_users("a", carol=CAROL_ON_A)
+        set_users("b", carol=CAROL_ON_B)
+        self.serve_both()
+        root.does("mkdir -m 700 a/carol b/carol; echo 1 >a/carol/.profile; echo 1 >b/carol/.profile")
+        root.does(f"chown -R {CAROL_ON_A} a/carol; sleep 0.3; chown -R {CAROL_ON_B} b/carol")
+        root.does("lockstep barrier a; lockstep barrier b")
+        self.assertEqual(root.does("ls a; ls -A a/carol"), "carol\n.profile\n")
+
+    def test_a_move_into_a_new_private_directory_stays_a_move(self) -> None:
+        self.serve_both()
+        root.does("mkdir a/d; echo 1 >a/d/f; lockstep barrier a")
+        inode = os.stat("b/d/f").st_ino
+        root.does("mkdir -m 700 a/private; sleep 0.1; mv a/d a/private")
+        until("the move arrives", lambda: os.path.exists("b/private/d/f"))
+        self.assertEqual(os.stat("b/private/d/f").st_ino, inode)
+
 
 main()

@@ -18,6 +18,7 @@
 #include <lockstep/folder/mirror/scan/incomplete_moves.hpp>
 #include <lockstep/folder/mirror/scan/later_findings.hpp>
 #include <lockstep/folder/mirror/scan/open_file_pace.hpp>
+#include <lockstep/folder/mirror/scan/owner_waits.hpp>
 #include <lockstep/folder/mirror/scan/paced_saves.hpp>
 #include <lockstep/folder/mirror/scan/scan_job.hpp>
 #include <lockstep/folder/mirror/scan/scan_queue.hpp>
@@ -383,6 +384,7 @@ private:
             if (ignore_.postpones(found)) continue;
             ignore_.removals().renew(found.path);
             const std::uint64_t own_generation = later_.generation_of(found, generation);
+            if (owners_.postpones(found, own_generation, is_awaited_by_barrier(own_generation))) continue;
             if (accounts_.withholds(found, own_generation) || waits_for_its_turn(found, own_generation)) continue;
             if (found.what == sync::finding::kind::large &&
                 (!options_.is_reader || context_.set_back.needs_hash(found))) {
@@ -617,6 +619,7 @@ private:
     ignore_keeper& ignore_;
     detail::absent_entries<Context> absent_;
     detail::account_watch<Context> accounts_;
+    detail::owner_waits<Context> owners_{context_};
     detail::scan_turns<Context> turns_{context_};
 
     scan_records<Context> records_{context_};
