@@ -80,10 +80,12 @@ auto async_follow(Cluster& node, FeedOf feed_of, std::uint64_t cursor, Token&& t
     return detail::feed_wait::start(node, std::move(feed_of), cursor, detail::no_limit, {}, std::forward<Token>(token));
 }
 
+/// @cond
 /// Gives one sentence for a common mistake, where the compiler would list all four functions above.
 template <class Cluster, class FeedOf, class Rep, class Period, class... Rest>
 auto async_follow(Cluster&, FeedOf, std::uint64_t, std::chrono::duration<Rep, Period>, Rest&&...) {
     static_assert(sizeof(Rep) == 0, "pass a time limit as lockstep::within(time)");
 }
+/// @endcond
 
 }  // namespace lockstep
