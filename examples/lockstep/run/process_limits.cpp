@@ -3,14 +3,18 @@
 #include <boost/system/system_error.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <new>
 #include <system_error>
 
+#include <linux/capability.h>
 #include <malloc.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 namespace program {
 namespace {
@@ -75,6 +79,12 @@ void use_process_limits(lockstep::node_options& node) {
     constexpr std::uint64_t least = 1 << 20;
     if (::getrlimit(RLIMIT_FSIZE, &size) == 0 && size.rlim_cur != RLIM_INFINITY)
         node.pack_bytes = std::clamp<std::uint64_t>(size.rlim_cur / 2, least, node.pack_bytes);
+}
+
+bool may_lease_all_files() {
+    ::__user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+    std::array<::__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> held{};
+    return ::syscall(SYS_capget, &header, held.data()) == 0 && (held[0].effective & CAP_TO_MASK(CAP_LEASE)) != 0;
 }
 
 }  // namespace program

@@ -195,6 +195,10 @@ private:
         if (first_size_) tell_state_place();
         const bool has_joined = !settings_.node.join.empty() || node_->status().members.list.size() > 1;
         if (first_size_ && has_joined) first_copy_.begin(rt_.now());
+        if (settings_.node.owners != lockstep::owner_matching::off && !may_lease_all_files())
+            write(level::warning,
+                  "--owners without the capability CAP_LEASE: the node cannot tell whether other users' "
+                  "files are open, and keeps each replaced version for a day");
         is_serving_ = true;
         watch();
         write(level::info, serving_text());
