@@ -3,7 +3,7 @@ import json
 import os
 
 from nodes import request
-from rights.host import SERVICE_ID, ann, main, root
+from rights.host import SERVICE_ID, UNIT, User, ann, main, root
 from rights.several_servers import Servers, rights
 
 
@@ -58,6 +58,27 @@ class Owners(Servers):
         self.serve("a")
         self.serve("b")
         self.spreads("a", "chown -h 63001 twin/*")
+
+    def test_a_change_of_rights_reads_a_large_file_once(self) -> None:
+        def read_by_b() -> int:
+            root.does("lockstep barrier a; sleep 1; lockstep barrier b")
+            return int(root.does(f"head -1 /proc/{self.running['b'].pid}/io").split()[1])
+
+        size = 40 << 20
+        root.does(f"mkdir a; head -c {size} /dev/urandom >a/film")
+        self.serve("a")
+        self.serve("b")
+        for change in (f"chown {ann.id}", "chmod 640", "setfacl -m g:team:r"):
+            before = read_by_b()
+            root.does(f"{change} a/film")
+            self.assertLess(read_by_b() - before, 1.5 * size, change)
+        self.assertEqual(rights("b"), rights("a"))
+
+    def test_a_node_warns_if_it_may_take_no_leases(self) -> None:
+        self.serve("a")
+        self.assertNotIn("CAP_LEASE", self.running["a"].said())
+        self.serve("b", user=User(SERVICE_ID, capabilities=UNIT["AmbientCapabilities"].replace("CAP_LEASE", "")))
+        self.assertIn("CAP_LEASE", self.running["b"].said())
 
     def test_a_copied_directory_regains_its_rights(self) -> None:
         self.make_home()

@@ -57,10 +57,11 @@ public:
     }
 
 private:
-    /// Scans the file of a step if a user has changed it, or if its timestamps could hide such a change.
+    /// Scans the file of a step if a user has changed it, or if its timestamps could hide such a change. Trusted ones
+    /// can still hide a `setfacl` in the clock tick in which this node has set the attributes.
     void scan_own_path(kind what, const std::string& path, const sync::disk_outcome& outcome) {
         const bool changed = outcome.scan_again;
-        if (!changed && outcome.record.stamps_trusted) return;
+        if (!changed && outcome.record.stamps_trusted && what != kind::set_attributes) return;
         if (what == kind::confirm && outcome.record.maybe_open) {
             // A program may have the file open. The delay keeps the file from being read after every write.
             context_.scan_after(context_.options.open_file_interval, {.path = path}, generation_);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/folder/mirror/local/local_attributes.hpp>
+#include <lockstep/folder/mirror/local/placement_watch.hpp>
 #include <lockstep/folder/mirror/write/steps/batch.hpp>
 #include <lockstep/folder/mirror/write/steps/metadata.hpp>
 
@@ -25,9 +26,11 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     if (!parent) return step.fail(parent.error());
     auto file = fs.open_file(**parent, at.name, open_mode::read, 0);
     if (!file) return step.fail(file.error());
+    if (!action.expected) return step.retry();
+    const auto is_unwritten = watch_placement(fs, **parent, at.name, action.expected->disk);
     auto before = fs.status(*file);
     if (!before) return step.fail(before.error());
-    if (!action.expected || !same_state(*before, action.expected->disk)) return step.retry();
+    if (!same_state(*before, action.expected->disk)) return step.retry();
     const auto next_mode = change_metadata(batch, step, *file, *before, file_mode(action.record.mode, before->mode));
     if (!next_mode) return;
     const std::uint32_t mode = *next_mode;
@@ -65,7 +68,7 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     else if (is_written) now->mtime_ns = action.record.mtime_ns;
     step.done(*now);
     step.outcome.rights_dropped = (before->mode & set_id_bits) != 0 && (mode & set_id_bits) == 0;
-    step.outcome.record.stamps_trusted = false;
+    step.outcome.record.stamps_trusted = !needs_read(*action.expected, *before) && is_unwritten(*now);
     // No scan could read the file before this step (prior_reads.hpp), so it may have been damaged all along.
     if (action.expected->suspect && action.expected->stamps_trusted) step.outcome.record.doubted = true;
 }
