@@ -252,3 +252,27 @@ TEST_CASE("a write to a replaced file edits its other hard link, and creates no 
     CHECK(texts(w, 1).size() == 2);
     CHECK(w.same());
 }
+
+TEST_CASE("a late write to a displaced file brings its directories back with their last modes") {
+    world w(2);
+    w.disk().refuse_leases(true);
+    native::create_directories(w.path(1, "a/b"));
+    w.write(1, "a/b/log", "base");
+    w.settle();
+    program logger(w.path(2, "a/b/log"));
+    w.write(1, "a/b/log", "newer");
+    bring(w);
+    const std::string closed = GENERATE("a", "a/b");
+    native::permissions(w.path(1, closed), native::perms::owner_all);
+    bring(w);
+    native::remove_all(w.path(GENERATE(1u, 2u), "a"));
+    w.settle();
+    REQUIRE_FALSE(native::exists(w.path(1, "a")));
+
+    logger.append(", a secret");
+    logger.close();
+    flush(w, 2);
+    w.settle();
+    CHECK(w.read(1, "a/b/log") == "base, a secret");
+    CHECK(native::status(w.path(1, closed)).permissions() == native::perms::owner_all);
+}

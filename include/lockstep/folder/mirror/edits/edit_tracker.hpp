@@ -9,6 +9,7 @@
 #include <lockstep/folder/mirror/edits/gone_versions.hpp>
 #include <lockstep/folder/mirror/edits/lost_edits.hpp>
 #include <lockstep/folder/mirror/edits/opened_directories.hpp>
+#include <lockstep/folder/mirror/edits/removed_directories.hpp>
 #include <lockstep/folder/mirror/edits/torn_files.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
@@ -503,6 +504,7 @@ private:
     }
     LOCKSTEP_DECL void scan_when_decided(entry_id entry, scan_target target, std::uint64_t generation);
     LOCKSTEP_DECL void release_scans(entry_id entry);
+    LOCKSTEP_DECL folder::detail::parent_modes last_modes_above(const displaced_item& item) const;
     LOCKSTEP_DECL static void merge_equal(std::vector<requested_scan>& scans);
     LOCKSTEP_DECL void scan_when_parent_known(const std::string& path, std::uint64_t generation);
 
@@ -553,6 +555,7 @@ private:
     std::set<entry_id> with_ignored_;
     opened_directories opened_;
     std::map<entry_id, std::uint32_t> closed_modes_;  // of directories with a temporary mode, or whose chmod waits
+    detail::removed_directories removed_directories_;
     gone_versions gone_;
     detail::torn_files torn_;
     detail::edit_bases bases_;

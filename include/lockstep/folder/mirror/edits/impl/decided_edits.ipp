@@ -247,6 +247,16 @@ LOCKSTEP_DECL folder::detail::parent_modes edit_tracker::modes_above(entry_id pa
     return folder::detail::modes_above(users_view{*this}, parent, path);
 }
 
+/// The item's own modes date from its displacement. They serve if its directory has moved, or is forgotten.
+LOCKSTEP_DECL folder::detail::parent_modes edit_tracker::last_modes_above(const displaced_item& item) const {
+    const entry_id parent = item.expected.where.parent;
+    const split_path at(item.path);
+    if (local_.path_of(parent) == at.parent) return modes_above(parent, item.path);
+    if (const auto* const modes = removed_directories_.find(parent, at.parent)) return *modes;
+    const bool fits = item.parent_modes.size() == folder::detail::parents_in(item.path);
+    return fits ? item.parent_modes : folder::detail::parent_modes();
+}
+
 LOCKSTEP_DECL void edit_tracker::adopted(const local_record& record) {
     const known_record old = local_.find(record.id);
     if (old && old->content_version != record.content_version) unseen_.try_emplace(record.id, old->content_version);

@@ -389,7 +389,7 @@ LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, find
     folder::command command = describe(found, operation::write);
     command.entry = item.expected.id;
     command.where = item.expected.where;
-    if (item.parent_modes.size() == folder::detail::parents_in(item.path)) command.parent_modes = item.parent_modes;
+    command.parent_modes = last_modes_above(item);
     command.content_base = item.expected.content_version;
     command.placement_base = item.expected.placement_version;
     set_what_changed(command, item.expected);
@@ -566,7 +566,10 @@ LOCKSTEP_DECL void edit_tracker::forget(entry_id entry) {
 /// Removes all knowledge of an entry that is no longer on this disk.
 LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     set_holds_ignored(entry, false);
-    if (const known_record old = local_.find(entry)) torn_.replaced(*old);
+    const known_record old = local_.find(entry);
+    if (old) torn_.replaced(*old);
+    if (const auto path = old && old->type == folder::entry_type::directory ? local_.path_of(entry) : std::nullopt)
+        removed_directories_.add(entry, *path, modes_above(entry, *path + '/'));
     local_.erase(entry);
     drifted_.erase(entry);
     unseen_.erase(entry);
