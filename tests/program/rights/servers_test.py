@@ -71,13 +71,26 @@ class Servers(Host):
         client = "ssh -F none -i user -o IdentitiesOnly=yes -o UserKnownHostsFile=known -o StrictHostKeyChecking=no"
         self.assertEqual(root.does(f"{client} -n ssh://alice@{address} whoami"), "alice\n")
 
-    def test_a_push_is_cloned_from_another_server(self) -> None:
-        lock = re.findall(r"git config remote.*", PAGE)[0].replace("/srv/shared", str(Path("a").resolve()))
-        root.does(
-            f"""git clone -q a/project.git work; cd work; {lock}; head -c 3M /dev/urandom >film; git add film
-            git -c user.name=A -c user.email=a@example.org commit -qm Film; git push -q origin HEAD
-            cd ..; lockstep barrier a; git clone -q --no-local b/project.git copy; cmp work/film copy/film"""
-        )
+    def test_a_user_who_is_no_admin_pushes_to_each_server(self) -> None:
+        alice = User(ACCOUNTS["alice"], TEAM_ID)
+        root.does("install -d -o alice alice")
+        until("node 2 has joined", lambda: '"joining":true' not in root.does("lockstep status --json a"))
+        root.does("lockstep barrier --all a; mkfifo b/site/queue; lockstep barrier b; echo x >a/site/queue")
+        root.is_refused("lockstep barrier a", "site/queue", 3)
+        alice.is_refused("lockstep -C a cat site/queue", "permission denied")
+        git = f"export GIT_CONFIG_SYSTEM={Path.cwd()}/gitconfig HOME={Path.cwd()}/alice; cd alice"
+        alice.does(f"{git}; git init -q work; git config --global user.name A; git config --global user.email a@b.org")
+        trust, lock = re.findall(r"^    (git config .*)", PAGE, re.M)
+        for server in "ab":
+            root.does(f"{git}; " + trust.replace("/srv/shared", str(Path(server).resolve())))
+        for server, other in ("ab", "ba"):
+            top = str(Path(server).resolve())
+            alice.does(
+                f"""{git}; cd work; git config remote.origin.url {top}/project.git
+                {lock.replace("/srv/shared", top)}
+                head -c 3M /dev/urandom >film; git add film; git commit -qm Film; git push -q origin HEAD; cd ..
+                git clone -q --no-local {Path(other).resolve()}/project.git {other}; cmp work/film {other}/film"""
+            )
 
 
 main()
