@@ -218,33 +218,37 @@ lockstep::result<> guarded_directory::make_owned_directory(const std::string& pa
     return made;
 }
 
-lockstep::result<> guarded_directory::make_directory(const std::string& path, std::uint32_t mode,
-                                                     const lockstep::file_metadata& metadata) {
-    if (metadata.owner || metadata.acls) return make_owned_directory(path, mode, metadata);
+lockstep::result<> guarded_directory::make_directory(const std::string& path, const path_rights& rights) {
+    const auto& [mode, metadata] = rights;
+    if (rights.knows_accounts() && files_.may_set_owners()) return make_owned_directory(path, mode, metadata);
     const auto parent = parent_of(path, use::write);
     if (!parent) return parent.error();
-    LOCKSTEP_TRY(files_.make_directory(**parent, last_name(path), mode | 0700));
+    // The bits for the group must not apply to an inherited group or ACL, not even for a moment.
+    LOCKSTEP_TRY(files_.make_directory(**parent, last_name(path), rights.knows_accounts() ? 0700 : mode | 0700));
     give_owner(**parent, last_name(path));
     LOCKSTEP_TRY(files_.inherit_attributes(**parent, **parent, last_name(path)));
-    return (mode & 0700) == 0700 && !metadata.xattrs ? lockstep::result<>()
-                                                     : set_directory_rights(path, mode, metadata);
+    if ((mode & 0700) == 0700 && metadata.known() == 0) return {};
+    const auto set = set_directory_rights(path, rights);
+    if (set.error() == errc::rights_refused) std::ignore = files_.remove_directory(**parent, last_name(path));
+    return set;
 }
 
-lockstep::result<> guarded_directory::set_directory_rights(const std::string& path, std::uint32_t mode,
-                                                           const lockstep::file_metadata& metadata) {
+lockstep::result<> guarded_directory::set_directory_rights(const std::string& path, const path_rights& rights) {
+    const auto& [mode, metadata] = rights;
     const auto parent = parent_of(path, use::read);
     if (!parent) return parent.error();
     const auto status = files_.status_at(**parent, last_name(path));
     if (!status) return status.error();
-    const std::uint32_t whole = mode | (status->mode & 06000);
-    const bool sets_owner = metadata.owner || metadata.acls;  // such a process needs no permissions
+    const std::uint32_t set_id_bits = !metadata.acls ? status->mode & 06000 : metadata.acls->setgid ? S_ISGID : 0u;
+    const std::uint32_t whole = mode | set_id_bits;
+    const bool sets_owner = rights.knows_accounts() && files_.may_set_owners();  // such a process needs no permissions
     if (!sets_owner && (status->mode & 0700) != 0700)
         LOCKSTEP_TRY(files_.set_directory_mode_at(**parent, last_name(path), status->mode | 0700));
     const auto opened = files_.open_directory_at(**parent, last_name(path));
     if (!opened) return opened.error();
-    LOCKSTEP_TRY(give_metadata(*opened, "", metadata, whole));
+    LOCKSTEP_TRY(give_metadata(*opened, "", metadata, sets_owner ? whole : whole | 0700));
     if (sets_owner) return {};
-    LOCKSTEP_TRY(files_.set_mode_in(*opened, *opened, whole | 0700));
+    if (!rights.knows_accounts()) LOCKSTEP_TRY(files_.set_mode_in(*opened, *opened, whole | 0700));
     if ((mode & 0700) == 0700) final_modes_.erase(path);
     else final_modes_[path] = whole;
     return {};
@@ -374,19 +378,27 @@ lockstep::result<> guarded_directory::name_staged(const directory& parent, std::
     return {};
 }
 
-/// Saves as an editor does: under a temporary name beside the file, which keeps its group and goes to this user.
+/// Gives the unnamed file those parts of the replaced one that `rights` do not know. It goes to this user.
+lockstep::result<> guarded_directory::keep_attributes(const directory& parent, std::string_view name,
+                                                      const path_rights& rights) {
+    auto replaced = files_.open_entry(parent, name);
+    if (!replaced) return replaced.error();
+    const auto parts = rights.knows_accounts() ? lockstep::xattrs_part : lockstep::all_metadata_parts;
+    auto kept = lockstep::sync::detail::read_rights(files_, *replaced, parts);
+    if (!kept) return kept.error();
+    if (rights.knows_accounts()) return give_metadata(*staged_file_, kept->metadata);
+    kept->metadata.owner->user = {::geteuid()};
+    const auto given = give_metadata(*staged_file_, kept->metadata, kept->mode & 0777);
+    if (!given) return given.error() == errc::rights_refused ? make_error_code(errc::owner_not_kept) : given.error();
+    return files_.set_mode_in(parent, *staged_file_, staged_item_.mode);
+}
+
+/// Saves as an editor does, under a temporary name beside the file. Others can open it there, so it has its rights.
 lockstep::result<> guarded_directory::replace_with_unnamed(const directory& parent, const std::string& path,
                                                            const old_entry& old) {
-    // Another user could put any file under the temporary name, and root would change that file's owner.
-    if (::geteuid() == 0) return make_error_code(errc::foreign_owner);
-    const std::string name(last_name(path)), beside = "." + staged_name_;
-    struct ::stat former {};
-    if (staged_file_ && ::fstatat(parent.native_handle(), name.c_str(), &former, AT_SYMLINK_NOFOLLOW) == 0)
-        if (::fchown(staged_file_->native_handle(), static_cast<::uid_t>(-1), former.st_gid) != 0)
-            return make_error_code(errc::owner_not_kept);
+    const std::string beside = "." + staged_name_;
     LOCKSTEP_TRY(name_staged(parent, beside));
-    const lockstep::error_code why = files_.copy_attributes(parent, name, parent, beside).error();
-    const auto placed = why && why != errc::owner_not_kept ? lockstep::result<>(why) : rename(beside, path, old);
+    const auto placed = rename(beside, path, old);
     if (!placed) std::ignore = files_.remove_file(parent, beside);
     return placed;
 }
@@ -427,10 +439,13 @@ lockstep::result<> guarded_directory::seal() {
 }
 
 lockstep::result<> guarded_directory::install(const std::string& path, const std::optional<old_entry>& old,
-                                              const lockstep::file_metadata& metadata) {
+                                              const path_rights& rights) {
     const auto parent = parent_of(path, use::write);
     if (!parent) return parent.error();
-    if (staged_file_) LOCKSTEP_TRY(give_metadata(*staged_file_, metadata));
+    // Another user could put any file under the temporary name, and root would move that one into place.
+    if (!staging_ && old && ::geteuid() == 0) return make_error_code(errc::foreign_owner);
+    if (staged_file_ && old) LOCKSTEP_TRY(keep_attributes(**parent, last_name(path), rights));
+    if (staged_file_) LOCKSTEP_TRY(give_metadata(*staged_file_, rights.metadata, rights.mode));
     if (!staging_) return old ? replace_with_unnamed(**parent, path, *old) : name_staged(**parent, last_name(path));
     const directory& control = staging_->control;
     if (old) {
@@ -439,7 +454,7 @@ lockstep::result<> guarded_directory::install(const std::string& path, const std
         give_owner(control, staged_name_);
         LOCKSTEP_TRY(files_.inherit_attributes(**parent, control, staged_name_));
     }
-    LOCKSTEP_TRY(give_metadata(control, staged_name_, metadata));
+    LOCKSTEP_TRY(give_metadata(control, staged_name_, rights.metadata, rights.mode));
     return move_to(path, old, control, staged_name_);
 }
 

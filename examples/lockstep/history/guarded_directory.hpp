@@ -2,6 +2,7 @@
 #pragma once
 
 #include "history_client.hpp"
+#include "path_rights.hpp"
 #include "retired_files.hpp"
 
 #include <lockstep/os/posix_file_system.hpp>
@@ -49,11 +50,10 @@ public:
     /// Both paths are in the same directory.
     lockstep::result<> rename(const std::string& from, const std::string& to, const std::optional<old_entry>& old);
 
-    /// Each `metadata` has this machine's numbers. Its unknown parts are kept or inherited.
-    lockstep::result<> make_directory(const std::string& path, std::uint32_t mode,
-                                      const lockstep::file_metadata& metadata);
-    lockstep::result<> set_directory_rights(const std::string& path, std::uint32_t mode,
-                                            const lockstep::file_metadata& metadata);
+    /// All `rights` have this machine's numbers. Their unknown parts are kept or inherited. After errc::rights_refused,
+    /// these two calls and install() may be repeated with other rights.
+    lockstep::result<> make_directory(const std::string& path, const path_rights& rights);
+    lockstep::result<> set_directory_rights(const std::string& path, const path_rights& rights);
 
     /// A file or link is built in the `.lockstep` of its file system, one at a time: stage(), append(), seal(), and
     /// install(). It may be abandoned at any step. If `.lockstep` is another user's, the file is built without a name.
@@ -62,8 +62,7 @@ public:
     lockstep::result<> append_all_of(const open_file& source);
     /// Fails with errc::corrupt if the bytes are not those of the item.
     lockstep::result<> seal();
-    lockstep::result<> install(const std::string& path, const std::optional<old_entry>& old,
-                               const lockstep::file_metadata& metadata);
+    lockstep::result<> install(const std::string& path, const std::optional<old_entry>& old, const path_rights& rights);
 
     /// Sets the final modes of directories, and removes what is staged. Calls `failed` for each error.
     void finish(const std::function<void(const std::string& path, lockstep::error_code)>& failed);
@@ -88,6 +87,7 @@ private:
     bool may_stage_in(const directory& control);
     lockstep::result<> stage_unnamed();
     lockstep::result<> name_staged(const directory& parent, std::string_view name);
+    lockstep::result<> keep_attributes(const directory& parent, std::string_view name, const path_rights& rights);
     lockstep::result<> replace_with_unnamed(const directory& parent, const std::string& path, const old_entry& old);
     void give_owner(const directory& parent, std::string_view name) const;
     /// Without a `mode`, the entry keeps its own.

@@ -60,16 +60,32 @@ restorer::restorer(node_connection& node, const history_request& asked, guarded_
 
 void restorer::restore(const restore_plan& plan) {
     moved_.expect(plan, current_);
+    if (!asked_.at.empty() && asked_.to.empty() && !asked_.is_dry) restore_existing_directories(plan);
     path_set missing;  // paths that could not be made; only the topmost are named
     auto unread = plan.wanted.begin();
     for (const auto& [path, wanted] : plan.wanted) {
         if (!asked_.is_dry && unread != plan.wanted.end() && unread->first == path)
             unread = ahead_.read(unread, plan.wanted.end(), current_);
         if (is_stopped()) return;
+        if (directories_.contains(path)) continue;
         if (missing.contains(lockstep::folder::split_last(path).first) || !place(path, wanted)) missing.insert(path);
         else moved_.placed(path, wanted.item);
     }
     if (asked_.deletes) remove_newer(plan, std::move(missing));
+}
+
+/// Edits may overtake each other, so a directory must be closed again on the other nodes before its files return.
+void restorer::restore_existing_directories(const restore_plan& plan) {
+    for (const auto& [path, wanted] : plan.wanted) {
+        if (is_stopped()) return;
+        if (!wanted.item.is_directory() || !directories_.contains(lockstep::folder::split_last(path).first)) continue;
+        const auto seen = disk_.look(path);
+        if (seen && *seen && (*seen)->type == lockstep::file_type::directory) place(path, wanted);
+    }
+    const std::string missing = tally_.restored == 0 ? "" : pass_barrier(node_);
+    if (missing.empty()) return;
+    complain(missing);
+    is_hopeless_ = true;
 }
 
 /// A newer file may be all that is left of a content that was not restored, perhaps in another form.
@@ -101,25 +117,19 @@ bool restorer::place(const std::string& path, const wanted_item& wanted) {
 
 bool restorer::leave_in_place(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen) {
     if (wanted.item.is_directory())
-        return seen.type == lockstep::file_type::directory || fail(path, "it is no directory any more, and stays");
+        return seen.type == lockstep::file_type::directory ? keep_directory(path, wanted, seen)
+                                                           : fail(path, "it is no directory any more, and stays");
     if (!asked_.to.empty()) return disk_.holds(path, seen, wanted.item) || fail(path, "it exists, and stays");
     ++tally_.present;
     return true;
 }
 
 bool restorer::replace(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen) {
+    if (wanted.item.is_directory() && seen.type == lockstep::file_type::directory)
+        return restore_directory_rights(path, wanted, seen) || keep_directory(path, wanted, seen);
     const auto known = current_.find(path);
     const bool is_known = known != current_.end();
-    if (wanted.item.is_directory() && seen.type == lockstep::file_type::directory) {
-        if (!is_known || metadata_.is_same(known->second, wanted.item)) return true;
-        const auto metadata = metadata_for(path, wanted.item);
-        // A sticky bit that the cluster does not know stays.
-        const std::uint32_t mode = wanted.item.mode | (seen.mode & ~known->second.mode & lockstep::folder::sticky_bit);
-        if (metadata && (asked_.is_dry || check(path, disk_.set_directory_rights(path, mode, *metadata))))
-            done("restore", path, tally_.restored);
-        return true;
-    }
-    const bool is_as_wanted = is_known && metadata_.is_same(known->second, wanted.item);
+    const bool is_as_wanted = is_known && !wanted.item.is_directory() && metadata_.is_same(known->second, wanted.item);
     if (is_as_wanted && seen.size == wanted.item.size && seen.mtime_ns == wanted.item.mtime_ns) return true;
     if ((is_as_wanted || !is_known) && disk_.holds(path, seen, wanted.item)) return true;
     const auto old = release(path, seen);
@@ -132,8 +142,9 @@ bool restorer::replace(const std::string& path, const wanted_item& wanted, const
 }
 
 bool restorer::create(const std::string& path, const wanted_item& wanted, std::optional<old_entry> old) {
-    const auto metadata = metadata_for(path, wanted.item);
-    if (!metadata || (!wanted.item.is_directory() && !fetch(path, wanted))) {
+    const bool is_same_entry = old && current_.at(path).type == wanted.item.type;
+    const auto chosen = rights_for(path, wanted.item, is_same_entry ? &current_.at(path) : nullptr);
+    if (!chosen || (!wanted.item.is_directory() && !fetch(path, wanted, chosen->first.mode))) {
         has_missed_content_ = true;
         return false;
     }
@@ -143,23 +154,72 @@ bool restorer::create(const std::string& path, const wanted_item& wanted, std::o
             return !is_stopped() && tally_.failed == failed && fail(path, "it could not be replaced");
         old.reset();
     }
-    if (asked_.is_dry) return done("restore", path, tally_.restored);
-    const auto made = wanted.item.is_directory() ? disk_.make_directory(path, wanted.item.mode, *metadata)
-                                                 : disk_.install(path, old, *metadata);
-    return check(path, made) && done("restore", path, tally_.restored);
+    const bool is_made = set_rights(path, *chosen, [&](const path_rights& rights) {
+        return wanted.item.is_directory() ? disk_.make_directory(path, rights) : disk_.install(path, old, rights);
+    });
+    if (is_made && wanted.item.is_directory()) directories_[path] = {chosen->in_cluster};
+    return is_made && done("restore", path, tally_.restored);
 }
 
-std::optional<lockstep::file_metadata> restorer::metadata_for(const std::string& path, const tree_item& item) {
-    auto metadata = metadata_.for_disk(item);
-    if (metadata) return std::move(*metadata);
-    fail(path, metadata.error().message() + " (" + printable(metadata_.failed_at()) + ")");
+bool restorer::restore_directory_rights(const std::string& path, const wanted_item& wanted,
+                                        const lockstep::file_status& seen) {
+    const auto known = current_.find(path);
+    if (known == current_.end() || metadata_.is_same(known->second, wanted.item)) return false;
+    tree_item item = wanted.item;
+    item.mode |= seen.mode & ~known->second.mode & lockstep::folder::sticky_bit;  // the cluster does not know that one
+    const auto chosen = rights_for(path, item, &known->second);
+    const auto set = [&](const path_rights& rights) { return disk_.set_directory_rights(path, rights); };
+    if (!chosen || !set_rights(path, *chosen, set)) return false;
+    directories_[path] = {chosen->in_cluster};
+    return done("restore", path, tally_.restored);
+}
+
+bool restorer::keep_directory(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen) {
+    const path_rights old = metadata_.rights_of(wanted.item);
+    path_rights present{seen.mode};
+    if (!asked_.to.empty()) {
+        present = metadata_.rights_on_disk(lockstep::folder::join(asked_.to, path), 0777).value_or(present);
+        directories_[path] = parent_of(path).below(present, old);
+        return true;
+    }
+    // The parents of the named path are not among the current ones.
+    const tree_items above = current_.contains(path) ? tree_items() : list_tree(node_, path, "", reach::path).items;
+    const tree_items& known = above.empty() ? current_ : above;
+    if (known.contains(path)) present = metadata_.rights_of(known.at(path));
+    parent_directory& kept = directories_[path] =
+        parent_of(path).below({present.mode, present.metadata.only(old.metadata.known())}, old);
+    kept.metadata = std::move(present.metadata);
+    return true;
+}
+
+const parent_directory& restorer::parent_of(const std::string& path) const {
+    return directories_.at(std::string(lockstep::folder::split_last(path).first));
+}
+
+std::optional<chosen_rights> restorer::rights_for(const std::string& path, const tree_item& item,
+                                                  const tree_item* replaced) {
+    chosen_rights chosen = metadata_.choose(path, item, parent_of(path), replaced);
+    if (chosen.refusal.empty()) return chosen;
+    fail(path, chosen.refusal);
     return std::nullopt;
 }
 
-bool restorer::fetch(const std::string& path, const wanted_item& wanted) {
+bool restorer::set_rights(const std::string& path, const chosen_rights& chosen,
+                          const std::function<lockstep::result<>(const path_rights&)>& set) {
+    if (asked_.is_dry) return true;
+    const lockstep::result<> first = set(chosen.first);
+    if (first.error() != lockstep::errc::rights_refused || !chosen.fallback) return check(path, first);
+    if (!check(path, set(*chosen.fallback))) return false;
+    metadata_.note_fallback(path, chosen);
+    return true;
+}
+
+bool restorer::fetch(const std::string& path, const wanted_item& wanted, std::uint32_t mode) {
     const std::string at = std::to_string(wanted.index);
     lockstep::result<> written;
-    if (!asked_.is_dry && !check(path, disk_.stage(path, wanted.item))) return false;
+    tree_item staged = wanted.item;
+    staged.mode = mode;
+    if (!asked_.is_dry && !check(path, disk_.stage(path, staged))) return false;
     if (const std::string* const bytes = ahead_.find(wanted.item))
         return check(path, disk_.append(*bytes)) && check(path, disk_.seal());
     if (const auto* const file = moved_.find(wanted.item))
@@ -235,7 +295,7 @@ bool restorer::absorb(const std::string& path, std::string_view bytes, const std
                          .sha256 = lockstep::sha256(lockstep::as_bytes(bytes)).to_string()};
     const bool is_staged = check(path, disk_.stage(path, item)) && check(path, disk_.append(bytes)) &&
                            check(path, disk_.seal()) && !is_stopped();
-    if (!is_staged || !check(path, disk_.install(path, old, {}))) return false;
+    if (!is_staged || !check(path, disk_.install(path, old, {item.mode}))) return false;
     if (check(copy, disk_.remove(copy, *old_copy))) return true;
     return fail(path, "it has the merged text, but the copy stays: give the command again");
 }
@@ -299,6 +359,8 @@ bool restorer::done(const char* action, const std::string& path, std::uint64_t& 
     }
     return true;
 }
+
+bool restorer::was_interrupted() { return is_interrupted != 0; }
 
 bool restorer::is_stopped() const { return is_hopeless_ || is_interrupted != 0; }
 

@@ -9,6 +9,8 @@
 #include "small_contents.hpp"
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -38,11 +40,14 @@ public:
     /// Counts and names an error. Returns whether there was none.
     bool check(const std::string& path, const lockstep::result<>& outcome);
     tally finish();
+    /// Whether a signal has asked the process to stop.
+    static bool was_interrupted();
 
 private:
     using old_entry = guarded_directory::old_entry;
     using path_set = std::set<std::string, std::less<>>;
 
+    void restore_existing_directories(const restore_plan& plan);
     void remove_newer(const restore_plan& plan, path_set missing);
     /// Like release(), for a file that no program may have open for writing.
     std::optional<old_entry> release_closed(const std::string& path);
@@ -54,9 +59,17 @@ private:
     bool leave_in_place(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen);
     bool replace(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen);
     bool create(const std::string& path, const wanted_item& wanted, std::optional<old_entry> old);
-    /// Complains, and returns nothing, if an account has no match on this machine.
-    std::optional<lockstep::file_metadata> metadata_for(const std::string& path, const tree_item& item);
-    bool fetch(const std::string& path, const wanted_item& wanted);
+    bool restore_directory_rights(const std::string& path, const wanted_item& wanted,
+                                  const lockstep::file_status& seen);
+    /// Call for a directory that keeps its present rights. Returns true.
+    bool keep_directory(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen);
+    const parent_directory& parent_of(const std::string& path) const;
+    /// Complains, and returns nothing, if the path cannot get safe rights.
+    std::optional<chosen_rights> rights_for(const std::string& path, const tree_item& item, const tree_item* replaced);
+    /// Calls `set` with the first choice, and if that is refused, with the fallback. Returns whether one has worked.
+    bool set_rights(const std::string& path, const chosen_rights& chosen,
+                    const std::function<lockstep::result<>(const path_rights&)>& set);
+    bool fetch(const std::string& path, const wanted_item& wanted, std::uint32_t mode);
     bool holds_unknown(const std::string& top);
     bool remove(const std::string& path);
     bool fail(const std::string& path, const std::string& why);
@@ -69,7 +82,8 @@ private:
     tree_items current_;
     small_contents ahead_;
     moved_contents moved_;
-    restored_metadata metadata_{node_};
+    restored_metadata metadata_{node_, asked_.to};
+    std::map<std::string, parent_directory, std::less<>> directories_{{"", metadata_.top()}};  ///< those in place
     tally tally_;
     bool has_missed_content_ = false;
     bool is_hopeless_ = false;  ///< the node is gone, or the disk is full
