@@ -275,10 +275,11 @@ void add_history_commands(CLI::App& app, command_line& line) {
     CLI::App& why = add_listing(app, "why", "say whether a path is in sync, ignored or missing, and why", line);
     add_operand(why, "PATH", "a file or directory; it need not exist");
 
-    add_operand(add_listing(app, "conflicts", "list the conflict copies", line), "[DIR]", directory_help);
+    add_operand(add_listing(app, "conflicts", "list the conflict copies", line), "[PATH]",
+                "only the copies of this path, and those below it (default: the whole directory)");
     CLI::App& resolve =
         add_listing(app, "resolve", "merge a conflict copy into its original, or keep one of them", line);
-    add_operand(resolve, "COPY", "the conflict copy");
+    add_operand(resolve, "COPY...", "one or more conflict copies");
     resolve.add_flag("--merge", given.merges,
                      "apply the changes of the copy to the original, and remove the copy. It needs text files, their "
                      "common base in the history, and the program diff3");
@@ -457,7 +458,9 @@ divided divide(const CLI::App& app, const std::vector<std::string>& arguments) {
         const bool has_next = i + 1 < arguments.size();
         const auto operands = command->get_options([](const CLI::Option* one) { return one->get_positional(); });
         const bool takes_program = command->get_option_no_throw("PROGRAM") != nullptr;
-        const bool takes_operand = line.operands.size() < operands.size() - (takes_program ? 1 : 0);
+        const bool takes_many =
+            !takes_program && !operands.empty() && operands.back()->get_option_text().ends_with("...");
+        const bool takes_operand = takes_many || line.operands.size() < operands.size() - (takes_program ? 1 : 0);
         if (takes_program && text == "--") {
             line.program.emplace(arguments.begin() + static_cast<std::ptrdiff_t>(i) + 1, arguments.end());
             break;

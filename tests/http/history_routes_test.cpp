@@ -167,6 +167,17 @@ TEST_CASE("GET /conflicts names the original of each copy, also if its name was 
     CHECK(h.column("/conflicts", "node") == texts{"3", "1", "2"});
 }
 
+TEST_CASE("GET /conflicts takes the original of a hidden copy from the history, or else names both candidates") {
+    with_history h;
+    h.past.add(".a.conflict-n3-7.php", type::file);
+    CHECK(h.column("/conflicts", "original") == texts{".a.php"});
+    CHECK(h.column("/conflicts", "or_original") == texts{"a.php"});
+    h.past.log.push_back(record_at(7));
+    h.past.log.back().changes = {{.path = ".a.conflict-n3-7.php", .conflict_of = "a.php"}};
+    CHECK(h.column("/conflicts", "original") == texts{"a.php"});
+    CHECK(h.c.ask("GET", "/conflicts").body().find("or_original") == std::string::npos);
+}
+
 TEST_CASE("GET /file gives all bytes of a file, or says that they are gone") {
     with_history h;
     const std::string large = std::string(250'000, 'a') + "end";

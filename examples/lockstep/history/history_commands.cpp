@@ -3,6 +3,7 @@
 
 #include "../client/admin_client.hpp"
 #include "../client/node_connection.hpp"
+#include "../state_place.hpp"
 #include "when.hpp"
 
 #include <lockstep/folder/http/query.hpp>
@@ -33,7 +34,7 @@ constexpr history_command all_history_commands[] = {
     {"watch", watch_changes},
     {"why", print_why, "PATH"},
     {"conflicts", print_conflicts},
-    {"resolve", resolve_conflict, "COPY"},
+    {"resolve", resolve_conflicts, "COPY"},
     {"untrack", untrack_paths, "PATH"},
 };
 
@@ -70,6 +71,17 @@ std::string why_no_edits(const node_target& target, const local_node& place) {
     return {};
 }
 
+/// Complains, and returns nothing, if an operand is no path of the tree.
+std::optional<std::vector<std::string>> tree_paths(const local_node& place, const std::vector<std::string>& operands) {
+    std::vector<std::string> paths;
+    for (const std::string& operand : operands) {
+        auto path = tree_path(place, operand);
+        if (!path) return std::nullopt;
+        paths.push_back(std::move(*path));
+    }
+    return paths;
+}
+
 }  // namespace
 
 std::optional<int> run_history_command(const command_line& line, node_target target) {
@@ -82,14 +94,18 @@ std::optional<int> run_history_command(const command_line& line, node_target tar
     const parsed_when when = given.at ? parse_when(*given.at, std::chrono::system_clock::now()) : parsed_when();
     if (!when.problem.empty()) return complain("--at " + given.at.value_or("") + ": " + when.problem, wrong_usage);
 
-    if (!line.operands.empty()) target.path = line.operands.front();
+    // The operand of `conflicts` may also name the node by its state directory.
+    const bool names_state = line.command == "conflicts" && !line.operands.empty() && !target.directory &&
+                             holds_state(line.operands.front());
+    if (!line.operands.empty()) (names_state ? target.directory : target.path) = line.operands.front();
     const auto place = find_local_node(target);
     if (!place) return 1;
     if (line.command == "resolve" || line.command == "untrack" || (line.command == "restore" && !given.to))
         if (const std::string why = why_no_edits(target, *place); !why.empty()) return complain(why);
-    const auto path = line.operands.empty() ? std::string() : tree_path(*place, line.operands.front());
-    if (!path) return wrong_usage;
-    const history_request asked{.path = *path,
+    const auto paths = tree_paths(*place, names_state ? std::vector<std::string>() : line.operands);
+    if (!paths) return wrong_usage;
+    const history_request asked{.path = paths->empty() ? std::string() : paths->front(),
+                                .paths = *paths,
                                 .at = when.at,
                                 .limit = given.limit.value_or(""),
                                 .after = given.after.value_or(""),

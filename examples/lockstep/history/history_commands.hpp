@@ -16,8 +16,9 @@ class node_connection;
 
 /// The checked values of a command line. Each command uses some of them.
 struct history_request {
-    std::string path;  ///< in the tree; "" is its top
-    std::string at;    ///< an index or a time, as the node reads it; empty for now
+    std::string path;                ///< in the tree; "" is its top
+    std::vector<std::string> paths;  ///< all operands; `path` is the first
+    std::string at;                  ///< an index or a time, as the node reads it; empty for now
     std::string limit, after;
     std::string unchanged_since;       ///< an index; or empty
     std::string to, cursor;            ///< paths on this machine; or empty
@@ -39,7 +40,7 @@ int print_history(node_connection& node, const history_request& asked);
 int trim_history(node_connection& node, const history_request& asked);
 int purge_history(node_connection& node, const history_request& asked);
 int restore_paths(node_connection& node, const history_request& asked);
-int resolve_conflict(node_connection& node, const history_request& asked);
+int resolve_conflicts(node_connection& node, const history_request& asked);
 int untrack_paths(node_connection& node, const history_request& asked);
 int watch_changes(node_connection& node, const history_request& asked);
 

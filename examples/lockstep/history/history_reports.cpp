@@ -101,20 +101,33 @@ int print_file(node_connection& node, const history_request& asked) {
     return status_of_answer(got);
 }
 
+/// The copies of the named path lie beside it, so the listing begins at its directory.
 int print_conflicts(node_connection& node, const history_request& asked) {
     using lockstep::detail::get_path;
     const host_names hosts = asked.json ? host_names() : ask_host_names(node);
-    return status_of_answer(
-        read_listing(node, "/conflicts", [&](std::string_view text, const boost::json::object& line) {
-            if (asked.json) return print_line(text);
-            const std::string copy = get_path(line, "path");
-            // For git's own files, `status` has better advice.
-            const bool is_of_git = ("/" + copy).find("/.git/") != std::string::npos;
-            const bool may_merge = !is_of_git && looks_like_text(node.node().directory + "/" + copy);
-            print_line(printable(copy) + "  (an edit of " + printable(get_path(line, "original")) + " on " +
-                       hosts.node_text(number_of(line, "node")) + ", index " + text_of(line, "index") + ")" +
-                       (may_merge ? "  text: try `resolve --merge`" : ""));
-        }));
+    bool has_copies = false;
+    const auto print = [&](std::string_view text, const boost::json::object& line) {
+        const std::string copy = get_path(line, "path"), original = get_path(line, "original");
+        const std::string other = get_path(line, "or_original");
+        if (!is_within(copy, asked.path) && original != asked.path && other != asked.path) return;
+        has_copies = true;
+        if (asked.json) return print_line(text);
+        // For git's own files, `status` has better advice.
+        const bool is_of_git = ("/" + copy).find("/.git/") != std::string::npos;
+        const bool may_merge = !is_of_git && looks_like_text(node.node().directory + "/" + copy);
+        print_line(printable(copy) + "  (an edit of " + printable(original + (other.empty() ? "" : " or " + other)) +
+                   " on " + hosts.node_text(number_of(line, "node")) + ", index " + text_of(line, "index") + ")" +
+                   (may_merge ? "  text: try `resolve --merge`" : ""));
+    };
+    const std::string directory(lockstep::folder::split_last(asked.path).first);
+    const answer got = read_listing(node, with_query("/conflicts", {{"path", directory}}), print);
+    // An ignored directory is not in the tree, and has no copies.
+    std::error_code ignored;
+    const bool is_on_disk = std::filesystem::exists(node.node().directory + "/" + asked.path, ignored);
+    if (got.status == 404 && is_on_disk) return 0;
+    if (const int code = status_of_answer(got)) return code;
+    if (has_copies || is_on_disk || exists_now(node, asked.path)) return 0;
+    return complain(shown_path(asked.path) + " does not exist");
 }
 
 int print_history(node_connection& node, const history_request& asked) {

@@ -1,10 +1,10 @@
 // GET /tree, GET /conflicts, GET /file and GET /copy: the directory at one moment. API: docs/http_api.md.
 #pragma once
 
+#include <lockstep/folder/http/conflict_listing.hpp>
 #include <lockstep/folder/http/history_json.hpp>
 #include <lockstep/folder/http/history_source.hpp>
 #include <lockstep/folder/http/tree_walk.hpp>
-#include <lockstep/folder/tree/conflict_original.hpp>
 
 #include <memory>
 #include <optional>
@@ -50,37 +50,18 @@ inline admin_reaction with_entry(const shared_history& source, const query& give
     });
 }
 
-/// Returns the line for the walk's current entry, or nothing.
-using entry_describer = std::optional<boost::json::object> (*)(const tree_walk&, const folder::entry&);
-
-inline admin_answer listing(past_entry top, entry_describer describe) {
+inline admin_answer tree_listing(past_entry top) {
     static constexpr int entries_a_piece = 256;
-    return lines_answer([walk = tree_walk(std::move(top.tree), top.id, std::move(top.path), top.depth),
-                         describe](const piece_taker& take) mutable {
+    return lines_answer([walk = tree_walk(std::move(top.tree), top.id, std::move(top.path), top.depth)](
+                            const piece_taker& take) mutable {
         body_piece piece;
         for (int count = 0; count < entries_a_piece && piece.next == body_piece::then::more; ++count) {
             const folder::entry* const entry = walk.next();
             if (!entry) piece.next = body_piece::then::end;
-            else if (const auto line = describe(walk, *entry)) piece.bytes += boost::json::serialize(*line) + '\n';
+            else piece.bytes += boost::json::serialize(to_json_object(walk.path(), *entry)) + '\n';
         }
         take(std::move(piece));
     });
-}
-
-inline std::optional<boost::json::object> describe_entry(const tree_walk& walk, const folder::entry& entry) {
-    return to_json_object(walk.path(), entry);
-}
-
-inline std::optional<boost::json::object> describe_conflict(const tree_walk& walk, const folder::entry& entry) {
-    const auto mark = folder::conflict_mark_of(entry.where.name);
-    const std::string original = mark ? folder::original_name(walk.tree(), entry, *mark) : "";
-    if (!mark || !folder::valid_name(original)) return std::nullopt;
-    boost::json::object out;
-    put_path(out, "path", walk.path());
-    put_path(out, "original", folder::join(folder::split_last(walk.path()).first, original));
-    out["node"] = mark->node.value;
-    out["index"] = mark->index.value;
-    return out;
 }
 
 /// Gives exactly `left` bytes, or breaks the stream.
@@ -134,13 +115,14 @@ inline void send_content(const shared_history& source, past_entry file, answer_t
 
 inline admin_reaction get_tree(const shared_history& source, const query& given, const http_request&) {
     return with_entry(source, given, [](const shared_history&, past_entry top, answer_taker send) {
-        send(listing(std::move(top), describe_entry));
+        send(tree_listing(std::move(top)));
     });
 }
 
 inline admin_reaction get_conflicts(const shared_history& source, const query& given, const http_request&) {
-    return with_entry(source, given, [](const shared_history&, past_entry top, answer_taker send) {
-        send(listing(std::move(top), describe_conflict));
+    return with_entry(source, given, [](const shared_history& from, past_entry top, answer_taker send) {
+        conflict_listing copies(from, tree_walk(std::move(top.tree), top.id, std::move(top.path), top.depth));
+        send(lines_answer([rest = std::move(copies)](piece_taker take) mutable { rest.read(std::move(take)); }));
     });
 }
 
