@@ -197,7 +197,7 @@ std::string check_upload_limit(const run_arguments& given, run_settings& out) {
 std::string check_owners(const run_arguments& given, run_settings& out) {
     if (given.owners == "names") out.node.owners = lockstep::owner_matching::names;
     else if (given.owners == "numbers") out.node.owners = lockstep::owner_matching::numbers;
-    else if (given.owners) return "--owners " + *given.owners + ": expected names or numbers";
+    else if (given.owners) return "--owners " + *given.owners + ": expected names or numbers, as in `--owners names`";
     return {};
 }
 
@@ -225,13 +225,14 @@ std::string check_tuning(const run_arguments& given, run_settings& out) {
 }  // namespace
 
 std::string check_run(const run_arguments& given, run_settings& out) {
+    // In `run --owners DIR`, the option has taken the directory. That must not be reported as a missing directory.
+    if (auto wrong = check_owners(given, out); !wrong.empty()) return wrong;
     if (auto wrong = check_cluster_usage(given); !wrong.empty()) return wrong;
     if (auto wrong = check_kind(given); !wrong.empty()) return wrong;
     if (given.id && !parse_id(*given.id, out.node.id))
         return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
-    for (const auto check :
-         {check_addresses, check_peers, check_group, check_election_timeout, check_preferred_leader, check_history,
-          check_spares, check_upload_limit, check_owners, check_tuning, read_cluster_arguments})
+    for (const auto check : {check_addresses, check_peers, check_group, check_election_timeout, check_preferred_leader,
+                             check_history, check_spares, check_upload_limit, check_tuning, read_cluster_arguments})
         if (auto wrong = check(given, out); !wrong.empty()) return wrong;
     out.node.directory = *given.directory;
     out.node.state_directory = given.state.value_or("");
