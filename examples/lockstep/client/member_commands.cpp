@@ -103,6 +103,15 @@ bool has_kind(const node_target& node, lockstep::node_id member, lockstep::membe
     return view::is_a(kind, view::cluster(got.body).member(member.value));
 }
 
+/// The options that should be the same on all nodes with files. Each is followed by a space.
+std::string file_options_of(const boost::json::object& status) {
+    const std::string owners = text_of(status, "owners");
+    std::string words = owners == "names" || owners == "numbers" ? "--owners " + owners + " " : "";
+    if (is_true(status, "xattrs")) words += "--xattrs ";
+    if (is_true(status, "hide_conflicts")) words += "--hide-conflicts ";
+    return words;
+}
+
 void warn_of_few_voters(const node_target& node) {
     const answer got = ask_status(node);
     const auto voters =
@@ -198,7 +207,10 @@ int invite(const node_target& node, lockstep::node_id replaces, lockstep::newcom
                  "this node runs:\n",
                  replaces == lockstep::no_node ? "next machine" : ("machine that replaces node " + id).c_str(),
                  listens ? " and address" : "");
-    std::printf("lockstep run DIR %s%s--join %s\n", is_reader ? "--reader " : "", listens ? "--listen HOST:PORT " : "",
+    const bool is_witness =
+        role == lockstep::newcomer_role::witness || has_kind(node, replaces, lockstep::member_kind::witness);
+    std::printf("lockstep run DIR %s%s%s--join %s\n", is_reader ? "--reader " : "",
+                listens ? "--listen HOST:PORT " : "", is_witness ? "" : file_options_of(status.body).c_str(),
                 shell_word(text_of(got.body, "invitation")).c_str());
     return 0;
 }

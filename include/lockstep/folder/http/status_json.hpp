@@ -184,6 +184,7 @@ inline std::string to_json(const node_status& s) {
         {"machine", detail::json_text(s.machine)},
         {"owners", to_string(s.owners)},
         {"xattrs", s.xattrs},
+        {"hide_conflicts", s.hide_conflicts},
     };
     if (s.spare_max) out["spare_max"] = *s.spare_max;
     return boost::json::serialize(out);

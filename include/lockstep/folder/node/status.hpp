@@ -154,6 +154,7 @@ struct node_status : mirror_status {
     /// The edits on this disk that wait while there is no leader. Updated by ask_peers(), like the next.
     named_paths unsent{};
     std::vector<work_status> progress{};
+    bool hide_conflicts = false;  ///< as in node_options
 
     void set_state(node_state to) {
         state_kind = to;

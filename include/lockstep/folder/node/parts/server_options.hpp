@@ -63,6 +63,7 @@ public:
     void fill(node_status& s) const {
         s.owners = options_.owners;
         s.xattrs = options_.xattrs;
+        s.hide_conflicts = options_.hide_conflicts;
         if (name_.empty() || is_acting_ || !member_.core() || has_format()) return;
         std::set<node_id> older = member_.members().peers();
         std::erase_if(older, [this](node_id peer) { return member_.members().reads(peer, revival_log_format); });

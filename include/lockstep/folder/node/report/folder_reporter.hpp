@@ -6,6 +6,7 @@
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/folder/node/report/access_board.hpp>
 #include <lockstep/folder/node/report/conflict_copies.hpp>
 #include <lockstep/folder/node/report/download_progress.hpp>
 #include <lockstep/folder/node/report/git_advice.hpp>
@@ -14,6 +15,7 @@
 #include <lockstep/folder/node/report/stand_in.hpp>
 #include <lockstep/folder/node/report/status_board.hpp>
 #include <lockstep/folder/node/report/status_parts.hpp>
+#include <lockstep/folder/node/report/top_reader.hpp>
 #include <lockstep/folder/node/report/unsent_edits.hpp>
 #include <lockstep/folder/tree/apply.hpp>
 
@@ -67,6 +69,8 @@ public:
         board_.fill(s, rt_.now());
         download_.fill(s);
         unsent_.fill(s);
+        for (std::string& text : access_.warnings(s.id, condition_.options.names))
+            s.warnings.push_back(std::move(text));
         if (s.kind != member_kind::data) return;
         for (const auto& texts : {git_advice(s.conflict_copies), rule_survey_.warnings(committed())})
             s.warnings.insert(s.warnings.end(), texts.begin(), texts.end());
@@ -75,6 +79,7 @@ public:
     // --- events of the node ------------------------------------------------------------------------------------------
 
     void log_opened(sync::root_location root) {
+        top_.start(root);
         unsent_.start(std::move(root));
         download_.start(member_.log().last_index(), committed().bytes());
         conflict_copies_.find_in(committed());
@@ -85,7 +90,10 @@ public:
         ready_by_ = rt_.now() + first_writes_max;
     }
     void leader_elected() noexcept { ++leader_changes_; }
-    void hinted(const std::vector<hint>& hints) { unsent_.hinted(hints); }
+    void hinted(const std::vector<hint>& hints) {
+        unsent_.hinted(hints);
+        top_.hinted(hints);
+    }
     void submitted(const folder::command& command) { board_.names().see(command); }
     void applied(log_index index, const folder::command& command, const folder::outcome& outcome) {
         const bool is_new = !conflict_copies_.is_replayed(index);
@@ -145,6 +153,7 @@ public:
         for (const node_id peer : member_.members().peers())
             if (const auto note = board_.note_for(peer, member_.links().rests(peer)))
                 member_.send(peer, *note, channel::urgent);
+        if (own.kind != member_kind::witness) send_access_note(own);
     }
     /// Both return false for a report of another kind.
     bool takes_note(node_id from, const synced_report& r) {
@@ -154,7 +163,7 @@ public:
             if (const auto answer = download_.answer(r, member_.log().applied_index(), committed().bytes()))
                 member_.send(from, *answer, channel::urgent);
         } else {
-            return board_.heard(from, r, rt_.now());
+            return board_.heard(from, r, rt_.now()) || access_.heard(from, r);
         }
         return true;
     }
@@ -170,6 +179,16 @@ private:
         const bool is_well = synced >= member_.log().commit_index() && peer_disks_.waiting_for(peer).empty();
         if (is_well && member_.links().rests(peer)) peer_disks_.answered(peer, {query.id, synced, {}}, rt_.now());
         else member_.send(peer, query, channel::urgent);
+    }
+
+    void send_access_note(const node_status& own) {
+        top_.update(access_.do_tops_differ(own.id));
+        const bool is_server = own.kind == member_kind::data && !own.stays_learner;
+        access_.update(own.id, {is_server, own.owners, own.xattrs, own.hide_conflicts, top_.rights()}, own.peers,
+                       rt_.now());
+        for (const node_id peer : member_.members().peers())
+            if (const auto note = access_.note_for(peer, member_.links().rests(peer)))
+                member_.send(peer, *note, channel::urgent);
     }
 
     const folder::tree& committed() const noexcept { return condition_.tree.committed(); }
@@ -188,6 +207,8 @@ private:
     single_disk single_disk_;
     stand_in<Member, Condition> stand_in_{member_, condition_};
     status_board board_{condition_.options.machine_name};
+    access_board access_;
+    top_reader<Runtime, FileSystem> top_{rt_, fs_, condition_.options.owners};
     download_progress download_;
     unsent_edits<Runtime, FileSystem, Condition> unsent_{rt_, fs_, condition_};
     rule_survey rule_survey_;

@@ -4,6 +4,7 @@
 
 #include <lockstep/cluster/codec/node_messages.hpp>
 #include <lockstep/folder/node/report/content_names.hpp>
+#include <lockstep/folder/node/report/note_schedule.hpp>
 #include <lockstep/folder/node/report/recent_rate.hpp>
 #include <lockstep/folder/node/report/status_note.hpp>
 #include <lockstep/folder/node/status.hpp>
@@ -23,8 +24,8 @@ namespace lockstep {
 class status_board {
 public:
     static constexpr duration update_pause = std::chrono::milliseconds(500);
-    static constexpr duration repeat_after = std::chrono::seconds(5);  ///< for a note that has not changed
-    static constexpr duration note_life = 3 * repeat_after;            ///< of its transfers; the name stays
+    static constexpr duration repeat_after = detail::note_schedule::repeat_after;
+    static constexpr duration note_life = 3 * repeat_after;  ///< of its transfers; the name stays
     static constexpr duration rate_window = detail::recent_rate::window;
 
     explicit status_board(std::string machine) : machine_(std::move(machine)) {}
@@ -70,11 +71,7 @@ public:
     /// Measures the transfers of a status that fill() has completed. Then call note_for() for each peer.
     void update(const node_status& s, time_point now) {
         update_at_ = now + update_pause;
-        const auto is_gone = [&](const auto& of_peer) {
-            return std::ranges::find(s.peers, of_peer.first, &peer_status::id) == s.peers.end();
-        };
-        std::erase_if(notes_, is_gone);
-        std::erase_if(rests_, is_gone);
+        detail::keep_only(s.peers, notes_);
         measure(s.transfers, now);
         status_note note{machine_};
         for (const transfer_status& one : s.transfers) {
@@ -83,19 +80,13 @@ public:
             if (one.kind == transfer_kind::receiving)
                 note.transfers.push_back({one.content, one.source, one.bytes, one.arrived, one.path});
         }
-        const std::string former = std::exchange(told_, note.text());
-        has_changed_ = told_ != former;
-        is_note_due_ = has_changed_ || now >= repeat_at_;
-        if (is_note_due_) repeat_at_ = now + repeat_after;
+        schedule_.update(note.text(), s.peers, now);
     }
 
-    /// The note, if the peer must get it now. A link at rest gets no repetitions. But each rest begins with one, since
-    /// the link may have been awake for less than `repeat_after`.
+    /// The note, if the peer must get it now.
     std::optional<synced_report> note_for(node_id peer, bool rests) {
-        const bool has_rested = std::exchange(rests_[peer], rests);
-        const bool is_owed = rests ? has_changed_ || !has_rested : is_note_due_;
-        if (!is_owed) return std::nullopt;
-        return synced_report{status_note::report_id, {}, told_};
+        if (!schedule_.is_owed(peer, rests)) return std::nullopt;
+        return synced_report{status_note::report_id, {}, schedule_.text()};
     }
 
 private:
@@ -138,12 +129,8 @@ private:
     content_names names_;
     std::map<node_id, heard_note> notes_;
     std::map<key, track> tracks_;
-    std::map<node_id, bool> rests_;  ///< whether the link rested at the last note_for()
-    std::string told_;
-    bool has_changed_ = false;  ///< at the last update()
-    bool is_note_due_ = false;
+    detail::note_schedule schedule_;
     time_point update_at_{};
-    time_point repeat_at_{};
 };
 
 }  // namespace lockstep
