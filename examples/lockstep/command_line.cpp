@@ -53,6 +53,12 @@ void add_cluster_options(CLI::App& command, run_arguments& given) {
                      "that differ or are extra move to .lockstep/aside");
     command.add_flag("--reader", given.reader,
                      "run only as a reader, which receives the files and changes none; it needs no --listen");
+    command
+        .add_option("--only", given.only,
+                    "run as a reader that holds only this path, counted from the top of the directory; give this "
+                    "option once for each path")
+        ->type_name("PATH")
+        ->allow_extra_args(false);
     add_text(command, "--cluster", "NAMES", given.cluster,
              "in place of --join: the names of the voters, the same on every node, such as a,b,c; each is HOST or "
              "HOST:PORT (default port: that of --listen)");

@@ -33,6 +33,7 @@ int run_command(const command_line& line, const std::optional<std::string>& dire
     run_arguments given = line.run;
     given.directory = directory;
     given.admin = line.admin;
+    given.reader = given.reader || !given.only.empty();
     run_settings settings;
     if (auto wrong = check_run(given, settings); !wrong.empty()) return misused(line.file.place_of(wrong) + wrong);
     return run(settings);

@@ -78,6 +78,12 @@ void add_warnings(std::string& text, const object& status) {
         if (one.is_string()) add_line(text, "warning", printable(std::string(one.get_string())));
 }
 
+void add_part(std::string& text, const object& status) {
+    for (const auto* top : list_of(status, "only"))
+        add_line(text, "only",
+                 text_of(*top, "path") + (is_true(*top, "exists") ? "" : ": the cluster has no such path"));
+}
+
 void add_lost_votes(std::string& text, const cluster& all) {
     const host_names hosts(all.status);
     for (const lockstep::node_id id : all.lost_votes())
@@ -249,6 +255,7 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
     std::string text = first.headline + ": " + first.detail + "\n" + recovery_advice(all);
     std::string problems;
     if (all.has_leader()) add_lost_votes(problems, all);
+    add_part(problems, status);
     add_conflicts(problems, status, now);
     add_ignore_notes(problems, status);
     add_warnings(problems, status);

@@ -30,8 +30,10 @@ std::string why_silent(node_connection& node, const std::string& path) {
     }
     if (path.find_first_of("*?[") != std::string::npos && !fs::exists(top / path, ignored))
         return path + " does not exist, and PATH is no pattern";
-    if (!path.empty() && text_of(node.get(with_query("/why", {{"path", path}})).body, "state") == "ignored")
-        return path + " is ignored, and only replicated changes are reported";
+    const std::string state = path.empty() ? "" : text_of(node.get(with_query("/why", {{"path", path}})).body, "state");
+    if (state == "ignored") return path + " is ignored, and only replicated changes are reported";
+    if (state == "outside")
+        return path + " is not in the part that this reader holds, and no other changes are reported";
     return {};
 }
 

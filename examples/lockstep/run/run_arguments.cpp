@@ -3,6 +3,7 @@
 #include "cluster_arguments.hpp"
 
 #include <lockstep/folder/rendezvous/settings.hpp>
+#include <lockstep/folder/tree/tree_part.hpp>
 #include <lockstep/os/file_error.hpp>
 
 #include <grp.h>
@@ -67,6 +68,7 @@ std::string check_kind(const run_arguments& given) {
         return std::string(given.join ? "--join" : "--advertise") +
                " is for a cluster with keys, which chooses the id itself: omit --id";
     if (given.id && given.take) return "--take is for a node that joins with --join: omit --id";
+    if (given.id && !given.only.empty()) return "--only is for a reader, in a cluster with keys: omit --id";
     if (given.id && given.reader) return "--reader is for a cluster with keys: omit --id";
     if (!given.directory) return given.id ? "--dir is required" : "a directory is required: lockstep run DIR";
     if (given.directory->empty()) return given.id ? "--dir is empty" : "DIR is empty: name a directory";
@@ -201,6 +203,24 @@ std::string check_owners(const run_arguments& given, run_settings& out) {
     return {};
 }
 
+/// An absolute path is refused, because it would be taken for a path that the cluster lacks, and empty the directory.
+std::string check_part(const run_arguments& given, run_settings& out) {
+    namespace folder = lockstep::folder;
+    if (given.only.size() > folder::tree_part::tops_max)
+        return "--only: give at most " + std::to_string(folder::tree_part::tops_max) + " paths";
+    for (const std::string& text : given.only) {
+        std::string path;
+        for (std::string_view rest = text; !rest.empty(); rest = folder::split_first(rest).second)
+            if (const std::string_view name = folder::split_first(rest).first; name != ".")
+                path = folder::join(path, name);
+        if (text.starts_with('/') || !folder::valid_path(path))
+            return "--only " + text +
+                   ": expected a path inside the directory, counted from its top, such as site/public";
+        out.node.only.push_back(std::move(path));
+    }
+    return {};
+}
+
 std::string check_tuning(const run_arguments& given, run_settings& out) {
     const std::map<std::string, lockstep::watcher_choice> watchers{{"auto", lockstep::watcher_choice::automatic},
                                                                    {"inotify", lockstep::watcher_choice::inotify},
@@ -231,8 +251,9 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     if (auto wrong = check_kind(given); !wrong.empty()) return wrong;
     if (given.id && !parse_id(*given.id, out.node.id))
         return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
-    for (const auto check : {check_addresses, check_peers, check_group, check_election_timeout, check_preferred_leader,
-                             check_history, check_spares, check_upload_limit, check_tuning, read_cluster_arguments})
+    for (const auto check :
+         {check_addresses, check_peers, check_group, check_election_timeout, check_preferred_leader, check_history,
+          check_spares, check_upload_limit, check_part, check_tuning, read_cluster_arguments})
         if (auto wrong = check(given, out); !wrong.empty()) return wrong;
     out.node.directory = *given.directory;
     out.node.state_directory = given.state.value_or("");

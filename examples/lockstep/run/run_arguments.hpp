@@ -15,7 +15,7 @@ struct run_arguments {
     std::optional<std::string> cluster, secret, reader_secret, spare_max, preferred_leader, owners, upload_limit;
     std::string watcher = "auto", log_level = "info", inline_max = "64K", log_size = "64M", kept_max = "1G";
     std::string election_timeout = "500ms", history_age = "30d";
-    std::vector<std::string> peers, admin_hosts;
+    std::vector<std::string> peers, admin_hosts, only;
     bool insecure = false, state_moved = false, found_on_request = false, reader = false, take = false;
     bool xattrs = false, hide_conflicts = false;
 };

@@ -15,6 +15,7 @@ std::string option_prefix(lockstep::start_option about, const lockstep::node_opt
         case option::watcher: return "--watcher inotify: ";
         case option::join: return "--join: ";
         case option::advertise: return "--advertise: ";
+        case option::reader: return given.only.empty() ? "" : "--only: ";
         case option::found_anew:
         case option::none: break;
     }

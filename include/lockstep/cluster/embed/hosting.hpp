@@ -29,6 +29,7 @@ inline std::string name_of(start_option option, const std::string& members) {
         case start_option::join: return "join";
         case start_option::advertise: return "advertise";
         case start_option::found_anew: return "found_anew";
+        case start_option::reader:
         case start_option::none: break;
     }
     return {};

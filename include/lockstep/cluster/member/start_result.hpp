@@ -23,7 +23,8 @@ enum class start_option : std::uint8_t {
     watcher,
     join,
     advertise,
-    found_anew
+    found_anew,
+    reader
 };
 
 /// Why a node has made its key. The values are stored.

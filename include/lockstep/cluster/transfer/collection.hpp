@@ -205,6 +205,7 @@ private:
     bool is_past(const content_hash& manifest) const {
         return std::ranges::binary_search(roots_.past_manifests, manifest);
     }
+    bool is_missed(bool for_past) const noexcept { return !for_past || roots_.serves_past; }
 
     /// Adds the roots again after reading the log. A concurrent compaction may have dropped log entries before they
     /// were read. If their contents are still needed, the committed tree or a snapshot references them by now.
@@ -231,7 +232,7 @@ private:
             std::vector<needed_piece> pieces;
             for (std::size_t i = 0; i < read.size(); ++i) {
                 if (!read[i]) {
-                    if (!exchange_.awaits(some[i])) lost_.manifests.push_back(some[i]);
+                    if (!exchange_.awaits(some[i]) && is_missed(is_past(some[i]))) lost_.manifests.push_back(some[i]);
                     continue;
                 }
                 const auto list = content::decode_manifest(read[i]->view());
@@ -260,7 +261,8 @@ private:
                 if (!are_read(names, read)) return give_up();
                 for (std::size_t i = 0; i < read.size(); ++i) {
                     if (!read[i]) {
-                        if (!exchange_.awaits(names[i])) lost_.pieces.push_back(pieces[i].ref);
+                        if (!exchange_.awaits(names[i]) && is_missed(pieces[i].for_past))
+                            lost_.pieces.push_back(pieces[i].ref);
                         continue;
                     }
                     if (const auto refs = content::decode_piece(read[i]->view()))
@@ -276,7 +278,7 @@ private:
         for (const auto& ref : refs) {
             if (need == pack_need::what_is_here && for_past && files()->covers(ref.hash)) continue;
             (for_past ? roots_.past_chunks : roots_.chunks).push_back(ref.hash);
-            if (need == pack_need::whole) note_if_lost(ref);
+            if (need == pack_need::whole && is_missed(for_past)) note_if_lost(ref);
         }
     }
     void note_if_lost(const content::chunk_ref& ref) {

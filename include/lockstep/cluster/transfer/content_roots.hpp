@@ -22,6 +22,9 @@ struct content_roots {
     std::vector<content_hash> past_manifests{};
     std::vector<content_hash> past_chunks{};
     log_index applied{};  ///< the last applied log entry
+    /// False on a node from which no other fetches. What it lacks of the past is not missed: a reader with a part may
+    /// never have had it, and the others may have removed it.
+    bool serves_past = true;
 
     /// Functions that add many roots, such as those of a tree. They run outside the event loop.
     std::vector<std::function<void(content_roots&)>> later{};

@@ -4,6 +4,7 @@
 #include <lockstep/cluster/embed/option_checks.hpp>
 #include <lockstep/folder/node/options.hpp>
 #include <lockstep/folder/node/parts/rendezvous_options.hpp>
+#include <lockstep/folder/tree/tree_part.hpp>
 
 #include <algorithm>
 #include <string>
@@ -48,12 +49,20 @@ inline std::string check_limits(const node_options& o) {
                              {"large_files_at_once", o.large_files_at_once > 0}});
 }
 
+inline std::string check_part(const node_options& o) {
+    if (!o.only.empty() && !o.reader) return "only: needs the option reader";
+    if (o.only.size() > folder::tree_part::tops_max)
+        return "only: must not have more than " + std::to_string(folder::tree_part::tops_max) + " paths";
+    const auto wrong = std::ranges::find_if_not(o.only, folder::valid_path);
+    return wrong == o.only.end() ? "" : "only: \"" + *wrong + "\" is no path from the top, such as site/public";
+}
+
 /// One line that begins with the name of a wrong option, or an empty string.
 inline std::string check_folder_options(const node_options& o, policy_traits traits) {
     const auto is_address = [traits](const std::string& name) { return check_address({}, name, traits).empty(); };
     if (!o.cluster.empty() && !traits.has_keys) return "cluster: needs tls_policies";
     return first_of({check_rendezvous_options(o, is_address), check_identity(o, traits), check_peers(o, traits),
-                     check_raft(o.raft), check_limits(o)});
+                     check_raft(o.raft), check_limits(o), check_part(o)});
 }
 
 }  // namespace lockstep::embed

@@ -107,6 +107,7 @@ public:
 
     /// Like records(), oldest first, but only those that have reached this node's directory. Waits until there is one,
     /// or gives an empty page after `patience`. Returns a function that ends the wait without calling `done`.
+    /// A reader with a part of the tree gives only the changes in that part.
     virtual unique_function<void()> follow(log_index after, std::string path, duration patience,
                                            unique_function<void(record_page)> done) = 0;
 
@@ -114,7 +115,7 @@ public:
     virtual void tree_at(moment at, unique_function<void(past_tree)> done) = 0;
 
     /// Opens the bytes of a file, or the target of a link, from a tree of tree_at(). Refuses unless all of it is kept.
-    /// For a file that may be thin, the chunks that other members keep count too.
+    /// For a file that may be thin, and on a reader with a part, the chunks that other members keep count too.
     virtual void open(const folder::entry& file, unique_function<void(past_content)> done) = 0;
 
     /// Like open(), for a file of the present tree. Also refuses if this node's directory may have the last copy.

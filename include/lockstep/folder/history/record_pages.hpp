@@ -2,6 +2,7 @@
 // costs no memory. Runs on the event loop.
 #pragma once
 
+#include <lockstep/folder/history/part_changes.hpp>
 #include <lockstep/folder/history/recorder.hpp>
 
 #include <algorithm>
@@ -16,7 +17,9 @@ namespace lockstep::history {
 /// The recorder must be open.
 class record_pages {
 public:
-    record_pages(host& node, recorder& records) : host_(node), records_(records) {}
+    /// Followers get only the changes in `part`.
+    record_pages(host& node, recorder& records, folder::tree_part part = {})
+        : host_(node), records_(records), part_(std::move(part)) {}
 
     void read(record_query query, std::set<entry_id> unwritten, unique_function<void(record_page)> done) {
         query.limit = std::clamp<std::size_t>(query.limit, 1, record_query::limit_max);
@@ -91,6 +94,7 @@ private:
              [this, f, last = arrived.index](record_page page) {
                  f->is_reading = false;
                  if (!f->done) return;
+                 keep_changes_in(part_, page.records);
                  if (page.refused != refusal::none || !page.records.empty() || host_.now() >= f->deadline)
                      return std::exchange(f->done, {})(std::move(page));
                  f->after = page.next;
@@ -101,6 +105,7 @@ private:
 
     host& host_;
     recorder& records_;
+    const folder::tree_part part_;
     std::list<std::shared_ptr<follower>> followers_;
 };
 

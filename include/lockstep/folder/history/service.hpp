@@ -21,8 +21,9 @@ namespace lockstep::history {
 
 class service final : public reader {
 public:
-    /// `directory` is the replicated one.
-    LOCKSTEP_DECL service(host& node, std::unique_ptr<files> place, const options& limits, std::string directory);
+    /// `directory` is the replicated one, and `part` is what it holds of the tree.
+    LOCKSTEP_DECL service(host& node, std::unique_ptr<files> place, const options& limits, std::string directory,
+                          const folder::tree_part& part = {});
     service(const service&) = delete;
     service& operator=(const service&) = delete;
     ~service() = default;
@@ -74,6 +75,7 @@ private:
 
     host& host_;
     const bool is_enabled_;
+    const bool has_part_;
     const std::string directory_;
     bool shares_disk_ = false;  ///< with the replicated directory
     recorder records_;

@@ -73,6 +73,13 @@ inline boost::json::array to_json_array(const std::vector<lock_status>& locks) {
     return out;
 }
 
+inline boost::json::array to_json_array(const std::vector<part_status>& part) {
+    boost::json::array out;
+    for (const auto& one : part)
+        out.push_back(boost::json::object{{"path", json_text(one.path)}, {"exists", one.exists}});
+    return out;
+}
+
 inline boost::json::value to_json_value(const std::optional<waiting_barrier>& barrier) {
     if (!barrier) return nullptr;
     return boost::json::object{{"age_ms", milliseconds(barrier->age)}, {"missing", json_text(barrier->missing)}};
@@ -177,6 +184,7 @@ inline std::string to_json(const node_status& s) {
         {"members", detail::to_json_array(s.members.list)},
         {"encrypted", s.members.encrypted},
         {"kind", to_string(s.kind)},
+        {"only", detail::to_json_array(s.only)},
         {"stays_learner", s.stays_learner},
         {"on_one_disk", s.on_one_disk},
         {"may_fail", s.members.may_fail},

@@ -32,8 +32,10 @@ inline body_piece lines_of(const verify_progress& progress) {
 inline admin_answer verify_answer(const admin_hooks& hooks, const std::string& path) {
     if (!hooks.verify) return admin_answer::failure(http_status::not_implemented, "this server verifies no files");
     auto begun = hooks.verify(path);
-    if (begun.error() == errc::not_found)
-        return admin_answer::failure(http_status::not_found, "the cluster has no file or directory " + path);
+    if (begun.error() == errc::not_found) {
+        const std::string searched = hooks.status().only.empty() ? "the cluster" : "the part that this reader holds";
+        return admin_answer::failure(http_status::not_found, searched + " has no file or directory " + path);
+    }
     if (!begun)
         return admin_answer::failure(http_status::service_unavailable,
                                      "the node has not started yet: it waits for " + hooks.status().waiting_for);

@@ -16,7 +16,7 @@ namespace lockstep::detail {
 
 inline boost::json::object to_json_object(const path_explanation& about) {
     static constexpr const char* states[] = {"in_sync",    "sending", "arriving", "ignored", "skipped",
-                                             "unwritable", "held",    "removed",  "unknown"};
+                                             "unwritable", "held",    "removed",  "unknown", "outside"};
     boost::json::object out;
     put_path(out, "path", about.path);
     out["state"] = states[static_cast<std::size_t>(about.state)];

@@ -125,7 +125,7 @@ public:
     /// Calls `done` with the changes that have reached this disk since `cursor`, once there are any, or with `rescan`.
     /// The node tracks changes from the first call on. Returns a number for give_up_changes().
     std::uint64_t changes(std::uint64_t cursor, unique_function<void(folder_changes)> done) {
-        if (!feed_) feed_ = std::make_unique<folder_change_feed>(committed(), rt_.random());
+        if (!feed_) feed_ = std::make_unique<folder_change_feed>(tree_.shown(), rt_.random());
         member_.turn_soon();
         return feed_->queue().read(cursor, std::move(done));
     }
@@ -235,6 +235,7 @@ public:
 
     // For tests and the simulator's invariant checks.
     const folder::tree& committed() const noexcept { return tree_.committed(); }
+    const folder::tree& shown() const noexcept { return tree_.shown(); }
     const raft::core* core() const noexcept { return member_.core(); }
     const mirror_type* sync() const noexcept { return mirror_.get(); }
     const auto& chunks() const noexcept { return tree_.chunks(); }
@@ -351,6 +352,7 @@ private:
         callbacks.fatal = [this](std::string why) { member_.life().fail(std::move(why)); };
         callbacks.progress = [this] { member_.turn_soon(); };
         callbacks.thin = &tree_.spares();
+        if (!tree_.part().is_whole()) callbacks.whole_tree = &committed();
         callbacks.rights = [this] { return servers_.rights(rt_.now()); };
         callbacks.is_in_touch = [this] { return contact_.is_in_touch(); };
         callbacks.catch_up = [this](unique_function<void(bool)> done) {
@@ -440,7 +442,7 @@ private:
         if (member_.kind() == member_kind::witness) return begin_work(folder_phase::witnessing);
         set_mirror_role();
         mirror_ = std::make_unique<mirror_type>(rt_, fs_, watcher_, directory_->journal(), tree_.exchange(),
-                                                root_location(), mirror_options_, committed(), callbacks_for_mirror());
+                                                root_location(), mirror_options_, shown(), callbacks_for_mirror());
         phase_ = folder_phase::recovering;
         begin_recovery();
     }
@@ -460,7 +462,7 @@ private:
         });
     }
 
-    void begin_recovery() { recovery_.begin(committed(), root_location(), servers_.rights(rt_.now()).metadata); }
+    void begin_recovery() { recovery_.begin(shown(), root_location(), servers_.rights(rt_.now()).metadata); }
 
     void begin_work(folder_phase phase) {
         phase_ = phase;
@@ -498,12 +500,12 @@ private:
 
     void apply(log_index index, const folder::command& command) {
         if (command.what == folder::operation::open_session) recovery_.session_opens(command.session, committed());
-        const folder::outcome outcome = tree_.apply(index, command);
+        const auto [outcome, changed] = tree_.apply(index, command);
         recovery_.after(command, outcome, committed());
-        if (feed_ && !outcome.touched.empty()) feed_->applied(index, command.session.node, outcome.touched);
-        reporter_.applied(index, command, outcome);
+        if (feed_ && !changed.empty()) feed_->applied(index, command.session.node, changed);
+        reporter_.applied(index, command, outcome, changed);
         if (replicates() && !outcome.touched.empty()) {
-            mirror_->stale(outcome.touched, index, command.session.node);
+            mirror_->stale(changed, index, command.session.node);  // also without any: the ignore rules may be new
             if (command.type == folder::entry_type::symlink && !command.content.empty())
                 mirror_->linked(as_text(command.content.view()));
         }

@@ -152,6 +152,10 @@ struct node_options {
     /// there. Other files go to `.lockstep/aside`, as do edits until the first copy is complete. A later start goes on
     /// with that by itself, and ignores this option.
     bool take = false;
+
+    /// For a `reader`: its directory holds only these paths, with all below them and the directories above them. They
+    /// begin at the top, as in "site/public", need not exist, and follow no link. They may change between starts.
+    std::vector<std::string> only{};
 };
 
 namespace detail {

@@ -52,6 +52,12 @@ struct lock_status {
     std::size_t waiters = 0;
 };
 
+/// One path of node_options::only.
+struct part_status {
+    std::string path;
+    bool exists = false;  ///< in the cluster
+};
+
 /// `scanning` is the reading of new files that need not travel, or not yet.
 enum class work_kind : std::uint8_t { receiving, sending, scanning };
 
@@ -155,6 +161,8 @@ struct node_status : mirror_status {
     named_paths unsent{};
     std::vector<work_status> progress{};
     bool hide_conflicts = false;  ///< as in node_options
+    /// Empty unless this is a reader with a part. `files`, `bytes` and `tree_bytes` then count only that part.
+    std::vector<part_status> only{};
 
     void set_state(node_state to) {
         state_kind = to;

@@ -17,6 +17,7 @@
 #include <lockstep/folder/transfer/content_audit.hpp>
 #include <lockstep/folder/transfer/newer_entries.hpp>
 #include <lockstep/folder/transfer/payload_gate.hpp>
+#include <lockstep/folder/transfer/rules_fetch.hpp>
 #include <lockstep/folder/transfer/tree_roots.hpp>
 
 #include <string>
@@ -31,6 +32,12 @@ struct replicated_tree_options : snapshot_keeper_options {
     lockstep::history::options history;
     std::string root;  ///< the replicated directory
     lockstep::spares::settings spares;
+    folder::tree_part part;  ///< large contents outside of it are neither fetched nor kept
+};
+
+struct applied_command {
+    folder::outcome outcome;
+    std::vector<entry_id> shown;  ///< like `outcome.touched`, for the shown tree
 };
 
 /// `Member` is a lockstep::member. Runs on the event loop.
@@ -51,7 +58,7 @@ public:
         /// Adds the contents of this node's pending edits, so that garbage collection keeps them.
         unique_function<void(content_roots&)> add_roots;
         /// Another member's snapshot has replaced the committed tree. `changed` lists the affected files and
-        /// directories.
+        /// directories of the shown tree.
         unique_function<void(std::vector<entry_id> changed, log_position)> installed;
         /// Called when damaged chunks were found. It is not known which files they belong to.
         unique_function<void()> damaged;
@@ -62,15 +69,18 @@ public:
 
     replicated_tree(Member& member, Runtime& rt, FileSystem& fs, const replicated_tree_options& options,
                     lockstep::spares::directory& mirror, callbacks_type callbacks)
-        : member_(member), rt_(rt), options_(options), callbacks_(std::move(callbacks)), state_(member, rt),
+        : member_(member), rt_(rt), options_(options), callbacks_(std::move(callbacks)),
+          state_(member, rt, options.part),
           keeper_(member, state_, rt, fs, options,
                   {options.cuts, options.piece_bytes, [this] { return callbacks_.root(); },
                    [this](const tree_snapshot* coming, unique_function<void()> done) {
                        coming ? history_.prepare_for(*coming, std::move(done)) : history_.save(std::move(done));
                    },
-                   [this](unique_function<void()> done) { history().recording().complete_save(std::move(done)); }},
+                   [this](unique_function<void()> done) { history().recording().complete_save(std::move(done)); },
+                   options.part},
                   callbacks_for_keeper()),
-          gate_(exchange(), [this](raft::message m) { member_.step(std::move(m)); }),
+          gate_(
+              exchange(), [this](raft::message m) { member_.step(std::move(m)); }, options.part),
           copies_(rt, fs, exchange(), {options.cuts, options.piece_bytes, [this] { return callbacks_.root(); }}),
           blocked_leader_(member, exchange()), audit_(member, exchange()),
           contents_(member, state_, exchange(), options.cache_bytes),
@@ -106,6 +116,9 @@ public:
     // --- the tree ----------------------------------------------------------------------------------------------------
 
     const folder::tree& committed() const noexcept { return state_.committed(); }
+    /// What the directory should have: committed(), or on a reader with a part, that part of it.
+    const folder::tree& shown() const noexcept { return state_.shown(); }
+    const folder::tree_part& part() const noexcept { return state_.part(); }
     log_index newest_snapshot() const noexcept { return state_.newest_snapshot().at.index; }
 
     /// Call for each committed log entry, in order, with the size of its data. If the entry holds a command, call
@@ -115,18 +128,20 @@ public:
         state_.advance(at);
         keeper_.applied(at.index, bytes);
     }
-    folder::outcome apply(log_index index, const folder::command& command) {
-        const std::uint64_t offered = committed().bytes() + (command.content.empty() ? 0 : command.size);
-        const folder::outcome outcome = state_.apply(index, command, former_);
+    applied_command apply(log_index index, const folder::command& command) {
+        const bool brings_content = !command.content.empty() && part().contains(command.path);
+        const std::uint64_t offered = shown().bytes() + (brings_content ? command.size : 0);
+        folder::outcome outcome = state_.apply(index, command, former_);
         if (!outcome.touched.empty()) {
             history().recording().applied(command, outcome, former_);
             history_.keep_late_content(command);
-            spares_.changed(outcome.touched, former_);
         }
-        keeper_.released(offered - std::min(offered, committed().bytes()));
+        std::vector<entry_id> changed = state_.show(outcome.touched, former_);
+        if (!changed.empty()) spares_.changed(changed, former_);
+        keeper_.released(offered - std::min(offered, shown().bytes()));
         if (command.chunked) exchange().applied(command.content);
         else if (!command.content.empty()) contents_.put(index, command.content);
-        return outcome;
+        return {std::move(outcome), std::move(changed)};
     }
     /// Reads the file content that the log entry at `index` carried. `done` gets nullopt if it cannot be read now.
     void read(log_index index, const content::chunk_ref& content,
@@ -144,7 +159,7 @@ public:
         if (failed_reads_ != spares().failed_reads()) audit_.doubt();
         failed_reads_ = spares().failed_reads();
         if (!audit_.has_passed(index) && !audit_.under_way())
-            audit_.begin(state_.applied().index, committed(), state_.newest_snapshot().tree, rt_.now());
+            audit_.begin(state_.applied().index, shown(), state_.newest_snapshot().tree, rt_.now());
         return spares().may_lose_member() && audit_.has_passed(index);
     }
 
@@ -198,9 +213,11 @@ public:
         if (spares_.allows_thin_files()) blocked_leader_.doubt();
         blocked_leader_.turn(now);
         audit_.turn(now);
-        const std::uint64_t unpacked = std::min(committed().bytes(), spares().unpacked_bytes());
+        if (!part().is_whole()) rules_.turn(committed());
+        const std::uint64_t unpacked = std::min(shown().bytes(), spares().unpacked_bytes());
         keeper_.collector().unused().set_thin(unpacked);
-        keeper_.turn(committed().bytes() - unpacked + committed().size() * entry_bytes + history().chunk_bytes());
+        const std::uint64_t listed = committed().size() * entry_bytes;
+        keeper_.turn(shown().bytes() - unpacked + bytes_outside() + listed + history().chunk_bytes());
     }
 
     // --- status ------------------------------------------------------------------------------------------------------
@@ -223,6 +240,7 @@ public:
     const gate_type& gate() const noexcept { return gate_; }
     const content_cache& cache() const noexcept { return contents_.cache(); }
     void check_invariants() const {
+        state_.check_invariants();
         keeper_.check_invariants();
         history().check_invariants();
         spares().check_invariants();
@@ -236,7 +254,7 @@ private:
         callbacks.install = [this](log_position at) { install(at); };
         callbacks.room_changed = [this](bool has_room) { room_changed(has_room); };
         callbacks.add_roots = [this](content_roots& roots) { add_roots(roots); };
-        callbacks.logged_manifest = &logged_manifest;
+        callbacks.logged_manifest = [this](const raft::entry& e) { return logged_manifest_in(part(), e); };
         callbacks.damaged = [this] { damaged(); };
         if (options_.history.enabled)
             callbacks.choose_old = [this](auto needed, auto done) {
@@ -253,8 +271,9 @@ private:
             return keeper_.overtaken(at);
         }
         records.installing(at.index, state_.newest_snapshot().tree);
-        spares_.installing(state_.newest_snapshot().tree);
-        std::vector<entry_id> changed = state_.install_newest();
+        folder::tree next = folder::part_of(part(), state_.newest_snapshot().tree);
+        spares_.installing(next);
+        std::vector<entry_id> changed = state_.install_newest(std::move(next));
         keeper_.installed(state_.newest_snapshot());
         sometimes(probe::snapshot_installed_while_append_waits, gate_.waiting() != 0);
         gate_.covered(at.index);
@@ -262,12 +281,21 @@ private:
     }
 
     void add_roots(content_roots& roots) {
-        add_current(roots, committed());
-        add_saved(roots, state_.newest_snapshot().tree);
-        add_past(roots, keeper_.saving().tree);
-        add_current(roots, keeper_.fetching().tree);
+        roots.serves_past = member_.kind() != member_kind::reader;
+        add_current(roots, committed(), part());
+        add_saved(roots, state_.newest_snapshot().tree, part());
+        add_past(roots, keeper_.saving().tree, part());
+        add_current(roots, keeper_.fetching().tree, part());
+        rules_.add_roots(roots.manifests);
         gate_.add_roots(roots.manifests);
         callbacks_.add_roots(roots);
+    }
+
+    /// An upper bound for the contents outside the part. The store has only those that came in the log.
+    std::uint64_t bytes_outside() const noexcept {
+        constexpr std::uint64_t inline_bytes_max = 256 << 10;
+        return std::min(committed().bytes() - shown().bytes(),
+                        (committed().files() - shown().files()) * inline_bytes_max);
     }
 
     void damaged() {
@@ -302,6 +330,7 @@ private:
     committed_contents<Member, applied_type, exchange_type> contents_;
     tree_spares<Member, applied_type, Runtime, FileSystem, keeper_type> spares_;
     tree_history<Member, applied_type, Runtime, FileSystem, keeper_type> history_;
+    detail::rules_fetch<exchange_type> rules_{exchange()};
     std::vector<folder::entry> former_;  ///< scratch for apply()
     std::uint64_t failed_reads_ = 0;     ///< of the spares, at the last audit()
     time_point yield_again_at_{};

@@ -42,7 +42,7 @@ public:
         : member_(member), state_(state), rt_(rt), fs_(fs), keeper_(keeper), spares_(spared),
           callbacks_(std::move(callbacks)),
           service_(*this, std::make_unique<history::files_on<FileSystem>>(fs, member.options().directory), limits,
-                   directory) {
+                   directory, state.part()) {
         static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_membership<Member> &&
                       detail::offers_storage<Member> && detail::offers_monitors<Member>);
     }

@@ -11,6 +11,7 @@
 #include <lockstep/folder/mirror/local/local_source.hpp>
 #include <lockstep/folder/transfer/log_contents.hpp>
 #include <lockstep/folder/transfer/tree_store.hpp>
+#include <lockstep/folder/tree/tree_part.hpp>
 
 #include <algorithm>
 #include <functional>
@@ -32,6 +33,7 @@ struct tree_snapshots_options {
     std::function<void(const tree_snapshot* coming, unique_function<void()> done)> save_history;
     /// Repeats that for the records if it has failed. The snapshot may have waited for room since.
     std::function<void(unique_function<void()> done)> complete_history;
+    folder::tree_part part{};  ///< a snapshot is installed without the large contents outside of it
 };
 
 /// `Member` is a lockstep::member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
@@ -148,7 +150,8 @@ private:
         std::vector<sync::source_file> files;
         std::uint64_t copied = 0;  // a scan finds the files that would be too many for the packs
         diff(state_.committed(), tree, [&](entry_id, const folder::entry*, const folder::entry* e) {
-            if (!e || e->manifest == content_hash{} || !missing.manifests.insert(e->manifest).second) return;
+            if (!e || e->manifest == content_hash{} || !options_.part.shows(tree, *e)) return;
+            if (!missing.manifests.insert(e->manifest).second) return;
             const content::file_label file{tree.path_of(e->id).value_or(std::string()), e->size};
             exchange_.expect(e->manifest, file);
             if (exchange_.may_be_thin(file.size) && exchange_.would_be_thin({file.path, copied + file.size})) return;

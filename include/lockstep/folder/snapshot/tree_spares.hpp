@@ -1,4 +1,4 @@
-// Connects spares::service to the committed tree, the chunk store and the other members.
+// Connects spares::service to the shown tree (applied_state.hpp), the chunk store and the other members.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -119,7 +119,7 @@ private:
     void observe(report r) override { member_.observe(r.severity, std::move(r.text)); }
     void fail(std::string why) override { member_.life().fail(std::move(why), errc::io_error); }
 
-    const folder::tree& committed() const override { return state_.committed(); }
+    const folder::tree& committed() const override { return state_.shown(); }
     log_position applied() const override { return state_.applied(); }
     std::optional<term> term_at(log_index index) const override { return member_.core()->term_at(index); }
 

@@ -31,8 +31,9 @@ public:
     static constexpr std::size_t waiting_bytes_max = 64 << 20;
 
     /// `let_through` delivers a message to the consensus core, once the message need not wait for chunks.
-    payload_gate(Exchange& exchange, unique_function<void(raft::message)> let_through)
-        : exchange_(exchange), let_through_(std::move(let_through)) {}
+    /// Only a reader may have a `part`: it gets nothing but committed entries, so no majority counts on its chunks.
+    payload_gate(Exchange& exchange, unique_function<void(raft::message)> let_through, folder::tree_part part = {})
+        : exchange_(exchange), let_through_(std::move(let_through)), part_(std::move(part)) {}
 
     void pass(raft::message m) {
         if (auto* forwarded = std::get_if<raft::forwarded_proposal>(&m.body))
@@ -121,7 +122,7 @@ public:
         for (const auto& [from, queue] : queues_)
             for (const auto& w : queue)
                 for (const auto& e : std::get<raft::append_request>(w->message.body).entries)
-                    if (auto manifest = manifest_named_by(e.data)) manifests.push_back(sha256(manifest->view()));
+                    if (auto manifest = manifest_named_by(e.data, part_)) manifests.push_back(sha256(manifest->view()));
     }
 
     /// The paths of the first contents that appends wait for, by the hashes of their manifests.
@@ -174,7 +175,7 @@ private:
 
     /// The command's manifest, unless its content is known to be complete.
     std::optional<shared_bytes> missing_of(const shared_bytes& command) const {
-        auto manifest = manifest_named_by(command);
+        auto manifest = manifest_named_by(command, part_);
         if (manifest && exchange_.complete(*manifest)) return std::nullopt;
         return manifest;
     }
@@ -256,6 +257,7 @@ private:
 
     Exchange& exchange_;
     unique_function<void(raft::message)> let_through_;
+    const folder::tree_part part_;
     std::map<node_id, std::deque<std::shared_ptr<waiting_message>>> queues_;
     std::size_t bytes_ = 0;
     std::size_t passed_ = 0;

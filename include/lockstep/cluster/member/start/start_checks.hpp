@@ -124,7 +124,8 @@ inline start_result keyless_failure(node_id self) {
 
 inline start_result no_reader_failure(const std::string& state) {
     return {errc::invalid_argument,
-            state + " is not the state of a reader. Only a new node becomes one, with an invitation for a reader"};
+            state + " is not the state of a reader. Only a new node becomes one, with an invitation for a reader",
+            start_option::reader};
 }
 
 /// What a node brings to its cluster.

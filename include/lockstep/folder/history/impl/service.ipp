@@ -13,10 +13,11 @@ inline std::string joined_reasons(const std::vector<std::string>& reasons) {
 
 }  // namespace detail
 
-LOCKSTEP_DECL service::service(host& node, std::unique_ptr<files> place, const options& limits, std::string directory)
-    : host_(node), is_enabled_(limits.enabled), directory_(std::move(directory)),
+LOCKSTEP_DECL service::service(host& node, std::unique_ptr<files> place, const options& limits, std::string directory,
+                               const folder::tree_part& part)
+    : host_(node), is_enabled_(limits.enabled), has_part_(!part.is_whole()), directory_(std::move(directory)),
       records_(node, std::make_shared<archive>(std::move(place), limits.segment_bytes)),
-      retention_(node, records_, limits), trees_(node, records_), contents_(node), pages_(node, records_),
+      retention_(node, records_, limits), trees_(node, records_), contents_(node), pages_(node, records_, part),
       purges_(node, records_) {}
 
 LOCKSTEP_DECL void service::start(log_index log_end, unique_function<void()> done) {
@@ -93,7 +94,7 @@ LOCKSTEP_DECL void service::tree_at(moment at, unique_function<void(past_tree)> 
 
 LOCKSTEP_DECL void service::open(const folder::entry& file, unique_function<void(past_content)> done) {
     if (!records_.is_open()) return refuse(std::move(done));
-    if (!file.manifest.empty() && host_.may_be_thin(file.size))
+    if (!file.manifest.empty() && (has_part_ || host_.may_be_thin(file.size)))
         return thin_.open(file, thin_contents::sources::any, std::move(done));
     host_.post(alive_.guard([this, file, then = std::move(done)]() mutable { contents_.open(file, std::move(then)); }));
 }

@@ -137,6 +137,7 @@ inline std::string file_count_text(const cluster& all, std::size_t nodes) {
     }
     const std::uint64_t count = number_of(all.status, "files");
     const std::string files = count == 0 ? "no files yet" : counted(count, "file", "files");
+    if (!list_of(all.status, "only").empty()) return "this node holds " + files + " in its part of the directory";
     if (holders == 1) return (all.members.size() > 1 ? "this node holds " : "the only node holds ") + files;
     const bool are_all = nodes == holders && count != 0;
     const std::string same_files = "the same " + (count == 1 ? "file" : files);

@@ -8,6 +8,7 @@
 #include <lockstep/folder/mirror/local/options.hpp>
 #include <lockstep/folder/mirror/local/thin_files.hpp>
 #include <lockstep/folder/tree/command.hpp>
+#include <lockstep/folder/tree/tree.hpp>
 
 #include <functional>
 #include <optional>
@@ -41,6 +42,8 @@ struct folder_mirror_callbacks {
     /// Only for mirror_options::is_taking. Durably notes that the taking has ended. Blocking: runs on a lane.
     std::function<result<>()> note_taken;
     unique_function<void()> taken;  ///< after that; it must update the options
+    /// Null unless the mirror's committed tree is only a part of this one. The mirror knows nothing else of a part.
+    const folder::tree* whole_tree = nullptr;
 };
 
 }  // namespace lockstep

@@ -20,6 +20,7 @@ enum class path_state : std::uint8_t {
     held,        ///< the path is missing here, without evidence of a removal
     removed,     ///< the cluster had the path, and has it no more
     unknown,
+    outside,  ///< this reader holds a part of the tree, and the path is not in it
 };
 
 struct path_standing {

@@ -185,8 +185,9 @@ private:
     }
 
     const folder::entry* committed_file() const {
-        const auto id = committed_.child(root_entry, folder::ignore_file_name);
-        return id ? committed_.find(*id) : nullptr;
+        const folder::tree& whole = callbacks_.whole_tree ? *callbacks_.whole_tree : committed_;
+        const auto id = whole.child(root_entry, folder::ignore_file_name);
+        return id ? whole.find(*id) : nullptr;
     }
     /// Whether the disk is known to hold the committed rules.
     bool is_written() const {

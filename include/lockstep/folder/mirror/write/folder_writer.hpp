@@ -17,6 +17,7 @@
 #include <lockstep/folder/mirror/write/backlog.hpp>
 #include <lockstep/folder/mirror/write/batch_contents.hpp>
 #include <lockstep/folder/mirror/write/cross_volume_steps.hpp>
+#include <lockstep/folder/mirror/write/departures.hpp>
 #include <lockstep/folder/mirror/write/disk_steps.hpp>
 #include <lockstep/folder/mirror/write/prior_reads.hpp>
 #include <lockstep/folder/mirror/write/publications.hpp>
@@ -66,6 +67,7 @@ public:
         backlog_.add(id, index, flow);
         backlog_.weigh(id, author == tracker_.session().node ? 0 : bytes_lacking(id));
         if (turns_.withdraws(id)) backlog_.move_back(id, index);
+        departures_.add(id, index, context_.now());
     }
     /// Symlink changes and directory renames that are delayed until the files they expose are on this disk.
     sync::publications& publications() noexcept { return publications_; }
@@ -119,7 +121,7 @@ public:
         scans_.batch_begins();
         if (!context_.scanned_once) return confirm_some();
         early_.clear();
-        if (releases_.read_links()) return {};
+        if (awaits_successor() || releases_.read_links()) return {};
         if (backlog_.empty()) reads_.forget_all();
         names_.free(tracker_.local(), [this](entry_id id) { plan_again(id); });
         // Short flows get every other batch, and the oldest entries get the rest.
@@ -262,6 +264,16 @@ private:
 
     // --- planning ---------------------------------------------------------------------------------------------------
 
+    /// See departures.hpp.
+    bool awaits_successor() {
+        if (context_.now() < departures_.pause_ends_at()) {
+            retry_at_ = std::min(retry_at_, departures_.pause_ends_at());
+            return true;
+        }
+        if (const auto first = departures_.take()) publications_.date_back(*first);
+        return false;
+    }
+
     /// Plans a batch during the first scan. It changes no file, and only confirms edits, once a batch of them waits.
     /// Otherwise all files of a new directory would be in the backlog at once.
     std::vector<sync::disk_action> confirm_some() {
@@ -298,7 +310,7 @@ private:
         const auto arrival_of = [this](entry_id id) {
             return releases_.waits_for_link(id) ? sync::arrival::not_awaited : obstacles_.arrival_of(id);
         };
-        const folder::tree published = publishes ? publications_.next_tree(arrival_of) : committed_;
+        const folder::tree published = publishes ? publications_.next_tree(arrival_of, entries) : committed_;
         if (releases_.adopt_links(entries, published)) local_tree_corrected();
         const folder::tree next = obstacles_.with_left_overs_aside(names_.next_tree(published, committed_), entries);
         const folder::plan plan = plan_for(next, entries, steps_max);
@@ -325,7 +337,7 @@ private:
         bool has_arrived = false;
         for (entry_id id : todo) {
             const std::size_t behind = backlog_.size();
-            if (publishes && publications_.is_delayed(id)) backlog_.defer(id);
+            if (publishes && publications_.is_delayed(id)) defer_for_switch(id);
             else confirm_or_forget(id, actions);
             has_arrived = has_arrived || (publishes && backlog_.size() < behind && !is_opened_for_steps(id));
         }
@@ -340,6 +352,13 @@ private:
             context_.node.progress();
         }
         return actions;
+    }
+
+    /// A release that has left a part is older than its successor. It must not be planned again before each batch of that.
+    void defer_for_switch(entry_id id) {
+        backlog_.defer(id);
+        if (context_.node.whole_tree && !committed_.find(id) && backlog_.since(id))
+            backlog_.move_back(id, context_.committed_index + 1);
     }
 
     folder::plan plan_for(const folder::tree& wanted, const std::vector<entry_id>& entries,
@@ -644,7 +663,9 @@ private:
     sync::backlog backlog_;
     std::uint64_t last_directory_move_ = 0;  ///< the sequence number of its proposal
     detail::write_turns<Context> turns_{context_, backlog_};
-    sync::publications publications_{committed_, tracker_.local(), backlog_, context_.link_targets};
+    sync::publications publications_{committed_, tracker_.local(), backlog_, context_.link_targets,
+                                     context_.node.whole_tree != nullptr};
+    sync::departures departures_{committed_, context_.node.whole_tree, tracker_.local()};
     detail::record_syncs<Context> records_{context_};
     step_scans<Context> scans_{context_};
     prior_reads<Context> reads_{context_, large_reader_};

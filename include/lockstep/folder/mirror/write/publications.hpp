@@ -33,14 +33,16 @@ enum class arrival : std::uint8_t {
 
 class publications {
 public:
-    /// Lifetime: all arguments must outlive this object.
+    /// `is_part`: entries can be moved into `committed` from outside. Lifetime: all arguments must outlive this object.
     publications(const folder::tree& committed, const local_tree& local, const backlog& behind,
-                 const link_targets& targets)
-        : committed_(committed), local_(local), behind_(behind), targets_(targets) {}
+                 const link_targets& targets, bool is_part = false)
+        : committed_(committed), local_(local), behind_(behind), targets_(targets), is_part_(is_part) {}
 
     /// Call when the command at `index` has changed an entry.
     void add(entry_id id, log_index index) {
         const folder::entry* const e = committed_.find(id);
+        // A link that comes in with its directory belongs to that release, and is no switch of its own.
+        if (e && is_part_ && std::max(e->content_version, e->placement_version) < index) return;
         if (e && (is_link(*e) || (is_renamed_directory(*e) && e->placement_version == index))) wait(id, index);
     }
     /// Like add(), after a start or an installed snapshot, when the order of the changes is unknown.
@@ -54,6 +56,8 @@ public:
     }
     /// Lets a new directory take its name only once it has all that was committed up to `index`.
     void add_directory(entry_id id, log_index index) { wait(id, index); }
+    /// Lets the waiting switches count from an earlier index, so that the removals since then wait for them too.
+    void date_back(log_index index) noexcept { first_switch_ = std::min(first_switch_, index); }
     /// Calls f(link, index) for each committed link that waits. Leaves out those that wait for unwritable files, as
     /// keep_whole() does.
     template <class F>
@@ -76,14 +80,15 @@ public:
     }
 
     /// The committed tree without the changes that must still wait. `arrival_of(entry_id)` returns an `arrival`.
+    /// The tree of a part is valid only for planning the entries `planned`.
     template <class F>
-    folder::tree next_tree(F arrival_of) {
+    folder::tree next_tree(F arrival_of, const std::vector<entry_id>& planned = {}) {
         delayed_before_ = std::exchange(delayed_, {});
         held_.clear();
         folder::tree next = committed_;
         for (auto at = waiting_.begin(); at != waiting_.end();)
             at = delay(next, at->first, at->second, arrival_of) ? std::next(at) : waiting_.erase(at);
-        delay_removals(next);
+        delay_removals(next, planned);
         std::erase_if(held_, [&](entry_id id) { return !delay_carrying(next, id); });
         return next;
     }
@@ -295,11 +300,20 @@ private:
         if (p.awaits != arrival::after_repair) whole_.insert(top);
     }
 
-    void delay_removals(folder::tree& next) {
+    void delay_removals(folder::tree& next, const std::vector<entry_id>& planned) {
         if (whole_.empty()) return;
-        behind_.for_each_from(first_switch_, [&](entry_id id) {
+        const auto delay_removal = [&](entry_id id) {
             if (!next.find(id) && !delayed_.contains(id) && is_in_old_release(id)) put_back(next, id);
-        });
+        };
+        if (is_part_) {
+            // Here each deployment may remove a whole release, which is too much to put back for each batch.
+            std::set<entry_id> asked = whole_;
+            asked.insert(planned.begin(), planned.end());
+            for (const entry_id id : asked)
+                if (behind_.since(id) >= first_switch_) delay_removal(id);
+        } else {
+            behind_.for_each_from(first_switch_, delay_removal);
+        }
         whole_.clear();
     }
 
@@ -350,6 +364,7 @@ private:
     const local_tree& local_;
     const backlog& behind_;
     const link_targets& targets_;
+    const bool is_part_;
     std::set<entry_id> whole_;  ///< the top of each old release
     /// Removals from an old release wait from this index on. A node that has missed several switches still shows the
     /// release that the first of them has replaced, so later publications do not advance it.

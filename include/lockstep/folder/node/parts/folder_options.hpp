@@ -30,7 +30,7 @@ inline member_options member_options_of(const node_options& o) {
     m.digest_interval = o.digest_interval;
     m.names = o.names;
     m.takes_all_kinds = true;
-    m.reader = o.reader;
+    m.reader = o.reader || !o.only.empty();  // any other kind would propose the missing files as removals
     m.take = o.take;
     m.rest_after = o.rest_after;
     m.upload_limit = o.upload_limit;
@@ -51,6 +51,7 @@ inline replicated_tree_options tree_options_of(const node_options& o) {
     t.pulls = o.pulls;
     t.history = o.history;
     t.root = o.directory;
+    t.part = folder::tree_part(o.only);
     t.spares = {o.spares, o.spare_max, o.cuts, o.piece_bytes};
     t.compaction = {o.log_bytes_max, o.log_tail_bytes, o.retry_after, o.hurry_pause};
     t.collection = {o.collect_after_bytes, o.piece_bytes, o.collect_again_after, o.hurry_pause, o.collect_first_after};

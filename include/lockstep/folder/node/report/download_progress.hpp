@@ -8,6 +8,7 @@
 #include <lockstep/folder/node/report/work_meter.hpp>
 #include <lockstep/folder/node/status.hpp>
 #include <lockstep/folder/tree/tree.hpp>
+#include <lockstep/folder/tree/tree_part.hpp>
 #include <lockstep/raft/options.hpp>
 
 #include <algorithm>
@@ -40,12 +41,13 @@ public:
     void log_cut(log_index base) { ledger_.forget_up_to(base); }
 
     /// Call before update() with the snapshot that is being fetched. Its tree is empty until it has arrived.
-    void fetches(log_index at, const folder::tree& coming, const folder::tree& committed) {
+    void fetches(log_index at, const folder::tree& coming, const folder::tree& committed,
+                 const folder::tree_part& part = {}) {
         if (coming.size() == 0) snapshot_ = {};
         if (coming.size() == 0 || snapshot_.at == at) return;
         snapshot_ = {at};
-        diff(committed, coming, [this](entry_id, const folder::entry* old, const folder::entry* now) {
-            if (now && (!old || old->hash != now->hash)) snapshot_.bytes += now->size;
+        diff(committed, coming, [&](entry_id, const folder::entry* old, const folder::entry* now) {
+            if (now && (!old || old->hash != now->hash) && part.shows(coming, *now)) snapshot_.bytes += now->size;
         });
     }
     void installed() {

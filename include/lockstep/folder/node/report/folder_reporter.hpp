@@ -71,6 +71,9 @@ public:
         unsent_.fill(s);
         for (std::string& text : access_.warnings(s.id, condition_.options.names))
             s.warnings.push_back(std::move(text));
+        for (skipped_path& left : s.left_over.first)
+            if (!part().shows(left.path, folder::entry_type::directory))
+                left.why = "not in this reader's part, but it holds ignored files here";
         if (s.kind != member_kind::data) return;
         for (const auto& texts : {git_advice(s.conflict_copies), rule_survey_.warnings(committed())})
             s.warnings.insert(s.warnings.end(), texts.begin(), texts.end());
@@ -88,6 +91,11 @@ public:
     void work_begun() {
         missed_up_to_ = member_.log().applied_index();
         ready_by_ = rt_.now() + first_writes_max;
+        // After a typing error, the directory would become empty without a word.
+        for (const std::string& top : part().tops())
+            if (!committed().resolve(top))
+                member_.observe(report::level::warning,
+                                top + " is in this reader's part, but the cluster has no such path");
     }
     void leader_elected() noexcept { ++leader_changes_; }
     void hinted(const std::vector<hint>& hints) {
@@ -95,15 +103,17 @@ public:
         top_.hinted(hints);
     }
     void submitted(const folder::command& command) { board_.names().see(command); }
-    void applied(log_index index, const folder::command& command, const folder::outcome& outcome) {
+    /// `shown` are the entries that the command has changed in the shown tree.
+    void applied(log_index index, const folder::command& command, const folder::outcome& outcome,
+                 const std::vector<entry_id>& shown) {
         const bool is_new = !conflict_copies_.is_replayed(index);
         if (is_new) ++commands_;
         const std::uint64_t bytes = command.content.empty() ? 0 : command.size;
-        download_.applied(index, bytes, command.chunked);
+        download_.applied(index, part().contains(command.path) ? bytes : 0, command.chunked);
         if (command.session.node == condition_.options.id) unsent_.committed(bytes);
         board_.names().see(command);
         if (is_new && outcome.kind == folder::outcome_kind::conflict_copy) ++conflicts_;
-        for (auto& line : conflict_copies_.applied(index, outcome.touched, committed(), fs_.clock_ns()))
+        for (auto& line : conflict_copies_.applied(index, shown, committed(), fs_.clock_ns()))
             member_.observe(report::level::warning, std::move(line));
     }
     void installed() {
@@ -120,10 +130,11 @@ public:
     void measure(const node_status& own) {
         if (own.kind == member_kind::witness) return;
         const auto coming = condition_.tree.coming_snapshot();
-        download_.fetches(coming.at.index, coming.tree, committed());
+        download_.fetches(coming.at.index, coming.tree, condition_.tree.committed(), part());
         download_.log_cut(member_.log().base_index());
-        if (const auto question = download_.update(own, condition_.works(), rt_.now()))
-            member_.send(own.leader, *question, channel::urgent);
+        const auto question = download_.update(own, condition_.works(), rt_.now());
+        // The leader knows only the size of all edits. For a part, the size stays unknown.
+        if (question && part().is_whole()) member_.send(own.leader, *question, channel::urgent);
         if (own.kind != member_kind::data) return;
         unsent_.update(own);
         if (!condition_.mirror() || condition_.mirror()->is_first_scan()) return;
@@ -191,7 +202,8 @@ private:
                 member_.send(peer, *note, channel::urgent);
     }
 
-    const folder::tree& committed() const noexcept { return condition_.tree.committed(); }
+    const folder::tree& committed() const noexcept { return condition_.tree.shown(); }
+    const folder::tree_part& part() const noexcept { return condition_.tree.part(); }
 
     void survey_rules() {
         rule_survey_.work();

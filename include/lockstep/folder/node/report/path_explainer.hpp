@@ -7,6 +7,7 @@
 #include <lockstep/folder/history/reader.hpp>
 #include <lockstep/folder/node/path_explanation.hpp>
 #include <lockstep/folder/node/status.hpp>
+#include <lockstep/folder/tree/tree_part.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -34,7 +35,9 @@ public:
         q->answer.path = std::move(path);
         q->done = std::move(done);
         node_.ask_peers();
-        auto go_on = [this, q](path_standing standing) {
+        auto go_on = [this, q, &tree = condition.tree](path_standing standing) {
+            if (standing.is_nowhere || standing.state == path_state::removed)
+                note_if_outside(tree.part(), tree.committed(), q->answer.path, standing);
             q->standing = std::move(standing);
             find_last(q, history::record_query{}.before);
         };
@@ -51,6 +54,18 @@ private:
         unique_function<void(path_explanation)> done;
     };
     using shared_question = std::shared_ptr<question>;
+
+    /// The mirror knows only the part.
+    static void note_if_outside(const folder::tree_part& part, const folder::tree& whole, const std::string& path,
+                                path_standing& standing) {
+        const folder::entry* const e = whole.find(whole.resolve(path).value_or(root_entry));
+        if (part.shows(path, e ? e->type : folder::entry_type::directory)) return;
+        const bool is_left_over = !standing.is_nowhere;
+        standing = {path_state::outside, "it is not in the part of the directory that this reader holds"};
+        if (is_left_over) standing.reason += ". It stays here while it holds unreplicated files";
+        else if (!e) standing.reason += ", and the cluster does not have it";
+        else if (part.leads_to_top(path)) standing.reason += ", because it is no directory. Links are not followed";
+    }
 
     void find_last(const shared_question& q, log_index before) {
         auto take = [this, q](history::record_page page) {
@@ -83,7 +98,8 @@ private:
     void find_behind(const shared_question& q, int pauses_left) {
         path_explanation& answer = q->answer;
         const path_state state = answer.state;
-        if (state == path_state::ignored || state == path_state::skipped || state == path_state::unknown)
+        if (state == path_state::ignored || state == path_state::skipped || state == path_state::unknown ||
+            state == path_state::outside)
             return q->done(std::move(answer));
         const log_index newest = std::max(q->standing.version, answer.last ? answer.last->index : log_index{});
         const node_status status = node_.status();

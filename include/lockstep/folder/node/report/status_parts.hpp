@@ -86,8 +86,9 @@ void add_received_files(node_status& s, const Tree& tree) {
 /// `Tree` is a replicated_tree.
 template <class Tree>
 void fill_status(node_status& s, const Tree& tree) {
-    s.files = tree.committed().files();
-    s.bytes = s.tree_bytes = tree.committed().bytes();
+    s.files = tree.shown().files();
+    s.bytes = s.tree_bytes = tree.shown().bytes();
+    for (const std::string& path : tree.part().tops()) s.only.push_back({path, tree.shown().resolve(path).has_value()});
     s.snapshot = tree.newest_snapshot();
     const auto counts = tree.count();
     s.compactions = counts.compactions;
