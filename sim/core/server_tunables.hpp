@@ -20,6 +20,7 @@ struct server_tunables {
     std::uint64_t owners = 0, xattrs = 0;
     bool by_number = false;
     std::uint64_t late_accounts = 0, refusing_disks = 0;  ///< until the faults end
+    std::uint64_t slow_lookups = 0;                       ///< likewise
     std::uint64_t disks_without_xattrs = 0;
 
     bool any() const noexcept { return owners != 0 || xattrs != 0; }
@@ -37,7 +38,8 @@ struct server_tunables {
         return {.shift = by_number ? 0 : static_cast<std::uint32_t>(id.value),
                 .lacks_account = with_faults && lists(late_accounts, id),
                 .refuses_account = with_faults && lists(refusing_disks, id),
-                .refuses_xattrs = lists(disks_without_xattrs, id)};
+                .refuses_xattrs = lists(disks_without_xattrs, id),
+                .is_slow = with_faults && lists(slow_lookups, id)};
     }
 };
 

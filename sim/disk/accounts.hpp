@@ -41,7 +41,9 @@ struct machine_accounts {
     bool lacks_account = false;    ///< `late_account` does not exist yet, and some look-ups fail
     bool refuses_account = false;  ///< no owner or ACL may have `refused_account`
     bool refuses_xattrs = false;
+    bool is_slow = false;  ///< the look-ups of `late_account` hang from time to time
     std::uint64_t lookups = 0;
+    std::uint64_t slow_lookups = 0;
 
     std::uint32_t local(std::uint32_t stored_number) const noexcept { return rotated(stored_number, shift); }
     std::uint32_t stored(std::uint32_t local_number) const noexcept {
@@ -55,6 +57,15 @@ struct machine_accounts {
         if (number == nameless_account || (lacks_account && number == late_account))
             return make_error_code(errc::unknown_account);
         return system_account{local(number), name};
+    }
+
+    /// Like find(), for a caller that does not wait. A hang begins with the first look-up, and lasts for a few.
+    result<system_account> find_soon(const std::string& name) {
+        constexpr std::uint64_t pending = 5, failing = 3, answered = 9;
+        if (!is_slow || account_called(name) != late_account) return find(name);
+        const std::uint64_t phase = slow_lookups++ % (pending + failing + answered);
+        if (phase >= pending + failing) return find(name);
+        return make_error_code(phase < pending ? errc::lookup_pending : errc::lookup_failed);
     }
 
 private:

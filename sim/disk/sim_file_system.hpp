@@ -193,6 +193,10 @@ public:
     result<system_account> find_account(account_kind kind, std::uint32_t number) {
         return find_account(kind, word_for_account(disk_.accounts.stored(number)));
     }
+    result<system_account> find_account_soon(account_kind, const system_account& key) {
+        return disk_.accounts.find_soon(key.name.empty() ? word_for_account(disk_.accounts.stored(key.number))
+                                                         : key.name);
+    }
     file_owner own_accounts() const { return {}; }
     bool may_set_owners() const { return true; }
 

@@ -146,6 +146,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "xattrs",
                                           "hide-conflicts",
                                           "late-accounts",
+                                          "slow-lookups",
                                           "refusing-disks",
                                           "disks-without-xattrs",
                                           "upgraded-from",

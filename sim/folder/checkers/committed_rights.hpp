@@ -6,9 +6,15 @@
 
 namespace lockstep::sim {
 
+/// Machines have different numbers for the named accounts, but only `late_account` is ever sent without its name.
+inline std::uint32_t meant_by(const system_account& a) {
+    const bool lacks_name = a.name.empty() && a.number - first_named_account < named_accounts;
+    return lacks_name ? late_account : account_called(a.name).value_or(a.number);
+}
+
 /// An unknown part is that of a plain file of root.
 inline inode_rights committed_rights(std::uint32_t mode, file_metadata value) {
-    value.change_accounts([](account_kind, system_account& a) { a = {account_called(a.name).value_or(a.number)}; });
+    value.change_accounts([](account_kind, system_account& a) { a = {meant_by(a)}; });
     const file_owner owner = value.owner.value_or(file_owner());
     const file_acls acls = value.acls.value_or(file_acls());
     return {mode | (acls.setgid ? setgid_mode : 0),

@@ -193,9 +193,18 @@ private:
         }
         const bool is_named = std::ranges::count(changes.xattrs, piece.name) != 0;
         if (!is_named && (changes.sets & piece.part) == 0) return true;
+        if (only_adds_names(piece, value)) return true;
         if (credits_.stores(piece)) return claim(aspect_of(piece), value);
         return !is_named && command_.what == folder::operation::write &&
                credits_.find(command_.path, aspect::arrival, type());
+    }
+
+    /// A node sends a name late without a user's call, so that must leave the owner and the ACLs as they are.
+    bool only_adds_names(const metadata_piece& piece, std::uint64_t value) const {
+        const inode_rights sent = only_parts(piece.part, committed_rights(0, *command_.metadata));
+        const folder::entry* const old = before_.find(command_.entry);
+        return sent.names(late_account) && credits_.had(command_.path, piece, value) &&
+               (!old || piece.key_in(committed_rights(0, *old->metadata)) == value);
     }
 
     bool claim(aspect what, std::uint64_t value, std::optional<std::uint64_t> of_content = {}) {

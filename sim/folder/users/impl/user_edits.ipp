@@ -314,7 +314,7 @@ LOCKSTEP_DECL void sim_user::change_rights(const edit_order& order) {
         return in_directory(order.path, [&](fd dir, const std::string& name) {
             const inode_ptr inode = standing_in(dir, name);
             const auto rights = inode ? rights_after(order, inode->type, inode->rights()) : std::nullopt;
-            if (!rights || (disk_.accounts.lacks_account && rights->names(late_account))) return false;
+            if (!rights) return false;
             file_ = disk_.open_entry(sim_disk::user, dir, name).value();
             const bool is_set = disk_.set_rights(file_, *rights, change_by(order.verb)).has_value();
             close_file();
