@@ -247,6 +247,9 @@ public:
              {&t.servers.late_accounts, &t.servers.refusing_disks, &t.servers.disks_without_xattrs})
             if (random_.one_in(2)) *machine = any_node().value;
         if (auto random = world_.fork("slow look-ups"); random.one_in(2)) t.servers.slow_lookups = random.between(1, 3);
+        // Only the node that has sent a bare number can send its name, so the others cannot settle without it.
+        for (const std::uint64_t author : {t.servers.late_accounts, t.servers.slow_lookups})
+            s_.without.erase(node_id(author));
         t.node.hide_conflicts = random_.one_in(2);
         t.user.hard_links = random_.one_in(3);
         if (random_.one_in(3)) t.races_one_in = random_.between(100, 1000);

@@ -59,8 +59,12 @@ struct machine_accounts {
         return system_account{local(number), name};
     }
 
-    /// Like find(), for a caller that does not wait. A hang begins with the first look-up, and lasts for a few.
-    result<system_account> find_soon(const std::string& name) {
+    /// Like find(), for a node. A hang begins with the first look-up, and lasts for a few. Only `late_account` is ever
+    /// left without its name, or the checkers could not tell whom a bare number means.
+    result<system_account> find_soon(const system_account& key) {
+        const std::string name = key.name.empty() ? word_for_account(stored(key.number)) : key.name;
+        const bool is_named = key.number - first_named_account < named_accounts;
+        if (key.name.empty() && is_named && stored(key.number) != late_account) return system_account{key.number, name};
         constexpr std::uint64_t pending = 5, failing = 3, answered = 9;
         if (!is_slow || account_called(name) != late_account) return find(name);
         const std::uint64_t phase = slow_lookups++ % (pending + failing + answered);

@@ -194,8 +194,7 @@ public:
         return find_account(kind, word_for_account(disk_.accounts.stored(number)));
     }
     result<system_account> find_account_soon(account_kind, const system_account& key) {
-        return disk_.accounts.find_soon(key.name.empty() ? word_for_account(disk_.accounts.stored(key.number))
-                                                         : key.name);
+        return disk_.accounts.find_soon(key);
     }
     file_owner own_accounts() const { return {}; }
     bool may_set_owners() const { return true; }
