@@ -207,6 +207,32 @@ public:
         add_faults({part::transfers, part::writer, part::locks, part::members});
     }
 
+    /// Servers with old copies join with the option `take` while users work, and crash meanwhile.
+    void migration() {
+        begin_folder(random_.between(2, 4));
+        s_.keys = true;
+        s_.faulty = 12s;
+        tunables& t = s_.tuned;
+        // These users would begin before the taking has ended, and a mount point that the cluster lacks holds it up.
+        t.user.logs = t.races_one_in = t.mounts = 0;
+        t.erases = t.feed = false;
+        t.barrier_pause_max = 2s;
+        if (random_.one_in(3)) add_thin_files();
+        add_edits(500ms);
+        for (node_id id(2); id.value <= s_.nodes; ++id.value) {
+            const duration at = static_cast<int>(id.value) * 1500ms;
+            add_fault(s_, at, fault_kind::invite);
+            t.takers = 10 * t.takers + id.value;
+            if (random_.one_in(4)) t.learners = 10 * t.learners + id.value;
+            for (auto left = random_.below(4); left != 0; --left) {
+                const duration crash_at = at + draw(random_, 100ms, 2s);
+                fault& crash = add_fault(s_, crash_at, fault_kind::crash, id, draw(random_, 1ms, 300ms));
+                crash.how = random_.one_in(2) ? crash_kind::power : crash_kind::process;
+            }
+        }
+        if (random_.one_in(2)) add_fault(s_, 3s, fault_kind::crash_in_calls, no_node, 6s);
+    }
+
     /// One or two members are removed, while all users work.
     void shrinking() {
         begin_folder(5);
@@ -589,6 +615,7 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 60 == 41) return &themed_run::edits_beside_burst;
     if (seed % 60 == 53) return &themed_run::deployments;
     if (seed % 60 == 33) return &themed_run::offline_saves;
+    if (seed % 36 == 30) return &themed_run::migration;
     if (seed % 120 == 117) return &themed_run::flawed_machine;
     if (seed % 20 == 5) return &themed_run::offline_work;
     if (seed % 12 == 10) return &themed_run::history_work;

@@ -99,6 +99,7 @@ namespace lockstep::sim {
     X(state_machine_safety)                                                                                            \
     X(steady_leader)                                                                                                   \
     X(successive_saves)                                                                                                \
+    X(taken_copy)                                                                                                      \
     X(term_order)                                                                                                      \
     X(timely_edits)                                                                                                    \
     X(trees_equal)                                                                                                     \

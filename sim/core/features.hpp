@@ -61,6 +61,7 @@ void for_each_feature(const tunables& t, F f) {
     f("learners", t.learners);
     f("readers", t.readers);
     f("witness", t.witnesses);
+    f("takers", t.takers);
     f("lies", on(t.lies));
     f("budgets", on(has_budgets(t)));
     f("no-reflinks", t.disks_without_clones);

@@ -104,6 +104,8 @@ struct tunables {
     /// For a service: the odds that an answer becomes outcome_unknown while the faults last; 0: never.
     std::uint64_t lost_answers_one_in = 0;
     bool certificates = false;  ///< the nodes of the machine workload have them, unless `messages` is set
+    /// With keys: the voters and learners that join with an old copy and the option `take`, as digits.
+    std::uint64_t takers = 0;
 };
 
 inline bool has_certificates(const tunables& t) { return t.certificates && !t.messages; }
@@ -114,6 +116,8 @@ inline newcomer_role role_of(const tunables& t, node_id machine) {
     if (lists(t.readers, machine)) return newcomer_role::reader;
     return lists(t.learners, machine) ? newcomer_role::learner : newcomer_role::member;
 }
+
+inline bool takes(const tunables& t, node_id machine) { return machine.value != 1 && lists(t.takers, machine); }
 
 inline node_id leader_preferred_by(const tunables& t, node_id machine) {
     return node_id(machine.value == t.preferred_leader && t.rival_leader != 0 ? t.rival_leader : t.preferred_leader);
@@ -322,6 +326,7 @@ void for_each_tunable(T& t, F f) {
     number("learners", t.learners, 0, 98'765'432);
     number("readers", t.readers, 0, 98'765'432);
     number("witnesses", t.witnesses, 0, 98'765'432);
+    number("takers", t.takers, 0, 98'765'432);
     flag("lies", t.lies);
     number("lock-users", t.lock_users, 0, 18);
     time("lock-work", t.lock_work, duration::zero(), seconds(60));

@@ -32,6 +32,7 @@
 #include <sim/folder/rendezvous/rendezvous_run.hpp>
 #include <sim/folder/rollback_guard.hpp>
 #include <sim/folder/started_copies.hpp>
+#include <sim/folder/takers.hpp>
 #include <sim/folder/turns/turn_cluster.hpp>
 #include <sim/folder/users/inspector.hpp>
 #include <sim/folder/users/lock_users.hpp>
@@ -251,6 +252,7 @@ private:
         losses_.at(id).caught_up(w_.now(), m.disk());
         excuse_strays(m);
         provenance_.barrier_passed(id, asked.at);
+        takers_.barrier_passed(id, asked.at);
         if (folders_.reader(id)) return folders_.reader(id)->barrier_passed(asked.at, directories_.root_of(id));
         promises_.passed(id, asked, m.disk(), reaches_all() ? all_disks() : std::vector<const sim_disk*>{});
     }
@@ -378,6 +380,7 @@ private:
         const node_id id = m.id();
         if (what_.keys && !members().has_joined(id) && may_write_newest_format()) upgrade_newcomer(id);
         node_options o = options_of(id);
+        takers_.starting(id, o);
         const bool is_mistaken = mistakes_.spoil(m, o);
         standings_.forget(id);
         owed_.started(id);
@@ -500,6 +503,7 @@ private:
             inspector_.await_readiness();
             settle("after verify");
         }
+        takers_.ended();
         for (const node_id id : members().present())
             if (members().has_data(id)) locks_.check_counter(id);
         for (auto& m : machines()) {
@@ -511,6 +515,7 @@ private:
 
     void command_applied(node_id on, log_index index, const folder::command& command, const folder::tree& tree) {
         if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
+        takers_.applied(command);
         provenance_.applied(index, command, tree);
         rights_.applied(on, index, tree);
         purged_.applied(index, command);
@@ -650,6 +655,8 @@ private:
     administrator admin_{site_, *faults_, what_};
     rollback_guard rollbacks_{site_, faults_->atlas(), restores_};
     started_copies copies_{site_, network_};
+    takers takers_{site_,  what_.tuned, root_path,
+                   users_, history_,    [this](auto key) { return folders_.is_committed(key); }};
     inspector inspector_{
         {w_, root_path, what_.tuned, members(), losses_, history_, std::bind_front(&folder_cluster::inspected, this)}};
     std::optional<detail::folder_liveness> liveness_;

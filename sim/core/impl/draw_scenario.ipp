@@ -116,6 +116,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "learners",
                                           "readers",
                                           "witnesses",
+                                          "takers",
                                           "lies",
                                           "history",
                                           "history-segment",

@@ -69,6 +69,8 @@ public:
         stop();
         has_left_ = true;
     }
+    /// While it is set, the edits that become due are dropped.
+    void set_away(bool is_away) noexcept { is_away_ = is_away; }
     /// Called before each file-system call of the node.
     LOCKSTEP_DECL void before_call();
     /// Runs the next call of the current edit, though only rarely if it is pausing. Called from within a node's call.
@@ -167,6 +169,7 @@ private:
     std::vector<planned_edit> at_calls_due_;  ///< each `call` counts down the node's remaining calls
     bool awake_ = false;
     bool has_left_ = false;
+    bool is_away_ = false;
     std::uint64_t edits_ = 0;
     std::uint64_t told_ = 0;  ///< id of the current edit's last trace record; 0 if none
     std::uint64_t root_ = 0;  ///< serial of the root; another directory at its path is not edited

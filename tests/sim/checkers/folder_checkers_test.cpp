@@ -13,6 +13,7 @@
 #include <sim/folder/checkers/nothing_lost.hpp>
 #include <sim/folder/checkers/stands_since.hpp>
 #include <sim/folder/checkers/successive_saves.hpp>
+#include <sim/folder/checkers/taken_copy.hpp>
 #include <sim/folder/checkers/trees_equal.hpp>
 #include <sim/folder/checkers/users_modes.hpp>
 #include <sim/folder/checkers/visible_files.hpp>
@@ -661,6 +662,36 @@ TEST_CASE("what a user closed on a reader must end up aside") {
     checker.history().closed(node_id(2), "g", as_bytes("not set back"), {}, false);
     checker.ended(true);
     CHECK(b.failed_checker() == "local_versions");
+}
+
+TEST_CASE("a node that takes neither sends nor loses its old copy") {
+    disk_bench b;
+    b.make("/data/.lockstep", "aside");
+    taken_copy checker(b.w, b.disk, node_id(2), "/data", [](std::uint64_t) { return false; });
+    b.write("/data", "f", "old");
+    checker.had("f", /*is_unique=*/true);
+    folder::command sent;
+    sent.what = folder::operation::create;
+    sent.session.node = node_id(2);
+    sent.path = "f";
+
+    SUBCASE("it is aside, and a user makes another file") {
+        b.write("/data/.lockstep/aside", "f.~1~", "old");
+        checker.users_begin();
+        checker.applied(sent);
+        checker.ended();
+        CHECK(b.verdict().empty());
+    }
+    SUBCASE("it is sent") {
+        checker.users_begin();
+        sent.hash = sha256(as_bytes("old"));
+        checker.applied(sent);
+        CHECK(b.failed_checker() == "taken_copy");
+    }
+    SUBCASE("it is not aside") {
+        checker.ended();
+        CHECK(b.failed_checker() == "taken_copy");
+    }
 }
 
 TEST_CASE("a reader deletes the oldest file that is aside, and only while it lacks room") {

@@ -26,7 +26,7 @@ LOCKSTEP_DECL void sim_user::start(const std::vector<planned_edit>& edits) {
     for (const planned_edit& e : edits) {
         if (e.node != node_) continue;
         world_.after(e.at, trace_kind::user, nullptr, e.number, [this, e] {
-            if (has_left_) return;
+            if (has_left_ || is_away_) return;
             if (e.call != 0) return at_calls_due_.push_back(e);
             due_.push_back(e);
             if (!awake_) wake();
