@@ -72,7 +72,7 @@ result<> clear_volume(FileSystem& fs, typename FileSystem::directory& top) {
     if (items->size() != 1 || items->front().name != control_directory) return make_error_code(errc::not_empty);
     auto control = fs.open_directory_at(top, control_directory);
     if (!control) return control.error();
-    if (fs.status_at(*control, aside_name)) return make_error_code(errc::busy);
+    if (fs.status_at(*control, aside_name) || fs.status_at(*control, taken_name)) return make_error_code(errc::busy);
     const auto cleared = fs.remove_directory(*control, staging_name);
     if (!cleared && cleared.error() == errc::not_empty) return make_error_code(errc::busy);
     if (!cleared && cleared.error() != errc::not_found) return cleared;
