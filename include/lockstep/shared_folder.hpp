@@ -46,7 +46,13 @@ public:
     /// With barrier_scope::all_members, it also waits for unreachable nodes.
     template <class Token>
     auto async_barrier(within time, barrier_scope scope, Token&& token) {
-        return ask<barrier_result>(&hosted::barrier, std::forward<Token>(token), time.limit, scope);
+        return async_barrier(time, scope, std::string(), std::forward<Token>(token));
+    }
+    /// Waits only for the edits at, above and below `path`, such as "site/logs", and fails only for troubles there.
+    /// errc::invalid_argument: `path` is not relative to the replicated directory.
+    template <class Token>
+    auto async_barrier(within time, barrier_scope scope, std::string path, Token&& token) {
+        return ask<barrier_result>(&hosted::barrier, std::forward<Token>(token), time.limit, scope, std::move(path));
     }
 
     /// Completes with the changes that have reached this disk since `cursor`, and waits if there are none. Completes at

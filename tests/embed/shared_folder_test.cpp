@@ -67,6 +67,18 @@ TEST_CASE("a barrier without a majority times out, and says what it waits for") 
     CHECK(late.value().missing.starts_with("this node waits for"));
 }
 
+TEST_CASE("a barrier of a shared folder takes a path of the tree") {
+    folder_cluster<> nodes(2);
+    nodes.start_all();
+    nodes.write(1, "a", "text");
+    awaited<barrier_result> passed, refused;
+    nodes[1].async_barrier(within(1h), barrier_scope::all_members, "a", passed.handler());
+    CHECK(passed.value().ok);
+    CHECK(nodes.read(2, "a") == "text");
+    nodes[1].async_barrier(within(1h), barrier_scope::all_members, "../a", refused.handler());
+    CHECK(refused.error() == errc::invalid_argument);
+}
+
 TEST_CASE("pending barriers of a shared folder are limited, can be cancelled, and end with the node") {
     folder_cluster<> nodes(3);
     nodes.start(1);

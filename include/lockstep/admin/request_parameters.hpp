@@ -18,6 +18,7 @@ struct request_parameters {
     std::uint64_t node = 0;
     std::uint64_t replace = 0;
     std::string address;
+    std::string path;
     std::string role = "member";
     bool all = false;
     bool readers = false;
@@ -52,6 +53,7 @@ private:
         if (name == "role") return parse(value, role);
         if (name == "force") return parse(value, force);
         if (name == "address") return parse(value, address);
+        if (name == "path") return parse(value, path);
         if (name == "replace") return parse(value, replace);
         return parse(value, name == "timeout_ms" ? timeout_ms : node);
     }

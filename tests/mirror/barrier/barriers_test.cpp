@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <variant>
@@ -19,7 +20,7 @@ struct fake_host;
 using fake_barriers = barriers<fake_host, fake_host, fake_host>;
 
 struct fake_mirror {
-    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
+    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until, const std::string&) {
         flushes.push_back(std::move(done));
         ends.push_back(std::move(until));
     }
@@ -65,8 +66,11 @@ struct fake_host : fake_mirror {
     static std::string undecided() { return "undecided"; }
     std::string waiting_for() const { return waits; }
     log_index synced_index() const { return synced; }
-    std::string unwritable_at(log_index) const { return unwritable; }
-    std::string finally_unwritable_at(log_index) const { return unwritable; }
+    bool has_written(log_index index, const std::string& path) const {
+        return synced >= index || (!unwritable.empty() && !folder::overlaps(unwritable, path));
+    }
+    std::string unwritable_at(log_index, const std::string&) const { return unwritable; }
+    std::string finally_unwritable_at(log_index, const std::string&) const { return unwritable; }
 
     fake_mirror* running = this;
     node_id leads{1};
@@ -81,10 +85,11 @@ struct fake_host : fake_mirror {
 };
 
 struct asked {
-    explicit asked(barrier_scope scope = barrier_scope::reachable_nodes, node_id leader = node_id(1)) {
+    explicit asked(barrier_scope scope = barrier_scope::reachable_nodes, node_id leader = node_id(1),
+                   const std::string& path = {}) {
         host.leads = leader;
         id = barriers_.add(
-            host.at + 30s, [this](barrier_result r) { results.push_back(std::move(r)); }, scope);
+            host.at + 30s, [this](barrier_result r) { results.push_back(std::move(r)); }, scope, path);
         flushed();
     }
     void flushed() {
@@ -453,4 +458,56 @@ TEST_CASE("a node that stays without a leader says so when it is asked for its p
     CHECK(waits_after(fake_barriers::leaderless_max / 2) == "a leader");
     host.leads = node_id(3);
     CHECK(waits_after(1ms).empty());
+}
+
+TEST_CASE("a barrier with a path fails only for unreadable paths at, above or below it") {
+    const auto passes_beside = [](const std::string& unreadable) {
+        fake_host host;
+        host.in_reach = {node_id(1)};
+        host.unreadable = {unreadable};
+        fake_barriers own = host.make_barriers();
+        std::optional<bool> ok;
+        own.add(
+            host.at + 30s, [&](const barrier_result& r) { ok = r.ok; }, barrier_scope::reachable_nodes, "site/logs");
+        host.flushes.at(0)();
+        own.turn();
+        return ok.value();
+    };
+    for (const char* path : {"spool", "site/log", "site/logs2"}) CHECK(passes_beside(path));
+    for (const char* path : {"", "site", "site/logs", "site/logs/today"}) CHECK_FALSE(passes_beside(path));
+}
+
+TEST_CASE("a follower answers for the path that the leader has sent ahead of its query") {
+    asked a(barrier_scope::reachable_nodes, node_id(1), "site");
+    a.report(3, all);  // as an earlier release answers
+    fake_host host;
+    host.leads = node_id(1);
+    host.synced = log_index(1);
+    host.unwritable = "spool/queue";
+    fake_barriers follower = host.make_barriers();
+    const auto& note = std::get<synced_report>(a.host.sent.at(0).second);
+    const auto& query = std::get<synced_query>(a.host.sent.at(1).second);
+
+    follower.handle(node_id(1), query);
+    CHECK(host.sent.empty());
+    follower.handle(node_id(1), note);
+    follower.handle(node_id(1), query);
+    a.barriers_.handle(node_id(2), std::get<synced_report>(host.sent.at(0).second));
+    a.barriers_.turn();
+    REQUIRE(a.results.size() == 1);
+    CHECK(a.results[0].ok);
+}
+
+TEST_CASE("the arrival of a path counts for no barrier with another path, with none, or with a later index") {
+    const auto passes = [](const std::string& path, log_index index) {
+        asked a(barrier_scope::reachable_nodes, node_id(1), path);
+        a.report(3, all);
+        a.barriers_.handle(node_id(2), detail::path_notes::arrival("site", index));
+        a.barriers_.turn();
+        return !a.results.empty();
+    };
+    CHECK(passes("site", all));
+    CHECK_FALSE(passes("site", log_index(1)));
+    CHECK_FALSE(passes("spool", all));
+    CHECK_FALSE(passes("", all));
 }

@@ -38,7 +38,8 @@ public:
     virtual any_folder_node& face() = 0;
     node_status status() { return face().status(); }
 
-    void barrier(duration timeout, barrier_scope scope, const call_ptr<barrier_result>& c) {
+    void barrier(duration timeout, barrier_scope scope, const std::string& path, const call_ptr<barrier_result>& c) {
+        if (!folder::is_tree_path(path)) return c->fail(errc::invalid_argument);
         if (!refusal_of(face().kind(), scope).empty()) return c->fail(errc::refused);
         if (is_full(barriers_, barriers_max)) return c->fail(errc::would_block);
         auto ended = [c, counted = barriers_](barrier_result result) {
@@ -46,7 +47,7 @@ public:
             const error_code error = result.ok ? error_code() : cause;
             c->complete(error, std::move(result));
         };
-        const auto number = face().barrier(timeout, std::move(ended), scope);
+        const auto number = face().barrier_at(path, timeout, std::move(ended), scope);
         c->on_cancel = [this, number] { face().give_up_barrier(number); };
     }
 

@@ -20,6 +20,8 @@
 #include <lockstep/folder/http/verify_route.hpp>
 #include <lockstep/folder/http/why_route.hpp>
 
+#include <boost/json/parse.hpp>
+
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -180,15 +182,29 @@ private:
         return {http_status::ok, "{\"paths\":" + std::to_string(paths) + "}"};
     }
 
+    /// request_parameters knows neither the escapes of JSON nor its quotes, and a path may have any character.
+    static std::string with_path_encoded(const std::string& body) {
+        error_code error;
+        boost::json::value parsed = boost::json::parse(body, error);
+        boost::json::value* const path = parsed.is_object() ? parsed.get_object().if_contains("path") : nullptr;
+        if (!path) return body;
+        *path = path->is_string() ? percent_encoded(path->get_string()) : "/";  // which is refused
+        return boost::json::serialize(parsed);
+    }
+
     reaction barrier(const std::string& parameters, const std::string& body) {
         request_parameters given;
-        const auto read = [&](const std::string& text) { return given.read(text, {"timeout_ms", "all", "readers"}); };
+        const auto read = [&](const std::string& text) {
+            return given.read(text, {"timeout_ms", "all", "readers", "path"});
+        };
         // Beside a query the body is ignored, unless that would lose `all` or `readers`.
         const bool reads_body =
             parameters.empty() || body.find("all") != std::string::npos || body.find("readers") != std::string::npos;
-        if ((reads_body && !read(body)) || !read(parameters) || given.timeout_ms > timeout_ms_max)
+        if ((reads_body && !read(with_path_encoded(body))) || !read(parameters) || given.timeout_ms > timeout_ms_max)
             return bad_request(
                 "timeout_ms must be a number of milliseconds, and all and readers must be true or false");
+        if (given.path.size() > 1 && given.path.ends_with('/')) given.path.pop_back();
+        if (!folder::is_tree_path(given.path)) return bad_request(query::wrong_path);
         const barrier_scope scope = scope_with(given.all, given.readers);
         if (scope != barrier_scope::reachable_nodes && !hooks_.open_scoped_barrier)
             return bad_request("this node has no barrier for all members");
@@ -201,6 +217,8 @@ private:
                 send(admin_answer{ended.ok ? http_status::ok : http_status::gateway_timeout, to_json(ended, index)});
             };
             const duration timeout = std::chrono::milliseconds(given.timeout_ms);
+            if (!given.path.empty() && hooks_.open_barrier_at)
+                return hooks_.open_barrier_at(given.path, timeout, scope, std::move(done));
             if (hooks_.open_scoped_barrier) return hooks_.open_scoped_barrier(timeout, scope, std::move(done));
             if (hooks_.open_barrier) return hooks_.open_barrier(timeout, std::move(done));
             hooks_.barrier(timeout, std::move(done));

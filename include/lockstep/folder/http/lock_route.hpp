@@ -93,7 +93,7 @@ public:
         return {"/lock",
                 http_verb::post,
                 admin_route::access::socket,
-                {"name", "ttl_ms", "timeout_ms"},
+                {"name", "ttl_ms", "timeout_ms", "path"},
                 [this, locks](const query& given, const http_request&) { return answer(given, locks); }};
     }
 
@@ -113,6 +113,7 @@ private:
     admin_answer answer(const query& given, lock_service* locks) {
         if (!locks) return admin_answer::failure(http_status::not_implemented, "this server has no locks");
         lock_options wanted{given.text("name")};
+        wanted.path = given.path();
         if (!folder::valid_lock_name(wanted.name))
             return admin_answer::failure(http_status::bad_request,
                                          "name must have 1 to 255 bytes, and no control characters");

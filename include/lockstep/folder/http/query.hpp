@@ -17,6 +17,9 @@ namespace lockstep::detail {
 /// A parameter with an empty value counts as left out.
 class query {
 public:
+    static constexpr const char* wrong_path =
+        R"(path must be relative to the replicated directory, outside .lockstep, and without "." and "..")";
+
     /// Returns what is wrong with the text, or nothing. A parameter named "path" is checked as a path of the tree.
     std::string read(std::string_view text, std::span<const std::string_view> allowed) {
         while (!text.empty()) {
@@ -29,8 +32,7 @@ public:
             if (!value) return name + " has a % without two hexadecimal digits";
             if (!values_.emplace(name, std::move(*value)).second) return name + " is given twice";
         }
-        if (folder::is_tree_path(path())) return {};
-        return R"(path must be relative to the replicated directory, outside .lockstep, and without "." and "..")";
+        return folder::is_tree_path(path()) ? "" : wrong_path;
     }
 
     std::string text(std::string_view name) const {

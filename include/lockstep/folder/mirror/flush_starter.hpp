@@ -10,6 +10,7 @@
 #include <lockstep/folder/mirror/scan/ignore_keeper.hpp>
 
 #include <memory>
+#include <string>
 #include <utility>
 
 namespace lockstep::detail {
@@ -26,14 +27,14 @@ public:
     void hinted(const hint& h) { fleeting_.hinted(h); }
 
     /// See folder_mirror::flush().
-    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
-        auto scan = [this, until = std::move(until), done = std::move(done)]() mutable {
-            begin(std::move(done), std::move(until));
+    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until, const std::string& path = {}) {
+        auto scan = [this, path, until = std::move(until), done = std::move(done)]() mutable {
+            begin(std::move(done), std::move(until), path);
         };
-        auto look = [this, then = std::move(scan)]() mutable {
+        auto look = [this, path, then = std::move(scan)]() mutable {
             const bool small = context_.tracker.local().size() <= context_.options.barrier_files_max;
             if (!small || context_.watcher.counters().polling) then();
-            else reader_.find_unseen_changes(std::move(then));
+            else reader_.find_unseen_changes(path, std::move(then));
         };
         context_.watcher.flush(alive_.guard(
             [this, then = std::move(look)](error_code) mutable { fleeting_.make_durable(std::move(then)); }));
@@ -41,14 +42,14 @@ public:
 
 private:
     /// Starts the scans that a flush waits for. Call once the watcher has reported all earlier changes.
-    void begin(unique_function<void()> done, std::shared_ptr<const time_point> until) {
+    void begin(unique_function<void()> done, std::shared_ptr<const time_point> until, const std::string& path) {
         reader_.scan_for_barrier();
         displaced_.barrier_begins(context_.generation);
         auto flushed = [this, then = std::move(done)] {
             ignore_.removals().end_decided();
             then();
         };
-        context_.flushes.add(context_.generation++, std::move(flushed), std::move(until));
+        context_.flushes.add(context_.generation++, std::move(flushed), std::move(until), path);
         begun_();
     }
 

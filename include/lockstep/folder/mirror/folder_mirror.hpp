@@ -206,10 +206,12 @@ public:
     bool has_seen_disk() const { return context_.scanned_once && !paused_for_; }
 
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
-    /// is never called. `*until` may move to an earlier time; null means no deadline.
-    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until = {}) {
+    /// is never called. `*until` may move to an earlier time; null means no deadline. With a `path`, edits outside it
+    /// may be left behind: those of large files, of files that never stop changing, and those that caused no event.
+    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until = {},
+               const std::string& path = {}) {
         if (is_taking()) taking_.postpone(std::move(done), std::move(until));
-        else flusher_.flush(std::move(done), std::move(until));
+        else flusher_.flush(std::move(done), std::move(until), path);
     }
 
     /// Whether saves of some file wait, because it is saved all the time. flush() sends them.
@@ -226,6 +228,11 @@ public:
     /// The first committed log index whose changes are not all on this disk yet, if any.
     std::optional<log_index> first_behind() const {
         return awaits_first_scan_ || is_taking() ? log_index{1} : displaced_.first_behind(writer_.first_behind());
+    }
+    /// Whether this disk has all changes up to `index` at, above and below `path`. Precondition: `index` is applied.
+    bool has_written(log_index index, const std::string& path) const {
+        const auto aside = displaced_.first_behind(std::nullopt);
+        return !awaits_first_scan_ && !is_taking() && (!aside || *aside > index) && !obstacles().lacks(index, path);
     }
     /// Like first_behind(), but passes over the entries that wait for a person, and adds those to `passed`.
     std::optional<log_index> first_awaited(std::set<entry_id>& passed) const {
@@ -247,9 +254,14 @@ public:
     /// The former path of the replaced file with the name `staged` in staging. Empty if there is none.
     std::string displaced_path(const std::string& staged) const { return displaced_.path_of(staged); }
     /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
-    std::string unwritable_at(log_index index) const { return writer_.unwritable_at(index); }
+    /// Only edits at, above or below `path` count.
+    std::string unwritable_at(log_index index, const std::string& path = {}) const {
+        return writer_.unwritable_at(index, path);
+    }
     /// Like unwritable_at(), but empty while other edits up to `index` are still being written.
-    std::string finally_unwritable_at(log_index index) const { return writer_.finally_unwritable_at(index); }
+    std::string finally_unwritable_at(log_index index, const std::string& path = {}) const {
+        return writer_.finally_unwritable_at(index, path);
+    }
     /// Retries the unwritable paths at once.
     void retry_writes() {
         reader_.scan_for_barrier();
@@ -541,14 +553,15 @@ private:
     }
 
     void finish_flushes() {
-        context_.flushes.finish(context_.now(), tracker_, context_.scans.oldest_generation(), [this] {
+        const auto queued = [this](const std::string& path) { return context_.scans.oldest_generation(path); };
+        context_.flushes.finish(context_.now(), tracker_, queued, [this](const std::string& path) {
             std::optional<std::uint64_t> oldest = tracker_.oldest_generation();
             const auto take = [&](std::optional<std::uint64_t> g) {
                 if (g) oldest = std::min(oldest.value_or(*g), *g);
             };
             if (!context_.scanned_once) take(0);
             take(displaced_.oldest_generation());
-            take(large_reader_.oldest_generation());
+            take(large_reader_.oldest_generation(path));
             take(reader_.oldest_generation());
             take(ignore_.rules().oldest_generation());
             take(untracks_.oldest_generation());

@@ -114,10 +114,11 @@ public:
     /// Calls `done` once this node's edits are committed and on the disk of every reachable node. This covers all files
     /// that were closed before the call. If `timeout` expires first, the result says what the barrier still waited for.
     /// With `all_members` it also waits for unreachable nodes. Returns a number for give_up_barrier().
+    /// With a `path`, only edits and troubles at, above or below it count. Precondition: folder::is_tree_path(path).
     std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done,
-                          barrier_scope scope = barrier_scope::reachable_nodes) {
+                          barrier_scope scope = barrier_scope::reachable_nodes, std::string path = {}) {
         guard_.check_now();
-        return barriers_.add(deadline_after(rt_.now(), timeout), std::move(done), scope);
+        return barriers_.add(deadline_after(rt_.now(), timeout), std::move(done), scope, std::move(path));
     }
     /// Cancels a barrier. `done` is not called, unless the barrier has just ended.
     void give_up_barrier(std::uint64_t number) { barriers_.give_up(number); }

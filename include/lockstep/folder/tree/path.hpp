@@ -49,6 +49,9 @@ inline bool is_within(std::string_view path, std::string_view top) noexcept {
     return top.empty() || (path.starts_with(top) && (path.size() == top.size() || path[top.size()] == '/'));
 }
 
+/// Whether one path is at, above or below the other.
+inline bool overlaps(std::string_view a, std::string_view b) noexcept { return is_within(a, b) || is_within(b, a); }
+
 /// Number of names in a path.
 inline std::size_t depth_of(std::string_view path) noexcept {
     return path.empty() ? 0 : 1 + static_cast<std::size_t>(std::count(path.begin(), path.end(), '/'));

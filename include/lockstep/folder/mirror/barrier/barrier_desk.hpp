@@ -8,6 +8,7 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/folder/mirror/barrier/path_notes.hpp>
 
 #include <charconv>
 #include <cstdint>
@@ -54,6 +55,7 @@ struct gathering {
     time_point expires;
     std::optional<std::string> told{};         ///< the text of the last answer to the origin's latest request
     std::optional<std::set<node_id>> asked{};  ///< if set, only these nodes count
+    std::string path{};                        ///< empty for the whole directory
 
     bool counts(node_id node) const { return !asked || asked->contains(node); }
 };
@@ -68,17 +70,17 @@ public:
     /// Call when node `origin` requests its barrier `id`, for the first time or again. Returns the leader's own number
     /// for this barrier, for use in queries to the other nodes.
     std::uint64_t ask(node_id origin, std::uint64_t id, log_index index, time_point now,
-                      const std::optional<std::set<node_id>>& asked = {}) {
+                      const std::optional<std::set<node_id>>& asked = {}, const std::string& path = {}) {
         const time_point expires = now + silence_max;
         for (auto& [number, open] : open_)
-            if (open.origin == origin && open.id == id && open.index == index) {
+            if (open.origin == origin && open.id == id && open.index == index && open.path == path) {
                 open.expires = expires;
                 open.told.reset();
                 open.asked = asked;
                 return number;
             }
         if (open_.size() >= gatherings_max) open_.erase(open_.begin());
-        open_.emplace(++last_, gathering{origin, id, index, {}, {}, expires, {}, asked});
+        open_.emplace(++last_, gathering{origin, id, index, {}, {}, expires, {}, asked, path});
         return last_;
     }
 
@@ -93,6 +95,12 @@ public:
         } else if (!unwritable.empty()) {
             at->second.unwritable[from] = unwritable;
         }
+    }
+
+    /// Call with a path_notes::arrival() of node `from`.
+    void arrived(node_id from, const synced_report& note) {
+        for (const auto& [number, open] : open_)
+            if (detail::path_notes::is_arrival(note, open.path, open.index)) report(from, number, open.index, {});
     }
 
     struct verdict {

@@ -9,6 +9,8 @@
 // The result names the nodes that the leader did not wait for. A barrier for all members repeats its query until there
 // are none. If the leader's answer does not list the nodes, this node asks them itself.
 //
+// A barrier may be limited to a path. Only edits and troubles at, above or below that path then count.
+//
 // A reader has no edits for other nodes. It takes the place of the leader in its own barriers, and asks only itself.
 #pragma once
 
@@ -18,6 +20,7 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/folder/mirror/barrier/barrier_desk.hpp>
 #include <lockstep/folder/mirror/barrier/left_out.hpp>
+#include <lockstep/folder/mirror/barrier/path_notes.hpp>
 #include <lockstep/folder/mirror/local/status.hpp>
 
 #include <algorithm>
@@ -74,13 +77,14 @@ public:
     void number_from(std::uint64_t number) { last_ = number; }
 
     /// Starts a barrier, and returns a number with which give_up() can cancel it. Unless cancelled, the barrier calls
-    /// `done` exactly once. It times out in the first turn() after `deadline`.
+    /// `done` exactly once. It times out in the first turn() after `deadline`. An empty `path` is the whole directory.
     std::uint64_t add(time_point deadline, unique_function<void(barrier_result)> done,
-                      barrier_scope scope = barrier_scope::reachable_nodes) {
+                      barrier_scope scope = barrier_scope::reachable_nodes, std::string path = {}) {
         const std::uint64_t id = ++last_;
         open_barrier& open = open_[id];
         open.number = id;
         open.scope = scope;
+        open.path = std::move(path);
         open.done = std::move(done);
         open.asked_at = rt_.now();
         open.deadline = std::make_shared<time_point>(deadline);
@@ -106,15 +110,18 @@ public:
 
     void handle(node_id from, const synced_query& q) {
         if (q.index == log_index{}) return send(from, synced_report{q.id, disk_.synced_index(), obstacle()});
-        if (can_report(q.index)) report(from, q.id, q.index);
+        const std::string path = notes_.take_path(from, q);
+        if (can_report(q.index)) report({from, q.id}, q.index, path);
     }
     void handle(node_id from, const synced_report& r) {
-        desk_.report(from, r.id, r.synced, r.unwritable);
+        if (notes_.takes(from, r)) return;
+        tell_desk(from, r);
         answered_directly(from, r);
         member_.turn_soon();
     }
     void handle(node_id from, const barrier_query& q) {
-        if (member_.is_leader()) ask_all(from, q);
+        const std::string path = notes_.take_path(from, q);
+        if (member_.is_leader()) ask_all(from, q, path);
     }
     void handle(node_id, const barrier_verdict& v) { answered(v.id, v.state, v.missing, {}); }
     void handle(node_id, const barrier_answer& a) {
@@ -128,7 +135,7 @@ public:
         leaderless_since_ = member_.leader() == no_node ? std::min(leaderless_since_, now) : never;
         std::erase_if(waiting_reports_, [now](const auto& each) { return each.second.expires <= now; });
         for (auto& [key, waiting] : std::map(waiting_reports_))
-            if (disk_.synced_index() >= waiting.index) report(key.first, key.second, waiting.index);
+            if (disk_.has_written(waiting.index, waiting.path)) report(key, waiting.index, waiting.path);
         for (auto at = open_.begin(); at != open_.end();) {
             auto next = std::next(at);
             turn(at, now);
@@ -179,18 +186,25 @@ private:
         std::optional<log_index> index;  ///< the log index that every disk must reach
         time_point ask_at{};
         barrier_scope scope = barrier_scope::reachable_nodes;
+        std::string path;
         std::optional<final_answer> answer;
     };
     using open_map = std::map<std::uint64_t, open_barrier>;
     /// A query of the leader that waits until this disk has reached `index`.
     struct waiting_report {
         log_index index;
+        std::string path;
         std::optional<time_point> retried_at;
         time_point expires;  ///< the leader repeats its query for as long as the barrier is open
     };
     using report_key = std::pair<node_id, std::uint64_t>;  ///< the leader, and its number of the barrier
 
     void send(node_id to, const envelope_body& message) { member_.send(to, message, channel::urgent); }
+    template <class Query>
+    void send(node_id to, const Query& query, const std::string& path) {
+        if (!path.empty()) send(to, detail::path_notes::ahead_of(query, path));
+        send(to, query);
+    }
 
     bool keeps_desk() const { return member_.is_leader() || member_.kind() == member_kind::reader; }
     std::set<node_id> peers_in(barrier_scope scope) const {
@@ -235,12 +249,12 @@ private:
             const auto at = open_.find(id);
             if (at == open_.end()) return;
             // A repeated flush may only shrink the list: paths that are new in it were edited after the barrier began.
-            left_out left = disk_.mirror()->edits_left_out();
+            left_out left = disk_.mirror()->edits_left_out().about(at->second.path);
             if (at->second.left) left.keep_common(*at->second.left);
             at->second.left = std::move(left);
             confirm(id);
         };
-        disk_.mirror()->flush(std::move(flushed), open_.at(id).deadline);
+        disk_.mirror()->flush(std::move(flushed), open_.at(id).deadline, open_.at(id).path);
     }
 
     void confirm(std::uint64_t id) {
@@ -273,8 +287,8 @@ private:
             const bool with_readers =
                 has_readers(open.scope) && !member_.members().peers_of(member_kind::reader).empty();
             const barrier_query query{at->first, *open.index, with_readers};
-            if (keeps_desk()) ask_all(member_.id(), query);
-            else if (leader != no_node) send(leader, query);
+            if (keeps_desk()) ask_all(member_.id(), query, open.path);
+            else if (leader != no_node) send(leader, query, open.path);
             else open.missing = "there is no leader";
         } else if (open.begun && !open.index && open.ask_at != time_point{} && open.ask_at <= now) {
             open.ask_at = {};
@@ -307,10 +321,14 @@ private:
 
     void ask_directly(open_map::iterator at) {
         for (node_id node : at->second.answer->unconfirmed)
-            if (node != member_.id()) send(node, synced_query{at->first, *at->second.index});
+            if (node != member_.id()) send(node, synced_query{at->first, *at->second.index}, at->second.path);
     }
 
     void answered_directly(node_id from, const synced_report& r) {
+        if (detail::path_notes::is_arrival(r))
+            for (auto& [id, open] : open_)
+                if (open.answer && detail::path_notes::is_arrival(r, open.path, *open.index))
+                    open.answer->unconfirmed.erase(from);
         const auto at = open_.find(r.id);
         if (at == open_.end() || !at->second.answer) return;
         final_answer& last = *at->second.answer;
@@ -373,15 +391,15 @@ private:
             alive_.guard([done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); }));
     }
 
-    void ask_all(node_id origin, const barrier_query& query) {
+    void ask_all(node_id origin, const barrier_query& query, const std::string& path) {
         const log_index index = query.index;
         std::set<node_id> asked = peers_in(scope_with(/*all_members=*/false, query.with_readers));
         asked.insert(member_.id());
-        const std::uint64_t number = desk_.ask(origin, query.id, index, rt_.now(), asked);
+        const std::uint64_t number = desk_.ask(origin, query.id, index, rt_.now(), asked, path);
         const auto& open = desk_.open().at(number);
         for (node_id peer : asked)
-            if (peer != member_.id() && !open.answered.contains(peer)) send(peer, synced_query{number, index});
-        if (can_report(index)) report(member_.id(), number, index);
+            if (peer != member_.id() && !open.answered.contains(peer)) send(peer, synced_query{number, index}, path);
+        if (can_report(index)) report({member_.id(), number}, index, path);
         member_.turn_soon();
     }
 
@@ -402,38 +420,49 @@ private:
     /// knows that it cannot write.
     bool can_report(log_index index) const { return disk_.mirror() || !disk_.unwritable_at(index).empty(); }
 
-    /// Answers the leader `to` if this disk has reached log index `index`, or if unwritable paths prevent that. In
-    /// addition, remembers the query until the disk has reached `index`, so that turn() can answer then.
-    void report(node_id to, std::uint64_t number, log_index index) {
-        const log_index synced = disk_.synced_index();
-        if (synced >= index && disk_.mirror() && !disk_.mirror()->secure_records(index)) {
-            (void)wait_to_report({to, number}, index);
+    /// Answers the leader if this disk has all changes of `path` up to log index `index`, or if unwritable paths prevent
+    /// that. In addition, remembers the query until the disk has them, so that turn() can answer then.
+    void report(const report_key& key, log_index index, const std::string& path) {
+        const auto [to, number] = key;
+        const bool is_written = disk_.has_written(index, path);
+        if (is_written && disk_.mirror() && !disk_.mirror()->secure_records(index)) {
+            (void)wait_to_report(key, index, path);
             return;
         }
-        const std::string unwritable = synced < index ? still_unwritable({to, number}, index) : std::string{};
-        if (synced >= index) waiting_reports_.erase({to, number});
-        if (synced < index && unwritable.empty()) return;
-        if (to == member_.id()) desk_.report(to, number, synced, unwritable);
-        else send(to, synced_report{number, synced, unwritable});
+        const std::string unwritable = is_written ? std::string{} : still_unwritable(key, index, path);
+        if (is_written) waiting_reports_.erase(key);
+        if (!is_written && unwritable.empty()) return;
+        const log_index synced = disk_.synced_index();
+        const bool has_only_path = is_written && synced < index;
+        const synced_report said =
+            has_only_path ? detail::path_notes::arrival(path, index) : synced_report{number, synced, unwritable};
+        if (to == member_.id()) tell_desk(to, said);
+        else send(to, said);
     }
 
-    waiting_report& wait_to_report(const report_key& key, log_index index) {
+    void tell_desk(node_id from, const synced_report& r) {
+        if (detail::path_notes::is_arrival(r)) desk_.arrived(from, r);
+        else desk_.report(from, r.id, r.synced, r.unwritable);
+    }
+
+    waiting_report& wait_to_report(const report_key& key, log_index index, const std::string& path) {
         waiting_report& waiting = waiting_reports_[key];
         waiting.index = index;
+        waiting.path = path;
         waiting.expires = rt_.now() + barrier_desk::silence_max;
         return waiting;
     }
 
     /// The unwritable paths to report to the leader. A user may have fixed the cause just before the barrier, so the
     /// writes are retried first. The result is empty for half a retry interval, to give that attempt time.
-    std::string still_unwritable(const report_key& key, log_index index) {
-        waiting_report& waiting = wait_to_report(key, index);
-        if (!waiting.retried_at && !disk_.unwritable_at(index).empty()) {
+    std::string still_unwritable(const report_key& key, log_index index, const std::string& path) {
+        waiting_report& waiting = wait_to_report(key, index, path);
+        if (!waiting.retried_at && !disk_.unwritable_at(index, path).empty()) {
             waiting.retried_at = rt_.now();
             if (disk_.mirror()) disk_.mirror()->retry_writes();
         }
         const bool was_retried = waiting.retried_at && rt_.now() - *waiting.retried_at >= retry_ / 2;
-        return was_retried ? disk_.finally_unwritable_at(index) : std::string{};
+        return was_retried ? disk_.finally_unwritable_at(index, path) : std::string{};
     }
 
     Member& member_;
@@ -441,6 +470,7 @@ private:
     const Disk& disk_;
     const duration retry_;
     barrier_desk desk_;
+    detail::path_notes notes_;
     open_map open_;
     std::map<report_key, waiting_report> waiting_reports_;
     std::uint64_t last_ = 0;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/folder/mirror/local/status.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <algorithm>
 #include <map>
@@ -16,7 +17,12 @@ class left_out {
 public:
     /// `text` is the reason, for messages. `stamp` changes with each edit of the path; 0: unknown.
     void add(std::string path, barrier_failure why, std::string text, std::int64_t stamp = 0) {
-        paths_.emplace(std::move(path), edit{why, std::move(text), stamp});
+        edit left{why, std::move(text), stamp, path};
+        paths_.emplace(std::move(path), std::move(left));
+    }
+    /// Adds an old version of the file `original`, which lies at `path` in staging.
+    void add_displaced(std::string path, std::string original, std::string text) {
+        paths_.emplace(std::move(path), edit{barrier_failure::unreadable, std::move(text), 0, std::move(original)});
     }
     bool empty() const noexcept { return paths_.empty(); }
     /// Removes the paths that are not in `other`.
@@ -27,6 +33,13 @@ public:
         return std::ranges::all_of(paths_, [&](const auto& left) { return other.paths_.contains(left.first); });
     }
 
+    /// The edits at, above or below `path`. Unusable ignore rules concern every path.
+    left_out about(const std::string& path) && {
+        std::erase_if(paths_, [&](const auto& left) {
+            return left.second.why != barrier_failure::ignore_error && !folder::overlaps(left.second.edited, path);
+        });
+        return std::move(*this);
+    }
     /// The paths that the cluster has, and this disk lacks.
     left_out missing_paths() const {
         left_out missing;
@@ -63,6 +76,7 @@ private:
         barrier_failure why;
         std::string text;
         std::int64_t stamp;
+        std::string edited;  ///< the user's path
     };
     std::map<std::string, edit> paths_;
 };

@@ -173,8 +173,9 @@ public:
     void add_unreadable(left_out& edits) const {
         for (const sync::displaced_file& file : files_.all())
             if (file.unreadable)
-                edits.add(path_in_staging(file.item), barrier_failure::unreadable,
-                          "this node cannot read this old version of " + file.item.path + ", which may hold an edit");
+                edits.add_displaced(path_in_staging(file.item), file.item.path,
+                                    "this node cannot read this old version of " + file.item.path +
+                                        ", which may hold an edit");
     }
     /// Whether a displaced file is about to be moved from staging to the path of `entry`. Meanwhile, the writer must
     /// not create another file for `entry`.

@@ -287,8 +287,8 @@ public:
     const std::map<std::string, skip_reason>& skipped() const noexcept { return skipped_; }
     /// Lists a file as skipped if it changed during every read. `changing` is the number of such scans in a row.
     LOCKSTEP_DECL void skip_if_always_changing(const std::string& path, unsigned changing);
-    /// Names the first file that is skipped as always changing, for a barrier's message. Empty if there is none.
-    LOCKSTEP_DECL std::string written_without_end() const;
+    /// Names the first file within `path` that is skipped as always changing, for a message. Empty if there is none.
+    LOCKSTEP_DECL std::string written_without_end(const std::string& path = {}) const;
     /// Entries whose path has a file that cannot be proposed, such as an unreadable one. It must not be overwritten.
     const std::map<entry_id, std::string>& blocked() const noexcept { return blocked_; }
     /// Call when a scan of a directory found every name that the local tree has in that directory.

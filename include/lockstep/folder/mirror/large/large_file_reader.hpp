@@ -135,9 +135,12 @@ public:
             return r.first.first.empty() && sync::lies_in(r.first.second, directory);
         });
     }
-    std::optional<std::uint64_t> oldest_generation() const {
+    /// Of the files at or below `path`, and of those in staging, whose place may have moved.
+    std::optional<std::uint64_t> oldest_generation(const std::string& path = {}) const {
         std::optional<std::uint64_t> oldest;
-        for (const auto& [k, r] : readings_) oldest = std::min(oldest.value_or(r.generation), r.generation);
+        for (const auto& [k, r] : readings_)
+            if (!k.first.empty() || folder::overlaps(k.second, path))
+                oldest = std::min(oldest.value_or(r.generation), r.generation);
         return oldest;
     }
     /// Appends the chunks of files that are not proposed yet. No log entry refers to these chunks, so garbage

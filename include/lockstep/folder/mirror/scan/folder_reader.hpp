@@ -115,9 +115,11 @@ public:
         request_scan(there);
     }
 
-    /// Checks the stat results of known files for changes that caused no event, queues scans for them, and calls
-    /// `done`. Calls that arrive during such a pass share the next pass.
-    void find_unseen_changes(unique_function<void()> done) { unseen_.request(std::move(done)); }
+    /// Checks the stat results of known files within `path` for changes that caused no event, queues scans for them, and
+    /// calls `done`. Calls that arrive during such a pass share the next pass.
+    void find_unseen_changes(const std::string& path, unique_function<void()> done) {
+        unseen_.request(path, std::move(done));
+    }
 
     /// Call with entries that vanished together with the root's marker. Their removals are held, whatever the
     /// timestamps of their directories say.

@@ -218,13 +218,15 @@ public:
     }
     time_point next_due() const { return due_.empty() ? never : due_.begin()->first; }
 
-    /// Complexity: O(1).
-    std::optional<std::uint64_t> oldest_generation() const {
+    /// Passes over the files outside `path` that wait for another read because they changed during the last one, since
+    /// that may go on for ever. Complexity: linear in their number.
+    std::optional<std::uint64_t> oldest_generation(const std::string& path = {}) const {
         std::optional<std::uint64_t> oldest;
         if (!ready_generations_.empty()) oldest = ready_generations_.begin()->first;
-        if (delayed_generations_.empty()) return oldest;
-        const std::uint64_t delayed = delayed_generations_.begin()->first;
-        return std::min(oldest.value_or(delayed), delayed);
+        for (const auto& [delayed, k] : delayed_generations_)
+            if (folder::overlaps(k.first, path) || delayed_.at(k).what.target.changing == 0)
+                return std::min(oldest.value_or(delayed), delayed);
+        return oldest;
     }
 
     /// Number of scans that turn() has visited so far. For tests of its complexity.

@@ -6,6 +6,8 @@
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 
+#include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,9 +16,10 @@ namespace lockstep::sync {
 
 /// Scans of the files whose stat result differs from their local record, or whose timestamps are too recent to be
 /// trusted. Omits missing files and directories, since events report those. Includes all that a failed call hides.
+/// Looks only at and below `paths`.
 template <file_system FileSystem>
 std::vector<scan_target> unseen_changes(FileSystem& fs, const root_location& where, const local_tree& known,
-                                        std::int64_t grain_ns) {
+                                        std::int64_t grain_ns, const std::set<std::string>& paths = {""}) {
     using lockstep::detail::is_transient;
     std::vector<scan_target> changed;
     auto root = open_root(fs, where);
@@ -33,6 +36,7 @@ std::vector<scan_target> unseen_changes(FileSystem& fs, const root_location& whe
         for (entry_id child : known.children(id)) {
             const local_record record = *known.find(child);
             std::string name = folder::join(path, record.where.name);
+            if (std::ranges::none_of(paths, [&](const auto& top) { return folder::overlaps(name, top); })) continue;
             if (record.type == folder::entry_type::directory) {
                 directories.emplace_back(child, std::move(name));
                 continue;

@@ -7,6 +7,8 @@
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/scan/unseen_changes.hpp>
 
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -18,8 +20,9 @@ class unseen_passes {
 public:
     explicit unseen_passes(Context& context) : context_(context) {}
 
-    /// Calls that arrive during a pass share the next one.
-    void request(unique_function<void()> done) {
+    /// Calls that arrive during a pass share the next one, which covers all their paths.
+    void request(const std::string& path, unique_function<void()> done) {
+        paths_.insert(path);
         waiting_.push_back(std::move(done));
         if (!is_running_) begin();
     }
@@ -29,8 +32,9 @@ private:
         is_running_ = true;
         offload(
             context_.rt, lane::scan,
-            [&fs = context_.fs, root = context_.root, known = context_.tracker.local()] {
-                return sync::unseen_changes(fs, root, known, sync::scan_request{}.racy_ns);
+            [&fs = context_.fs, root = context_.root, known = context_.tracker.local(),
+             paths = std::exchange(paths_, {})] {
+                return sync::unseen_changes(fs, root, known, sync::scan_request{}.racy_ns, paths);
             },
             alive_.guard([this, callers = std::exchange(waiting_, {})](std::vector<sync::scan_target> scans) mutable {
                 is_running_ = false;
@@ -42,6 +46,7 @@ private:
 
     Context& context_;
     std::vector<unique_function<void()>> waiting_;
+    std::set<std::string> paths_;  ///< of `waiting_`
     bool is_running_ = false;
     lifetime alive_;
 };

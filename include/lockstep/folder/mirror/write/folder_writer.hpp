@@ -202,13 +202,17 @@ public:
         return first;
     }
     /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
-    std::string unwritable_at(log_index index) const { return obstacles_.paths_at(index); }
+    /// Only edits that concern `path` count.
+    std::string unwritable_at(log_index index, const std::string& path) const {
+        return obstacles_.paths_at(index, path);
+    }
     /// Like unwritable_at(), but empty while other edits up to `index` are still being written. A full or failing disk
     /// is reported without that wait, since the other edits cannot be written either.
-    std::string finally_unwritable_at(log_index index) const {
-        std::string left = is_retrying() ? std::string{} : unwritable_at(index);
+    std::string finally_unwritable_at(log_index index, const std::string& path) const {
+        std::string left = is_retrying() ? std::string{} : unwritable_at(index, path);
         if (left.empty() || unwritable_.disk()) return left;
-        const bool waits = backlog_.any_up_to(index, [this](entry_id id) { return !obstacles_.needs_person(id); });
+        const bool waits = backlog_.any_up_to(
+            index, [&](entry_id id) { return !obstacles_.needs_person(id) && obstacles_.concerns(id, index, path); });
         return waits && (is_writing_ || !builder_.idle() || context_.now() - progress_at_ < 3 * options_.retry_after)
                    ? std::string{}
                    : left;

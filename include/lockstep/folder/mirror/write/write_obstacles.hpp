@@ -133,13 +133,35 @@ public:
         return first;
     }
 
-    /// Lists the paths that a user must fix before this disk can reach log index `index`, each with its reason. Empty
-    /// if there are none.
-    std::string paths_at(log_index index) const {
+    /// Whether the entry may be at, above or below `path`, on this disk or in the tree of log index `index`.
+    bool concerns(entry_id id, log_index index, const std::string& path) const {
+        if (path.empty()) return true;
+        // After a later move, the committed tree no longer tells where the entry was.
+        for (const folder::entry* at = committed_.find(id); at; at = committed_.find(at->where.parent))
+            if (at->placement_version > index) return true;
+        if (const auto wanted = committed_.path_of(id); wanted && folder::overlaps(*wanted, path)) return true;
+        return tracker_.local().contains(id) && folder::overlaps(tracker_.local().last_path_of(id).value_or(""), path);
+    }
+
+    /// Whether this disk lacks a change up to `index` that concerns `path`. Ignores what first_behind() ignores.
+    /// Complexity: linear in the backlog, except while the entry that the last call has found is still missing.
+    bool lacks(log_index index, const std::string& path) const {
+        const auto is_lacking = [&](entry_id id) {
+            if (!concerns(id, index, path) || (!tracker_.skipped().empty() && is_left_over(id))) return false;
+            last_lacking_ = id;
+            return true;
+        };
+        const auto since = backlog_.since(last_lacking_);
+        return (since && *since <= index && is_lacking(last_lacking_)) || backlog_.any_up_to(index, is_lacking);
+    }
+
+    /// Lists the paths that a user must fix before this disk has all changes of `path` up to log index `index`, each
+    /// with its reason. Empty if there are none.
+    std::string paths_at(log_index index, const std::string& path = {}) const {
         named_paths named;
         if (!may_need_person()) return {};
         (void)backlog_.any_up_to(index, [&](entry_id id) {
-            name(id, named);
+            if (concerns(id, index, path)) name(id, named);
             return false;
         });
         return named.text();
@@ -313,6 +335,7 @@ private:
     const sync::backlog& backlog_;
     const unwritable_paths& unwritable_;
     const taken_names& names_;
+    mutable entry_id last_lacking_;  ///< only speeds up lacks()
 };
 
 }  // namespace lockstep

@@ -20,6 +20,7 @@
 #include <lockstep/folder/node/locks/lock_service.hpp>
 #include <lockstep/folder/node/locks/renewal_note.hpp>
 #include <lockstep/folder/tree/apply.hpp>
+#include <lockstep/folder/tree/tree_path.hpp>
 
 #include <algorithm>
 #include <map>
@@ -71,6 +72,7 @@ public:
         if (c.wanted.waits()) c.deadline = deadline_after(rt_.now(), c.wanted.timeout);
         if (!folder::valid_lock_name(c.wanted.name) || !folder::valid_lock_ttl(c.wanted.ttl))
             fail(c, errc::invalid_argument, "the name or the ttl is invalid");
+        else if (!folder::is_tree_path(c.wanted.path)) fail(c, errc::invalid_argument, "the path is invalid");
         else if (calls_.size() > folder::lock_requests_max) fail_as_full(c);
         else if (is_stopping_) fail_as_stopped(c);
         member_.turn_soon();
@@ -136,7 +138,10 @@ public:
         window_.decided(command.content.size());
         if (folder::is_about_lock(command.what) || outcome == applied || outcome == merged || outcome == no_op) return;
         const std::string path = command.path.empty() ? committed_.path_of(command.entry).value_or("") : command.path;
-        spoil("the edit of " + path + (outcome == invalid ? " was refused" : " met a conflict"));
+        const std::string flaw = "the edit of " + path + (outcome == invalid ? " was refused" : " met a conflict");
+        spoil(flaw, path);
+        // A refused move concerns both of its places.
+        if (const auto now = committed_.path_of(command.entry)) spoil(flaw, *now);
     }
 
     /// Call when a snapshot has replaced the committed tree, before the mirror hears of it.
@@ -161,7 +166,8 @@ public:
         const std::string of_node = why_stalled();
         for (auto& [number, c] : calls_) {
             const bool needs_contents = c.at < stage::held && c.at != stage::queued;
-            const std::string& stall = of_node.empty() && needs_contents ? fetches_.look(disk_, now) : of_node;
+            const std::string own = of_node.empty() || c.wanted.path.empty() ? of_node : why_stalled(c.wanted.path);
+            const std::string& stall = own.empty() && needs_contents ? fetches_.look(disk_, now) : own;
             c.stalled_since = stall.empty() ? never : std::min(c.stalled_since, now);
             advance(c, now);
             give_up_if_late(c, stall, now);
@@ -212,6 +218,7 @@ private:
     }
     static bool is_in_use(const call& c) noexcept { return c.at == stage::held || c.at == stage::releasing; }
     folder::lock_requests queue_of(const call& c) const { return folder::queue_of(committed_.locks(), c.wanted.name); }
+    left_out left_out_of(const call& c) const { return disk_.mirror()->edits_left_out().about(c.wanted.path); }
     bool is_first(const call& c) const { return !queue_of(c).empty() && queue_of(c).front().id == c.request; }
     bool is_decided(std::uint64_t sequence) const { return committed_.session(member_.id())->last >= sequence; }
     bool is_renewed(const call& c) const { return c.noted >= c.sequence || is_decided(c.sequence); }
@@ -257,10 +264,10 @@ private:
         c.at = next;
         c.flushed.reset();
         auto done = [this, number = c.number] {
-            if (call* const waiting = find(number)) waiting->flushed = disk_.mirror()->edits_left_out();
+            if (call* const waiting = find(number)) waiting->flushed = left_out_of(*waiting);
             member_.turn_soon();
         };
-        disk_.mirror()->flush(alive_.guard(done), c.flush_until);
+        disk_.mirror()->flush(alive_.guard(done), c.flush_until, c.wanted.path);
     }
 
     void ask(call& c) {
@@ -282,16 +289,16 @@ private:
     }
 
     void catch_up(call& c, time_point now) {
-        c.left_before = disk_.mirror()->edits_left_out();
+        c.left_before = left_out_of(c);
         if (const left_out missing = c.left_before.missing_paths(); !missing.empty())
             return fail(c, errc::needs_person, "this disk lacks " + missing.text());
-        if (disk_.synced_index() < c.needed) return fail_if_unwritable(c, now);
+        if (!disk_.has_written(c.needed, c.wanted.path)) return fail_if_unwritable(c, now);
         c.at = stage::held;
         tell(c, {event::granted, queue_of(c).front().fence.value});
     }
 
     void fail_if_unwritable(call& c, time_point now) {
-        const std::string paths = disk_.finally_unwritable_at(c.needed);
+        const std::string paths = disk_.finally_unwritable_at(c.needed, c.wanted.path);
         if (paths.empty()) return;
         if (c.rewrite_until <= now) return fail(c, errc::needs_person, "this node cannot write " + paths);
         if (c.rewrite_until != never) return;
@@ -328,17 +335,17 @@ private:
         return now - c.proposed_at >= patience / 3 && c.stalled_since == never;
     }
 
-    void spoil(const std::string& flaw) {
+    void spoil(const std::string& flaw, const std::string& path = {}) {
         for (auto& [number, c] : calls_)
-            if (is_in_use(c) && c.flaw.empty()) c.flaw = flaw;
+            if (is_in_use(c) && c.flaw.empty() && folder::overlaps(path, c.wanted.path)) c.flaw = flaw;
     }
 
     // --- time limits -------------------------------------------------------------------------------------------------
 
-    std::string why_stalled() const {
+    std::string why_stalled(const std::string& path = {}) const {
         if (const std::string what = disk_.waiting_for(); !what.empty()) return "this node waits for " + what;
         if (!disk_.mirror() || member_.leader() == no_node) return "this node waits for a leader";
-        return disk_.mirror()->tracker().written_without_end();
+        return disk_.mirror()->tracker().written_without_end(path);
     }
 
     /// A stalled node must not keep a lock alive for ever.

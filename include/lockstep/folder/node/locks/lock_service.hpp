@@ -14,6 +14,9 @@ struct lock_options {
     std::string name;
     duration ttl = std::chrono::seconds(15);  ///< how long the lock outlasts its last renewal
     duration timeout = duration::max();       ///< with zero, the call fails if the lock is held
+    /// The part of the replicated directory that the holder reads and edits, such as "site/logs". Troubles outside
+    /// it do not fail the lock. Empty for the whole directory.
+    std::string path{};
 
     bool waits() const noexcept { return timeout != duration::zero(); }
     /// How long a call without a time limit bears a node that cannot work. A waiter in a queue bears it for ever.

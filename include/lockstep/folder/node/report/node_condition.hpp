@@ -102,6 +102,12 @@ struct node_condition {
         return first && *first <= applied ? *first - 1 : applied;
     }
 
+    /// Whether this node's directory has all edits up to `index` at, above and below `path`.
+    bool has_written(log_index index, const std::string& path) const {
+        if (synced_index() >= index) return true;
+        return !path.empty() && mirror() && member.log().applied_index() >= index && mirror()->has_written(index, path);
+    }
+
     /// Like synced_index(), but passes over the entries that wait for a person.
     history::arrivals arrived() const {
         if (!mirror()) return {};
@@ -122,17 +128,17 @@ struct node_condition {
     }
 
     /// Names the paths that this node cannot write without a user's help, for edits up to log index `index`. Empty if
-    /// there are none.
-    std::string unwritable_at(log_index index) const {
+    /// there are none. Only edits at, above or below `path` count.
+    std::string unwritable_at(log_index index, const std::string& path = {}) const {
         if (tree.is_full() && index > synced_index()) return tree.explain_full();
-        if (mirror()) return mirror()->unwritable_at(index);
+        if (mirror()) return mirror()->unwritable_at(index, path);
         if (member.records().waits_for_room()) return full_state();
         const error_code why = recovery.error();
         return is_disk_trouble(why) ? recovery.failed_path() + ": " + why.message() : std::string{};
     }
     /// Names the paths that remain unwritable once all other edits up to `index` are written. Empty until then.
-    std::string finally_unwritable_at(log_index index) const {
-        return mirror() && !tree.is_full() ? mirror()->finally_unwritable_at(index) : unwritable_at(index);
+    std::string finally_unwritable_at(log_index index, const std::string& path = {}) const {
+        return mirror() && !tree.is_full() ? mirror()->finally_unwritable_at(index, path) : unwritable_at(index, path);
     }
 
     /// Why a barrier still waits for this node's own edits.

@@ -137,9 +137,9 @@ LOCKSTEP_DECL void edit_tracker::skip_if_always_changing(const std::string& path
     if (changing > options_.changing_scans_max) skipped_[path] = skip_reason::always_changing;
 }
 
-LOCKSTEP_DECL std::string edit_tracker::written_without_end() const {
-    const auto at =
-        std::ranges::find_if(skipped_, [](const auto& s) { return s.second == skip_reason::always_changing; });
+LOCKSTEP_DECL std::string edit_tracker::written_without_end(const std::string& path) const {
+    const auto at = std::ranges::find_if(
+        skipped_, [&](const auto& s) { return s.second == skip_reason::always_changing && lies_in(s.first, path); });
     return at == skipped_.end() ? std::string{} : at->first + ": " + explain(at->second);
 }
 
