@@ -365,6 +365,8 @@ public:
         add_detours();
         interrupt_work();
         inspect();
+        if (s_.tuned.barrier_pause_max != 0s || s_.tuned.lock_users != 0)
+            s_.tuned.barrier_paths = world_.fork("barrier paths").one_in(2);
         s_.tuned.rewinds = s_.workload == workload_kind::machine && !s_.tuned.machine_on_disk;
         make_legal(s_.tuned);
         std::erase_if(s_.faults, [this](const fault& f) { return f.at >= s_.faulty; });

@@ -54,6 +54,7 @@ void for_each_feature(const tunables& t, F f) {
     f("state-apart", on(t.state_apart));
     f("races", t.races_one_in);
     f("barriers", on(t.barrier_pause_max != duration::zero()));
+    f("barrier-paths", on(t.barrier_paths));
     f("history", on(t.node.history.enabled));
     f("purges", on(t.erases));
     f("ignore-rules", on(t.ignores));

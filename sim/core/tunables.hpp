@@ -42,6 +42,7 @@ struct tunables {
     std::uint64_t users_at_calls_one_in = 12;  ///< odds that a user's call runs just before a node's file-system call
     std::uint64_t races_one_in = 0;      ///< odds per call that a racing user edits the node's current path; 0: never
     duration barrier_pause_max{};        ///< longest pause between barrier requests to a node; 0: no barriers
+    bool barrier_paths = false;          ///< half of the barriers and of the lock users name a path
     std::uint64_t delay_shape = 0;       ///< a delay_shape
     message_options frames;              ///< used if `messages` is set
     bool messages = false;               ///< use the message-level network model, which loses and duplicates frames
@@ -287,6 +288,7 @@ void for_each_tunable(T& t, F f) {
     number("reads-max", t.members.reads_max, 1, 4096);
     time("collect-first-after", t.node.collect_first_after, duration::zero(), seconds(60));
     time("barrier-pause", t.barrier_pause_max, milliseconds(200), seconds(10));
+    flag("barrier-paths", t.barrier_paths);
     time("flush-deadline", t.policies.watcher.flush_deadline, milliseconds(100), seconds(5));
     number("open-file-rate", t.node.open_file_rate, 2 << 10, 4 << 20);
     number("mounts", t.mounts, 0, 9);

@@ -65,7 +65,9 @@ public:
             const bool is_reader = members().kind_of(m->id()) == member_kind::reader;
             users_.push_back(std::make_unique<machine_users>(
                 w_, *m, is_reader ? folders_.add_reader(*m) : history_, what.tuned, root_path,
-                [this, id = m->id()](duration timeout, auto done) { ask_barrier(id, timeout, std::move(done)); }));
+                [this, id = m->id()](duration timeout, const std::string& path, auto done) {
+                    ask_barrier(id, timeout, path, std::move(done));
+                }));
             m->set_state(state_path());
             if (what.tuned.state_apart) make_state_directory(*m);
             if (!has_files(m->id())) users_.back()->leave();
@@ -235,25 +237,30 @@ private:
         return nullptr;
     }
 
-    void ask_barrier(node_id id, duration timeout, std::function<void(bool)> done) {
+    void ask_barrier(node_id id, duration timeout, const std::string& path, std::function<void(bool)> done) {
         folder_program* p = program_of(id);
         if (!p) return;
         sim_disk& disk = machines()[id.value - 1]->disk();
         disk.finish_closes();
-        p->node.barrier(timeout,
-                        [this, id, asked = promises_.asked(disk), done = std::move(done)](const barrier_result& r) {
-                            if (r.ok && told_of_edits(id, asked.at)) barrier_passed(*machines()[id.value - 1], asked);
-                            done(r.ok || (what_.tuned.disks_without_case != 0 && r.why == barrier_failure::unwritable));
-                        });
+        auto ended = [this, id, asked = promises_.asked(disk, path), done = std::move(done)](const barrier_result& r) {
+            if (r.ok && told_of_edits(id, asked.at)) barrier_passed(*machines()[id.value - 1], asked);
+            if (!r.ok) promises_.failed(id, asked, r);
+            const bool may_collide = what_.tuned.disks_without_case != 0 && asked.path.empty();
+            done(r.ok || (may_collide && r.why == barrier_failure::unwritable));
+        };
+        p->node.barrier(timeout, std::move(ended), barrier_scope::reachable_nodes, path);
     }
     void barrier_passed(machine& m, const barrier_promise::question& asked) {
         const node_id id = m.id();
         note_recovery(id);
-        losses_.at(id).caught_up(w_.now(), m.disk());
-        excuse_strays(m);
-        provenance_.barrier_passed(id, asked.at);
-        takers_.barrier_passed(id, asked.at);
-        if (folders_.reader(id)) return folders_.reader(id)->barrier_passed(asked.at, directories_.root_of(id));
+        if (asked.path.empty()) {
+            losses_.at(id).caught_up(w_.now(), m.disk());
+            excuse_strays(m);
+            provenance_.barrier_passed(id, asked.at);
+            takers_.barrier_passed(id, asked.at);
+            if (folders_.reader(id)) folders_.reader(id)->barrier_passed(asked.at, directories_.root_of(id));
+        }
+        if (folders_.reader(id)) return;
         promises_.passed(id, asked, m.disk(), reaches_all() ? all_disks() : std::vector<const sim_disk*>{});
     }
     /// With a birth time in whole seconds, a node knows its directory by the device number, too. Each boot changes that

@@ -124,6 +124,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "ignores",
                                           "feed",
                                           "inspects",
+                                          "barrier-paths",
                                           "thin-min",
                                           "no-spares",
                                           "few-spares",

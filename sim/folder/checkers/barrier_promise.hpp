@@ -1,6 +1,7 @@
 // Checks the guarantee of a passed barrier. Every content closed on its node before the request must be committed, and
 // be on the disk of every node that the leader reaches. A file with hard links must be there once per name, because
-// other nodes store each link as a separate file.
+// other nodes store each link as a separate file. A barrier with a path promises this for the files that lie at or below
+// the path, both at its request and at its end. It must not fail for a trouble of its node elsewhere.
 // Source: docs/operating/scripts.md, "Barriers".
 #pragma once
 
@@ -8,11 +9,15 @@
 #include <sim/folder/users/edit_history.hpp>
 #include <sim/folder/users/private_names.hpp>
 
+#include <lockstep/folder/mirror/local/status.hpp>
+#include <lockstep/folder/tree/path.hpp>
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,11 +41,14 @@ public:
     struct question {
         time_point at{};
         std::vector<linked_file> linked;
+        std::string path{};                ///< empty for the whole directory
+        std::set<std::uint64_t> within{};  ///< the contents at and below `path`, unless it is empty
     };
-    question asked(const sim_disk& disk) const {
+    question asked(const sim_disk& disk, const std::string& path = {}) const {
         std::map<std::uint64_t, linked_file> found;
-        if (const inode_ptr top = disk.find(root_)) add_linked(*top, root_, found);
-        question q{world_.now(), {}};
+        const std::string place = folder::join(root_, path);
+        if (const inode_ptr top = disk.find(place)) add_linked(*top, place, found);
+        question q{world_.now(), {}, path, contents_within(path, disk)};
         for (auto& [serial, file] : found)
             if (file.paths.size() > 1) q.linked.push_back(std::move(file));
         return q;
@@ -60,11 +68,13 @@ public:
             reached[i]->for_each_hidden(add);
         }
         const auto names = names_left(q, own);
+        const std::set<std::uint64_t> still_within = contents_within(q.path, own);
         for (const auto& [key, c] : history_.contents()) {
             // A file that was moved after the request is exempt: only a later scan may find its new path.
             if (c.node != node || c.at >= q.at || c.moved_at >= q.at || c.given_up || c.maybe_lost || c.left_behind)
                 continue;
             if (is_private(c.path)) continue;  // an ignore rule may keep it on its node
+            if (!q.path.empty() && !(q.within.contains(key) && still_within.contains(key))) continue;
             world_.judged(checker_id::barrier_promise);
             const auto linked = names.find(key);
             const std::size_t wanted = linked == names.end() ? 1 : linked->second;
@@ -75,14 +85,34 @@ public:
             const bool is_rewritten = c.moved_on != no_node && c.moved_on != node && committed_(key) > wanted;
             if (is_rewritten && std::ranges::any_of(there, has)) continue;
             return world_.fail(exit_class::correctness,
-                               "a barrier passed on node " + std::to_string(node.value) +
-                                   " without the content previously closed there as " + c.path + " (" +
-                                   std::to_string(c.bytes) + " bytes)" +
+                               "a barrier" + (q.path.empty() ? "" : " for " + q.path) + " passed on node " +
+                                   std::to_string(node.value) + " without the content previously closed there as " +
+                                   c.path + " (" + std::to_string(c.bytes) + " bytes)" +
                                    (wanted > 1 ? ", under " + std::to_string(wanted) + " names" : ""));
         }
     }
 
+    /// Judges only the troubles of the node's own disk, whose message begins with the first path. Another node may name
+    /// a path that has moved since the request.
+    void failed(node_id node, const question& q, const barrier_result& result) {
+        using enum barrier_failure;
+        if (q.path.empty() || (result.why != unreadable && result.why != disk_absent && result.why != removal_held))
+            return;
+        const std::string named = result.missing.substr(0, result.missing.find(": "));
+        const bool is_in_staging = named.find(folder::reserved_name) != std::string::npos;
+        if (named == "the directory" || is_in_staging || folder::overlaps(named, q.path)) return;
+        world_.fail(exit_class::correctness,
+                    "a barrier for " + q.path + " failed on node " + std::to_string(node.value) + " for " + named,
+                    "a barrier fails for a trouble outside its path");
+    }
+
 private:
+    std::set<std::uint64_t> contents_within(const std::string& path, const sim_disk& disk) const {
+        std::set<std::uint64_t> keys;
+        if (const inode_ptr top = path.empty() ? nullptr : disk.find(folder::join(root_, path)))
+            for_each_file(*top, [&](const disk_inode& file) { keys.insert(edit_history::key(file.content)); });
+        return keys;
+    }
     static void add_linked(const disk_inode& directory, const std::string& path,
                            std::map<std::uint64_t, linked_file>& found) {
         for (const auto& [name, inode] : directory.entries) {

@@ -45,6 +45,8 @@ public:
     const counter_file& counter() const noexcept { return counter_; }
     /// Runs only this job before its last turn, and must keep the lock.
     void plan(const planned_job& job) noexcept { planned_ = job; }
+    /// Limits its locks to the path of the counter.
+    void name_path() { path_ = counter_file::name(); }
     /// Asks without a time limit until it has had one more turn.
     void take_last_turn() noexcept { is_calm_ = true; }
     bool is_done() const noexcept { return had_last_turn_ && stage_ == stage::resting; }
@@ -108,6 +110,7 @@ private:
             wanted = {lock_name, planned_->ttl, planned_->timeout};
             if (!wanted.waits()) answer_by_ = now_ + answer_max;
         }
+        wanted.path = path_;
         ttl_ = wanted.ttl;
         lease_ = {ttl_, now_};
         is_lost_ = false;
@@ -190,6 +193,7 @@ private:
     random_generator random_;
     time_point now_{};  ///< like CLOCK_BOOTTIME, it drifts with the machine's clock, and never stalls
     std::optional<planned_job> planned_;
+    std::string path_;
     bool is_calm_ = false;
     bool had_last_turn_ = false;
 

@@ -22,6 +22,7 @@ public:
             machine& m = *machines[number % machines.size()];
             users_.emplace_back(world_, m, site_, holds_, counter_file(m.disk(), history, root), number);
             const tunables& t = what_.tuned;
+            if (t.barrier_paths && number % 2 == 0) users_.back().name_path();
             if (t.lock_work == duration::zero()) continue;
             const time_point start(t.lock_start + std::chrono::seconds(number));
             users_.back().plan({start, t.lock_work, t.lock_ttl, number == 0 ? duration::zero() : duration::max()});

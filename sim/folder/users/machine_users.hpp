@@ -43,6 +43,7 @@ public:
           racer(w, m, history, user_options_of(tuned, m.id()), tuned.races_one_in),
           asker(w, m.id(), tuned.barrier_pause_max, std::move(ask)) {
         user.set_away(takes(tuned, m.id()));
+        if (tuned.barrier_paths) asker.draw_paths(m.disk(), root_path);
         // The checkers of logs and savers expect their files on all nodes.
         const bool sends = role_of(tuned, m.id()) != newcomer_role::reader;
         if (sends && m.id().value <= tuned.user.logs)

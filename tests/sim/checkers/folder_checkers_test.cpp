@@ -452,6 +452,33 @@ TEST_CASE("a passed barrier requires contents closed earlier on its node to be o
     CHECK(here.verdict() == "a barrier passed on node 1 without the content previously closed there as f (4 bytes)");
 }
 
+TEST_CASE("a passed barrier with a path requires only the contents at that path") {
+    disk_bench here(1);
+    edit_history history;
+    barrier_promise promise(here.w, "/data", history, [](std::uint64_t) { return 0; });
+    history.closed(node_id(1), "f", as_bytes("text"), {}, false);
+    here.write("/data", "f", "text");
+    for (const std::string path : {"g", "f"}) {
+        CHECK(here.verdict().empty());
+        barrier_promise::question asked = promise.asked(here.disk, path);
+        asked.at += std::chrono::seconds(1);
+        promise.passed(node_id(1), asked, here.disk);
+    }
+    CHECK(here.verdict().starts_with("a barrier for f passed on node 1 without the content"));
+}
+
+TEST_CASE("a barrier with a path must not fail for an unreadable path elsewhere") {
+    disk_bench here(1);
+    edit_history history;
+    barrier_promise promise(here.w, "/data", history, [](std::uint64_t) { return 0; });
+    for (const std::string named : {"the directory", "site", "site/logs/today", "spool"}) {
+        CHECK(here.verdict().empty());
+        promise.failed(node_id(1), promise.asked(here.disk, "site/logs"),
+                       {false, named + ": permission denied", barrier_failure::unreadable});
+    }
+    CHECK(here.verdict() == "a barrier for site/logs failed on node 1 for spool");
+}
+
 TEST_CASE("a passed barrier does not wait for another node's rename onto an existing file") {
     disk_bench here(1), there(2);
     edit_history history;
