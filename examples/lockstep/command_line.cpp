@@ -118,6 +118,8 @@ void add_admin_options(CLI::App& command, command_line& line) {
         ->type_name("HOST")
         ->allow_extra_args(false);
     add_text(command, "--admin-group", "GROUP", given.admin_group, "a group whose members may give commands, too");
+    add_text(command, "--user-group", "GROUP", given.user_group,
+             "a group whose members may run `barrier` and `lock`, and nothing else");
     add_text(command, "--metrics", "HOST:PORT", given.metrics,
              "where to answer only /metrics, /healthz and /readyz; it need not be a loopback address");
 }
@@ -209,6 +211,8 @@ void add_file_commands(CLI::App& app, command_line& line) {
     add_operand(barrier, "[DIR]", directory_help);
     add_text(barrier, "--timeout", "TIME", line.timeout,
              "give up after this time, such as 500ms or 1m30s (default: 30s)");
+    add_text(barrier, "--path", "PATH", line.path,
+             "wait only for the edits at and below this path, and ignore problems elsewhere");
     barrier.add_flag("--all", line.all, "wait for every member, also for those that are down or cut off");
     barrier.add_flag("--readers", line.readers, "also wait for the reachable readers; with --all, for every reader");
     barrier.footer("Nodes that were not waited for are named on standard error.\n"
@@ -331,6 +335,8 @@ void add_lock(CLI::App& app, command_line& line) {
     add_operand(lock, "NAME", "the name of the lock; it is not a path");
     add_operand(lock, "-- PROGRAM...",
                 "after --: a program and its arguments. It sees the edits of all earlier holders");
+    add_text(lock, "--path", "PATH", line.path,
+             "the program uses only files at and below this path: wait for no others, and ignore problems elsewhere");
     add_text(lock, "--timeout", "TIME", line.timeout, "stop waiting for the lock after this time (default: no limit)");
     lock.add_flag("--no-wait", line.lock.no_wait, "do not wait if the lock is held");
     add_text(lock, "--ttl", "TIME", line.lock.ttl,

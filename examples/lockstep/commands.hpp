@@ -45,6 +45,7 @@ struct run_settings {
     std::optional<address> metrics;
     std::vector<std::string> admin_hosts;
     std::optional<::gid_t> admin_group;
+    std::optional<::gid_t> user_group;
     std::string log_level = "info";
     bool insecure = false;
     bool found_on_request = false;
@@ -59,10 +60,12 @@ struct node_target {
     std::optional<std::string> directory;  ///< a replicated directory or one below it; if not set, the current one
     /// The PATH of a command. Without `directory`, it names the node, unless the current directory's node has it.
     std::optional<std::string> path{};
+    bool is_for_users = false;  ///< the members of --user-group may give the command
 };
 
 enum class status_form : std::uint8_t { summary, verbose, json };
 int print_status(const node_target& node, status_form form);
+/// The `path` of `node`, if it is set, limits the barrier.
 int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout, lockstep::barrier_scope scope);
 /// The exit status if giving the command again cannot help. Of `barrier`: some paths need a user to act first, and
 /// everything else has arrived. Of `run`: the node ends for a lasting reason.

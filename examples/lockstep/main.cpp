@@ -172,10 +172,13 @@ int execute(const command_line& line) {
         return complain(lack, runs ? needs_person : 1);
     node_target node;
     if (!line.directories.empty()) node.directory = line.directories.front();
+    node.path = line.path;
+    node.is_for_users = line.command == "barrier" || line.command == "lock";
     if (const std::string refusal = refusal_for_machine(line, node); !refusal.empty())
         return complain(refusal, runs ? needs_person : 1);
     if (runs) return run_command(line, node.directory);
     if (node.directory && node.directory->empty()) return misused("DIR is empty: name a directory");
+    if (line.path && line.path->empty()) return misused("--path is empty: write . for the current directory");
     if (line.command == "leave")
         return node.directory ? leave(*node.directory) : misused("a directory is required: lockstep leave DIR");
     if (line.command == "recover")

@@ -8,6 +8,7 @@
 #include <lockstep/cluster/node/state/member_state.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/node/state/known_root.hpp>
+#include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/os/trusted_path.hpp>
@@ -152,6 +153,18 @@ found_state with_state_owner(found_state found) {
     return found;
 }
 
+/// Whether the directory's node has a socket for users, and this user cannot reach the one for admins.
+bool is_only_for_users(const std::string& directory) {
+    const auto is_denied = [](const fs::path& path, int access) {
+        return ::faccessat(AT_FDCWD, path.c_str(), access, AT_EACCESS) != 0 && errno == EACCES;
+    };
+    const fs::path control = control_of(directory);
+    if (struct ::stat found{}; ::lstat(control.c_str(), &found) != 0 || !is_open_to_users(found.st_mode)) return false;
+    if (is_denied(control / "state-path", R_OK)) return true;
+    const std::string named = named_state(directory);
+    return is_denied((named.empty() ? control : fs::path(named)) / lockstep::admin_socket::name, W_OK);
+}
+
 /// What the directory's `.lockstep` says. A file or a link of that name says nothing.
 found_state follow_control(const std::string& directory) {
     using what = found_state::what;
@@ -163,6 +176,7 @@ found_state follow_control(const std::string& directory) {
         return found_state{kind, directory, state, original, *user};
     };
     if (is_forbidden(control)) return found(what::unreadable, control);
+    if (is_only_for_users(directory)) return {what::unreadable, directory, control, {}, *user, /*serves_users=*/true};
     if (holds_state(control)) return found(what::inside, control);
     const std::string named = named_state(directory);
     if (named.empty()) return found(is_there(control / lockstep::sync::marker_name) ? what::gone : what::none, named);
@@ -258,7 +272,8 @@ std::string found_state::problem() const {
         case what::unreadable:
             return (is_forbidden(directory) ? directory : state) +
                    ": permission denied. Run the command as the node's user, as root, or as a member of its "
-                   "--admin-group";
+                   "--admin-group" +
+                   (serves_users ? ". Its --user-group may run only `barrier` and `lock`" : "");
         case what::foreign:
             return control_of(directory).string() + " belongs to " + user_text(user) + ", but another user controls " +
                    state + ", which it names as the state. Check both with `namei -l`";
@@ -323,8 +338,9 @@ found_state find_state_upwards(const std::string& directory) {
     found_state nearest = find_state(directory);
     for (fs::path at = directory; at.has_relative_path();) {
         // The `.lockstep` of a mounted disk has no state of its own, so the search goes on above one without a state.
-        const bool may_be_disk = nearest.kind == what::unreadable && is_mount_point(nearest.directory);
-        const bool is_doubtful = nearest.is_usable() && !is_self_or_root(nearest.user);
+        const bool may_be_disk =
+            nearest.kind == what::unreadable && !nearest.serves_users && is_mount_point(nearest.directory);
+        const bool is_doubtful = (nearest.is_usable() || nearest.serves_users) && !is_self_or_root(nearest.user);
         if (!nearest.state.empty() && !may_be_disk && !is_doubtful) break;
         at = at.parent_path();
         found_state above = find_state(at);

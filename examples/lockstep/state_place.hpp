@@ -39,7 +39,8 @@ struct found_state {
     std::string directory;
     std::string state{};  ///< empty if unknown
     std::string original{};
-    ::uid_t user = 0;  ///< the node's user, by the owners of its directories
+    ::uid_t user = 0;           ///< the node's user, by the owners of its directories
+    bool serves_users = false;  ///< with `unreadable`: the node has a --user-group, of which this user may be a member
 
     bool is_usable() const { return kind == what::inside || kind == what::apart; }
     /// Why the state cannot be used, and what to do. Empty if it is usable, or if there is none.
@@ -48,6 +49,9 @@ struct found_state {
 
 /// The absolute path of a directory, without links. The functions below take such a path.
 lockstep::result<std::string> real_directory(const std::string& path);
+
+/// Whether this is the mode that `.lockstep` gets from --user-group.
+constexpr bool is_open_to_users(::mode_t mode) { return (mode & 07) == 01; }
 
 bool holds_state(const std::filesystem::path& place);
 /// Whether this is the directory of a node that replicates a state machine.

@@ -159,7 +159,10 @@ std::string ask_directory(const local_node& node) {
 }
 
 std::string unreachable_text(const local_node& node, const error_code& why) {
-    const std::string socket = node.state + "/" + lockstep::admin_socket::name;
+    const std::string socket = node.state + "/" + node.socket_name();
+    if (node.is_for_user && why == lockstep::errc::permission_denied)
+        return socket + ": permission denied. Run the command as the node's user, as root, or as a member of its "
+                        "--user-group or --admin-group";
     if (node.is_of_machine && why == lockstep::errc::connection_refused)
         return "nothing listens on " + socket + ": the node does not run, or its program has opened no cluster_port";
     if (node.is_of_machine && why == lockstep::errc::permission_denied)

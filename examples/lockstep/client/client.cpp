@@ -1,16 +1,20 @@
 // The commands that ask a running node about its files: status, page, barrier, accept-removals and restore-removals.
+#include "../command_line.hpp"
 #include "../commands.hpp"
 #include "../printable.hpp"
 #include "admin_client.hpp"
 #include "host_names.hpp"
+#include "node_connection.hpp"
 #include "status_text.hpp"
 
 #include <lockstep/folder/http/wording/json_fields.hpp>
+#include <lockstep/folder/tree/tree_path.hpp>
 
 #include <boost/json/serialize.hpp>
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 
 namespace program {
 namespace {
@@ -45,6 +49,37 @@ int report_barrier(const node_target& node, const boost::json::object& result, b
                     needs_person);
 }
 
+/// Turns --path into a path of the tree. Returns 0, or else the exit status.
+int find_barrier_path(const node_target& node, steady_clock::time_point deadline, std::string& path) {
+    if (node.admin) {
+        path = (std::filesystem::path(*node.path) / "").lexically_normal().parent_path();
+        if (lockstep::folder::is_tree_path(path)) return 0;
+        return complain("--path " + *node.path + ": with --admin, expected a path as `lockstep status` prints it",
+                        wrong_usage);
+    }
+    // Like the barrier itself, this waits for a node that is just starting.
+    const auto may_come = [](const node_search& search) {
+        return search.node ? search.node->directory == search.node->state : !search.is_hopeless;
+    };
+    while (steady_clock::now() < deadline && may_come(search_local_node(node, /*takes_admin=*/true)))
+        wait_for(std::chrono::milliseconds(100));
+    const auto place = find_local_node(node);
+    if (!place) return 1;
+    const auto found = covering_path(*place, *node.path);
+    path = found.value_or("");
+    return found ? 0 : wrong_usage;
+}
+
+/// Why the node has refused a barrier.
+std::string barrier_refusal_text(const node_target& node, const answer& got, lockstep::barrier_scope scope) {
+    const std::string earlier = ": the node runs an earlier release, which ";
+    const bool is_unknown = got.status == 400 && text_of(got.body, "error").starts_with("timeout_ms");
+    if (node.path && is_unknown) return "barrier: --path" + earlier + "waits only for the whole directory";
+    if (has_readers(scope) && got.status == 400) return "barrier: --readers" + earlier + "has no readers";
+    if (has_all_members(scope) && is_unknown) return "barrier: --all" + earlier + "cannot wait for every member";
+    return unexpected_answer_text(node, got);
+}
+
 }  // namespace
 
 int print_status(const node_target& node, status_form form) {
@@ -68,12 +103,16 @@ int print_page_address(const node_target& node) {
 int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout, lockstep::barrier_scope scope) {
     const bool all = has_all_members(scope);
     const auto deadline = steady_clock::now() + timeout;
+    std::string path;
+    if (const int status = node.path ? find_barrier_path(node, deadline, path) : 0; status != 0) return status;
     std::string missing;
     do {
         const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - steady_clock::now());
         const auto wait = std::max(left, std::chrono::milliseconds(0));
-        const std::string target = "/barrier?timeout_ms=" + std::to_string(wait.count()) + (all ? "&all=true" : "") +
-                                   (has_readers(scope) ? "&readers=true" : "");
+        const std::string target = with_query("/barrier", {{"timeout_ms", std::to_string(wait.count())},
+                                                           {"all", all ? "true" : ""},
+                                                           {"readers", has_readers(scope) ? "true" : ""},
+                                                           {"path", path}});
         const answer got = post(node, target, wait + std::chrono::seconds(1));
         const auto& body = got.body;
         if (got.is_hopeless) return complain(got.problem);
@@ -86,12 +125,8 @@ int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout,
             missing = text_of(body, "missing");
         } else if (got.status >= 500) {  // the node is stopping or busy, or a proxy cannot reach it yet
             missing = has(body, "error", kind::string) ? text_of(body, "error") : unexpected_answer_text(node, got);
-        } else if (has_readers(scope) && got.status == 400) {
-            return complain("barrier: --readers: the node runs an earlier release, which has no readers");
-        } else if (all && got.status == 400 && text_of(body, "error").starts_with("timeout_ms")) {
-            return complain("barrier: --all: the node runs an earlier release, which cannot wait for every member");
         } else {
-            return complain(unexpected_answer_text(node, got));
+            return complain(barrier_refusal_text(node, got, scope));
         }
         wait_for(
             std::clamp<steady_clock::duration>(deadline - steady_clock::now(), {}, std::chrono::milliseconds(100)));

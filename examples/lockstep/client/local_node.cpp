@@ -5,6 +5,7 @@
 #include "admin_client.hpp"
 
 #include <lockstep/folder/tree/path.hpp>
+#include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/trusted_path.hpp>
 
 #include <cstdlib>
@@ -44,7 +45,10 @@ std::filesystem::path with_outer_links_followed(const std::filesystem::path& pat
         if (name.empty()) continue;
         std::error_code error;
         const bool is_link = std::filesystem::is_symlink(followed / name, error);
-        if (is_link && !is_replicated) is_replicated = find_state_upwards(followed).is_usable();
+        if (is_link && !is_replicated) {
+            const found_state above = find_state_upwards(followed);
+            is_replicated = above.is_usable() || above.serves_users;
+        }
         followed /= name;
         if (!is_link || is_replicated) continue;
         if (auto real = std::filesystem::weakly_canonical(followed, error); !error) followed = std::move(real);
@@ -95,6 +99,8 @@ node_search search_upwards(const std::string& start, const node_target& target, 
                                 recorded_directory(found.state) == found.directory;
         return is_checked ? node_search{node} : confirmed(node);
     }
+    if (found.serves_users && target.is_for_users)
+        return {local_node{found.directory, found.state, start, found.user, false, /*is_for_user=*/true}};
     // A first start writes the marker a moment before it names the state.
     if (found.kind != found_state::what::none) return {.problem = found.problem(), .is_hopeless = !found.state.empty()};
     if (holds_machine_state(start))
@@ -108,6 +114,10 @@ node_search search_upwards(const std::string& start, const node_target& target, 
 }
 
 }  // namespace
+
+const char* local_node::socket_name() const {
+    return is_for_user ? lockstep::admin_socket::user_name : lockstep::admin_socket::name;
+}
 
 node_search search_local_node(const node_target& target, bool takes_admin) {
     const auto start = start_directory(target);
@@ -156,6 +166,17 @@ std::optional<std::string> tree_path(const local_node& node, const std::string& 
     else if (lockstep::folder::is_reserved(*path)) complain(given + " belongs to the node, and is not replicated");
     else return path;
     return std::nullopt;
+}
+
+std::optional<std::string> covering_path(const local_node& node, const std::string& given) {
+    auto path = tree_path(node, given);
+    if (!path) return path;
+    std::error_code error;
+    const auto real = std::filesystem::weakly_canonical(std::filesystem::path(node.here) / given, error);
+    const auto target = error ? std::nullopt : part_below(node.directory, real);
+    while (target && !lockstep::folder::is_within(*target, *path))
+        path = std::string(lockstep::folder::split_last(*path).first);
+    return path;
 }
 
 std::string shown_path(const std::string& path) { return path.empty() ? "." : printable(path); }

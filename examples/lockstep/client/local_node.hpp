@@ -17,6 +17,9 @@ struct local_node {
     std::string here;            ///< where the user's paths start: the current directory, or that of -C
     ::uid_t user = 0;            ///< who must listen on the socket in `state`
     bool is_of_machine = false;  ///< the node replicates a state machine, and all three paths are its directory
+    bool is_for_user = false;    ///< this user can reach only the socket of --user-group, and `state` is `.lockstep`
+
+    const char* socket_name() const;
 };
 
 struct node_search {
@@ -42,6 +45,10 @@ lockstep::result<lockstep::os::posix_file_system::directory> open_for_output(con
 /// The path in the tree, "" for its top. Follows no link inside the directory. Complains if `given` is empty, outside
 /// the directory or in `.lockstep`; the exit status is then `wrong_usage`.
 std::optional<std::string> tree_path(const local_node& node, const std::string& given);
+
+/// Like tree_path(), for --path. If a link leads from `given` to another place in the directory, the user may mean either.
+/// The result is then the nearest directory above both.
+std::optional<std::string> covering_path(const local_node& node, const std::string& given);
 
 /// A path of the tree for a terminal; "." for the top.
 std::string shown_path(const std::string& path);

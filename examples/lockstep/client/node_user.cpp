@@ -55,7 +55,7 @@ lockstep::result<socket_peer> peer_of(int connection) {
 
 lockstep::result<lockstep::os::descriptor> connect_to_node(const local_node& node) {
     using lockstep::os::is_self_or_root;
-    const auto place = lockstep::admin_socket::in(node.state);
+    const auto place = lockstep::admin_socket::in(node.state, node.socket_name());
     if (!place) return place.error();
     const auto endpoint = place->endpoint();
     lockstep::os::descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
@@ -65,6 +65,8 @@ lockstep::result<lockstep::os::descriptor> connect_to_node(const local_node& nod
     if (::fcntl(socket.get(), F_SETFL, 0) != 0) return lockstep::os::file_error(errno);
     const auto peer = peer_of(socket.get());
     if (!peer) return peer.error();
+    // After `chown -R root`, only the node can make a socket in `.lockstep`, and a user cannot see whose the state is.
+    if (node.is_for_user && node.user == 0) return socket;
     if (peer->user == node.user || (is_self_or_root(peer->user) && is_self_or_root(node.user))) return socket;
     return make_error_code(lockstep::errc::foreign_owner);
 }

@@ -2,6 +2,7 @@
 
 #include "../client/admin_client.hpp"
 #include "../client/host_names.hpp"
+#include "../client/node_connection.hpp"
 #include "lock_keeper.hpp"
 #include "process_tree.hpp"
 
@@ -201,9 +202,10 @@ private:
 };
 
 /// The next holder does not depend on this barrier. So its failure is only a message.
-void spread_edits(const local_node& node) {
-    const node_target target{std::nullopt, node.directory};
-    const answer got = post(target, "/barrier?timeout_ms=30000", std::chrono::seconds(31));
+void spread_edits(const local_node& node, const std::string& path) {
+    const node_target target{std::nullopt, node.directory, std::nullopt, /*is_for_users=*/true};
+    const answer got =
+        post(target, with_query("/barrier", {{"timeout_ms", "30000"}, {"path", path}}), std::chrono::seconds(31));
     if (got.status == 200) return;
     const char* const key = got.body.contains("missing") ? "missing" : "error";
     complain(
@@ -219,9 +221,12 @@ int lock_command(const command_line& line, const node_target& node) {
     if (const std::string wrong = read_lock_options(line, wanted); !wrong.empty()) return complain(wrong, wrong_usage);
     const auto found = find_local_node(node);
     if (!found) return lock_not_taken;
+    const auto path = node.path ? covering_path(*found, *node.path) : "";
+    if (!path) return wrong_usage;
+    wanted.path = *path;
     lock_front front({*found, std::move(wanted), *line.history.program});
     const int status = front.run();
-    if (front.is_released()) spread_edits(*found);
+    if (front.is_released()) spread_edits(*found, *path);
     if (front.is_ended_by_ctrl_c()) ::raise(SIGINT);
     return status;
 }

@@ -25,8 +25,10 @@ lock_link::lock_link(const local_node& node, const lockstep::lock_options& wante
         if (time == lockstep::duration::max()) return std::string();
         return std::to_string(std::chrono::ceil<std::chrono::milliseconds>(time).count());
     };
-    const std::string target = with_query(
-        "/lock", {{"name", wanted.name}, {"ttl_ms", in_ms(wanted.ttl)}, {"timeout_ms", in_ms(wanted.timeout)}});
+    const std::string target = with_query("/lock", {{"name", wanted.name},
+                                                    {"ttl_ms", in_ms(wanted.ttl)},
+                                                    {"timeout_ms", in_ms(wanted.timeout)},
+                                                    {"path", wanted.path}});
     write("POST " + target + " HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: lockstep-lock\r\n\r\n");
 }
 

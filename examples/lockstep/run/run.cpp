@@ -14,6 +14,7 @@
 #include "spare_memory.hpp"
 #include "start_notice.hpp"
 #include "state_records.hpp"
+#include "user_server.hpp"
 
 #include <lockstep/cluster/member/member_options.hpp>
 #include <lockstep/folder/http/admin_server.hpp>
@@ -103,6 +104,7 @@ public:
         if (notice_.is_awaited()) tell_systemd();
         rt_.run();
         admin_.stop();
+        if (users_) users_->stop();
         node_->stop();
         return code_;
     }
@@ -190,6 +192,7 @@ private:
         } else if (settings_.admin_group) {
             allow_group(*settings_.admin_group);
         }
+        serve_users();
         if (settings_.found_on_request) std::remove(founding_request(state_).c_str());
         if (joins_with_files_) tell_fate_of_files();
         if (first_size_) tell_state_place();
@@ -209,6 +212,17 @@ private:
         if (auto shared = share_socket(state_, group); !shared)
             write(level::warning, "--admin-group: cannot give the socket to that group: " + shared.error().message());
         if (is_apart_) (void)share_state_path(directory_, group);  // without it, members name the state with -C
+    }
+
+    void serve_users() {
+        if (settings_.user_group) {
+            const auto listening = users_.emplace(rt_, *node_, directory_, *settings_.user_group).listen();
+            if (listening) return;
+            write(level::warning, "--user-group: cannot give that group a socket in " + directory_ +
+                                      "/.lockstep: " + listening.error().message() +
+                                      ". The node's user must be root, be a member of the group, or have CAP_CHOWN");
+        }
+        close_to_users(directory_);
     }
 
     /// The group loses its way to the socket whenever the node narrows `.lockstep`, or makes it again.
@@ -252,6 +266,7 @@ private:
         for (const lockstep::report& change : changes_.update(status, rt_.now())) observe(change);
         for (const lockstep::report& progress : first_copy_.update(status, rt_.now())) observe(progress);
         if (settings_.admin_group) share_again(*settings_.admin_group);
+        if (users_) users_->repair();
         const lockstep::time_point next = lockstep::next_multiple(rt_.now(), std::chrono::seconds(1));
         timer_.expires_at(std::chrono::steady_clock::time_point(next.time_since_epoch()));
         timer_.async_wait([this](lockstep::error_code cancelled) {
@@ -302,6 +317,7 @@ private:
         code_ = log_.complain(why);
         if (lasts) code_ = needs_person;
         admin_.stop();
+        if (users_) users_->stop();
         end_.expires_after(last_answers_max);
         end_.async_wait([this](lockstep::error_code) { rt_.stop(); });
     }
@@ -316,6 +332,7 @@ private:
     std::unique_ptr<lockstep::any_folder_node> node_;
     spare_memory memory_{rt_};
     lockstep::admin_server admin_;
+    std::optional<user_server> users_;
     page_commands page_commands_{rt_.context(), state_};
     /// A server of its own, so that connections from the network cannot displace those of commands.
     std::unique_ptr<lockstep::admin_server> metrics_;

@@ -126,12 +126,17 @@ std::string check_peers(const run_arguments& given, run_settings& out) {
     return {};
 }
 
-std::string check_group(const run_arguments& given, run_settings& out) {
-    if (!given.admin_group) return {};
-    const auto* const found = ::getgrnam(given.admin_group->c_str());
-    if (!found) return "--admin-group " + *given.admin_group + ": there is no such group";
-    out.admin_group = found->gr_gid;
+std::string find_group(const char* option, const std::optional<std::string>& name, std::optional<::gid_t>& out) {
+    if (!name) return {};
+    const auto* const found = ::getgrnam(name->c_str());
+    if (!found) return option + (" " + *name) + ": there is no such group";
+    out = found->gr_gid;
     return {};
+}
+
+std::string check_group(const run_arguments& given, run_settings& out) {
+    const std::string wrong = find_group("--admin-group", given.admin_group, out.admin_group);
+    return wrong.empty() ? find_group("--user-group", given.user_group, out.user_group) : wrong;
 }
 
 std::string check_election_timeout(const run_arguments& given, run_settings& out) {

@@ -13,6 +13,7 @@ namespace program {
 struct run_arguments {
     std::optional<std::string> id, directory, listen, advertise, join, admin, admin_group, metrics, state, history_max;
     std::optional<std::string> cluster, secret, reader_secret, spare_max, preferred_leader, owners, upload_limit;
+    std::optional<std::string> user_group;
     std::string watcher = "auto", log_level = "info", inline_max = "64K", log_size = "64M", kept_max = "1G";
     std::string election_timeout = "500ms", history_age = "30d";
     std::vector<std::string> peers, admin_hosts, only;

@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <string>
@@ -25,16 +26,18 @@ class admin_socket {
 public:
     using protocol = boost::asio::local::stream_protocol;
     static constexpr const char* name = "admin.sock";
+    /// The socket of `lockstep run --user-group`, which is always in `.lockstep`.
+    static constexpr const char* user_name = "user.sock";
 
     /// Opens `directory`, whose path may have any length. The socket need not exist.
-    static result<admin_socket> in(const std::string& directory) {
+    static result<admin_socket> in(const std::string& directory, const char* file = name) {
         auto opened = os::open_trusted_path(directory);
         if (!opened) return opened.error();
         // The path through /proc is short, and no rename can redirect it.
-        std::string path = directory + "/" + name;
+        std::string path = directory + "/" + file;
         if (os::detail::has_proc() || path.size() >= sizeof(sockaddr_un::sun_path) - 1)
-            path = os::detail::path_through_proc(opened->get(), name);
-        return admin_socket(std::move(*opened), std::move(path));
+            path = os::detail::path_through_proc(opened->get(), file);
+        return admin_socket(std::move(*opened), file, std::move(path));
     }
 
     /// Valid while this object exists.
@@ -48,6 +51,8 @@ public:
         // On Linux, bind() gives the file the mode of the socket. So the file never has a wider one.
         if (!error && ::fchmod(acceptor.native_handle(), 0600) != 0) error = os::file_error(errno);
         if (!error) acceptor.bind(endpoint(), error);
+        // Entries from a default ACL would take effect as soon as a group gets the socket.
+        if (!error) ::lremovexattr(path_.c_str(), "system.posix_acl_access");
         if (!error) acceptor.listen(protocol::acceptor::max_listen_connections, error);
         if (!error) return {};
         error_code ignored;
@@ -56,7 +61,7 @@ public:
     }
 
     /// Removes the socket, since some backup programs fail on one.
-    void remove() const { ::unlinkat(directory_.get(), name, 0); }
+    void remove() const { ::unlinkat(directory_.get(), file_.c_str(), 0); }
 
     /// Whether the other end runs as this process's user or as root. The mode alone is not enough: `chmod -R` widens it.
     static bool is_from_owner(protocol::socket& connection) {
@@ -67,10 +72,11 @@ public:
     }
 
 private:
-    admin_socket(os::descriptor directory, std::string path)
-        : directory_(std::move(directory)), path_(std::move(path)) {}
+    admin_socket(os::descriptor directory, std::string file, std::string path)
+        : directory_(std::move(directory)), file_(std::move(file)), path_(std::move(path)) {}
 
     os::descriptor directory_;
+    std::string file_;
     std::string path_;
 };
 
