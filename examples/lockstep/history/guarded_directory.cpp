@@ -32,7 +32,7 @@ std::string_view last_name(const std::string& path) { return lockstep::folder::s
 lockstep::result<> guarded_directory::open(lockstep::result<directory> top) {
     if (!top) return top.error();
     top_ = std::move(*top);
-    staged_name_ = std::string(staged_prefix) + std::to_string(::getpid()) + "-" + std::to_string(files_.clock_ns());
+    staged_name_ = std::string(staged_prefix) + retired_files::unused_suffix();
     return {};
 }
 

@@ -4,19 +4,17 @@
 
 #include <unistd.h>
 
-#include <chrono>
+#include <cstdint>
+#include <random>
 #include <tuple>
 #include <utility>
 
 namespace program {
-namespace {
 
-std::string unused_suffix() {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    return std::to_string(::getpid()) + "-" + std::to_string(now.count());
+std::string retired_files::unused_suffix() {
+    std::random_device random;
+    return std::to_string(::getpid()) + "-" + std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
 }
-
-}  // namespace
 
 retired_files::retired_files(file_system& files, directory control, directory staging)
     : files_(files), control_(std::move(control)), staging_(std::move(staging)) {}

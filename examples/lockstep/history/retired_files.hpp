@@ -18,6 +18,9 @@ public:
 
     /// Marks a file in `.lockstep` that a killed command did not pass on.
     static constexpr std::string_view left_over_prefix = "replaced-";
+    /// Ends the name of a user's file in `.lockstep`. It is random, because with --user-group all users may enter that
+    /// directory, and could open a file whose name they know.
+    static std::string unused_suffix();
 
     /// Takes the volume's `.lockstep` and `.lockstep/staging`.
     retired_files(file_system& files, directory control, directory staging);
