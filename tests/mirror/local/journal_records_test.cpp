@@ -25,6 +25,13 @@ sync::local_record record(std::uint64_t n, const std::string& name, entry_id par
     return r;
 }
 
+sync::local_record fitted_record() {
+    sync::local_record r = record(8, "fitted");
+    r.fit = sync::shared_fit({{{account_kind::user, {1500}}, {account_kind::group, {7, "team"}}}, 040});
+    r.has_outdated_rights = true;
+    return r;
+}
+
 sync::intent_record intent(const std::string& staged, std::uint64_t n) {
     sync::intent_record i;
     i.staged = staged;
@@ -91,6 +98,8 @@ std::vector<sync::journal_record> samples() {
             over_held,
             numbered,
             subvolume,
+            fitted_record(),
+            proposal(fitted_record()),
             sync::root_status{record(1, "").disk, 12}};
 }
 
@@ -106,6 +115,7 @@ TEST_CASE("each record is read as it was written") {
     }
     const auto back = sync::decode_record(sync::encode_record(record(1, "a"))).value();
     CHECK(std::get<sync::local_record>(back) == record(1, "a"));
+    CHECK(std::get<sync::local_record>(*sync::decode_record(sync::encode_record(fitted_record()))) == fitted_record());
 }
 
 TEST_CASE("a record is written in the lowest format version that can represent it") {
@@ -172,7 +182,7 @@ TEST_CASE("a record is refused if it is truncated, has trailing bytes or has a n
         bytes.push_back(std::byte{0});
         CHECK(sync::decode_record(bytes).error() == errc::corrupt);
         bytes.pop_back();
-        bytes[0] = std::byte{6};
+        bytes[0] = std::byte{7};
         CHECK(sync::decode_record(bytes).error() == errc::newer_format);
     }
     byte_buffer unknown = sync::encode_record(sync::erased_record{id(5)});

@@ -122,14 +122,19 @@ class Owners(Servers):
 
     def test_an_unknown_group_or_a_refusing_disk_is_named(self) -> None:
         ann.is_refused("lockstep run anns --owners names", "CAP_CHOWN", status=3)
-        root.does("mkdir b; head -c 2M /dev/urandom >f; chgrp team f; cp /etc/group groups")
+        root.does("mkdir b; head -c 2M /dev/urandom >f; chgrp team f; chmod 660 f; cp /etc/group groups")
         self.mount("mount -t ramfs -o mode=755 none", "b")
         self.mount("mount --bind groups", "/etc/group")
         self.serve("a")
         root.does("lockstep barrier a; mv f a; lockstep barrier a; sleep 0.2; echo root:x:0: >groups")
-        self.assertRaisesRegex(AssertionError, r"f: .*no matching account \(group team\)", self.serve, "b")
+        self.serve("b")
+        self.assertEqual(rights("b")["f"][:3], (0, SERVICE_ID, "0o100600"))
+        self.assertRegex(root.tries("lockstep status b").stdout, "f: .*no match for group team")
+        root.does("echo 1 >>b/f; chmod u+x b/f; mv b/f b/g; cp -a b/g b/f; lockstep barrier b")
+        self.running["b"].stop()
+        self.serve("b")
         root.does("echo team:x:63005: >>groups; lockstep barrier b")
-        self.assertEqual(os.stat("b/f").st_gid, 63005)
+        self.assertEqual([rights("b")[name][:3] for name in "fg"], [(0, 63005, "0o100760")] * 2)
 
         os.setxattr("a/f", "user.note", b"1")
         root.does("lockstep barrier a; echo 2 >>b/f; lockstep barrier b")

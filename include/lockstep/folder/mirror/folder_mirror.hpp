@@ -25,6 +25,7 @@
 #include <lockstep/folder/mirror/scan/ignore_keeper.hpp>
 #include <lockstep/folder/mirror/scan/rights_keeper.hpp>
 #include <lockstep/folder/mirror/taking.hpp>
+#include <lockstep/folder/mirror/write/awaited_accounts.hpp>
 #include <lockstep/folder/mirror/write/folder_writer.hpp>
 
 #include <algorithm>
@@ -390,6 +391,7 @@ private:
             }
         }
         rights_.follow();
+        if (accounts_.turn()) writer_.collect_writes();
         if (!distrusted_.empty() || !verified_.empty()) take_checks();
         reader_.prepare();
         plan_set_back();
@@ -556,15 +558,12 @@ private:
         const auto queued = [this](const std::string& path) { return context_.scans.oldest_generation(path); };
         context_.flushes.finish(context_.now(), tracker_, queued, [this](const std::string& path) {
             std::optional<std::uint64_t> oldest = tracker_.oldest_generation();
-            const auto take = [&](std::optional<std::uint64_t> g) {
-                if (g) oldest = std::min(oldest.value_or(*g), *g);
-            };
+            const auto take = [&](std::optional<std::uint64_t> g) { oldest = detail::older_generation(oldest, g); };
             if (!context_.scanned_once) take(0);
-            take(displaced_.oldest_generation());
-            take(large_reader_.oldest_generation(path));
-            take(reader_.oldest_generation());
-            take(ignore_.rules().oldest_generation());
-            take(untracks_.oldest_generation());
+            for (const auto& of_part :
+                 {displaced_.oldest_generation(), large_reader_.oldest_generation(path), reader_.oldest_generation(),
+                  ignore_.rules().oldest_generation(), untracks_.oldest_generation(), accounts_.oldest_generation()})
+                take(of_part);
             return oldest;
         });
     }
@@ -676,6 +675,7 @@ private:
     displaced_edits<context_type> displaced_{context_, large_reader_};
     folder_reader<context_type> reader_{context_, large_reader_, ignore_, [this] { turn(); }};
     folder_writer<context_type> writer_{context_, large_reader_, builder_, displaced_};
+    detail::awaited_accounts<context_type> accounts_{context_, [this] { turn_soon(); }};
     large_file_builder<context_type> builder_{context_,
                                               [this](const auto& file, error_code e) { large_file_built(file, e); }};
     detail::flush_starter<context_type> flusher_{context_, reader_, displaced_, ignore_, [this] { turn(); }};

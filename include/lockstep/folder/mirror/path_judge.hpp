@@ -82,6 +82,7 @@ private:
         if (has_undecided_edit()) return {path_state::sending, "an edit on this node is not committed yet"};
         if (here_ && differs_on_disk())
             return {path_state::sending, "it has changed on this node, which has not proposed the edit yet"};
+        if (is_written() && here_->fit) return {path_state::skipped, explain(*here_->fit)};
         if (is_written() && has_unequal_xattrs(*here_))
             return {path_state::skipped, explain(why_unequal_xattrs(*here_))};
         if (is_written()) return {path_state::in_sync, in_sync_reason()};

@@ -20,6 +20,8 @@ struct local_entry {
     bool parked = false;  ///< temporarily moved to the staging directory; `where` is its previous location
     shared_metadata
         metadata{};  ///< with the accounts as the cluster names them; also the parts that this node does not apply
+    /// The owner, ACLs and mode need a step even if they are the committed ones, as when a missing account has come.
+    bool has_outdated_rights = false;
     friend bool operator==(const local_entry&, const local_entry&) = default;
 };
 

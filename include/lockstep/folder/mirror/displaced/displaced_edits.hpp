@@ -307,7 +307,7 @@ private:
         sync::local_record read = file.item.expected;
         read.hash = found.hash;
         read.size = found.size;
-        read.mode = found.disk.mode & 0777;
+        if (sync::has_other_mode(found, read)) read.mode = found.disk.mode & 0777;
         read.mtime_ns = found.disk.mtime_ns;
         read.disk = found.disk;
         read.stamps_trusted = read.doubted = false;

@@ -6,6 +6,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/folder/mirror/edits/delayed_moves.hpp>
 #include <lockstep/folder/mirror/edits/edit_syncs.hpp>
+#include <lockstep/folder/mirror/edits/former_inodes.hpp>
 #include <lockstep/folder/mirror/edits/gone_versions.hpp>
 #include <lockstep/folder/mirror/edits/lost_edits.hpp>
 #include <lockstep/folder/mirror/edits/opened_directories.hpp>
@@ -223,6 +224,15 @@ public:
     LOCKSTEP_DECL void adopted(const local_record& record);
 
     gone_versions& gone_everywhere() noexcept { return gone_; }
+
+    /// Has the writer set the entry's rights again, although its record has the committed ones.
+    void outdate_rights(entry_id entry) {
+        local_record record = *local_.find(entry);
+        record.has_outdated_rights = true;
+        local_.put(record);
+        plan_again(entry);
+    }
+    void plan_again(entry_id entry) { stale_.insert(entry); }
 
     /// Has a scan read the file, even if its timestamps are unchanged. Damaged bytes become a conflict copy.
     void suspect(entry_id file, std::uint64_t generation) {
@@ -554,6 +564,7 @@ private:
     std::set<entry_id> untracking_;               // entries whose undecided command is from untrack()
     std::set<entry_id> with_ignored_;
     opened_directories opened_;
+    detail::former_inodes former_;
     std::map<entry_id, std::uint32_t> closed_modes_;  // of directories with a temporary mode, or whose chmod waits
     detail::removed_directories removed_directories_;
     gone_versions gone_;

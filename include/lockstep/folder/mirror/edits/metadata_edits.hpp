@@ -34,6 +34,7 @@ inline bool take_as_seen(local_record& record, const found_metadata& found) {
     const metadata_parts yielding = found.yields ? record.seen->differences(*found.seen) : 0;
     record.metadata = record.metadata->with(fresh | yielding, *found.named);
     record.seen = found.seen;
+    if (record.fit && yielding != 0) record.has_outdated_rights = true;
     return true;
 }
 
@@ -49,10 +50,12 @@ inline void add_metadata(folder::command& command, local_record& record, const l
     record.seen = source.seen;
     record.owes_names = source.owes_names;
     take_as_seen(record, found);
+    record.fit = found.fit;
+    record.has_outdated_rights = found.fit && (found.needs_fit || record.has_outdated_rights);
     const bool is_link = old.type == folder::entry_type::symlink;
     if (is_link && !record.metadata) record.metadata = found.named;
     record.metadata = folder::edited(record.metadata, command.mode, changes, *found.named);
-    record.owes_names |= !bare_accounts_of(found.named->only(changes.sets | changes.offers)).empty();
+    record.owes_names |= !bare_accounts_of(found.named->only(changes.sets | changes.offers), found.fit).empty();
     if (moved) {
         // For a part that the cluster does not know, the file would otherwise get the value of the replaced one.
         record.metadata = record.metadata->with(old.metadata->known() & ~record.metadata->known(), *found.named);

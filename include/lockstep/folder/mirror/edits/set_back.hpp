@@ -130,10 +130,12 @@ private:
     void take_attributes(finding found, entry_id id, std::uint64_t generation) {
         found.what = kind::refreshed;
         found.entry = id;
+        const bool has_new_mode = has_other_mode(found, *local_.find(id));
         tracker_.find(found, generation);
         local_record record = *local_.find(id);
         if (record.disk != found.disk) return;  // the tracker has asked for another scan
-        if (record.type != folder::entry_type::symlink) record.mode = found.mode();
+        if (record.type != folder::entry_type::symlink && has_new_mode) record.mode = found.mode();
+        if (record.fit && has_new_mode) record.has_outdated_rights = true;
         if (record.type == folder::entry_type::file) record.mtime_ns = found.disk.mtime_ns;
         put(record);
     }

@@ -34,13 +34,20 @@ void for_each_account(const file_metadata& value, Visit visit) {
             if (e.has_account()) visit(e.tag == acl_tag::user ? account_kind::user : account_kind::group, e.who);
 }
 
-/// Root needs no name.
-inline bare_accounts bare_accounts_of(const file_metadata& value) {
+/// Root needs no name. A number that `fit` misses is another machine's, so it does not count.
+inline bare_accounts bare_accounts_of(const file_metadata& value, const shared_fit& fit = {}) {
     bare_accounts all;
     for_each_account(value, [&](account_kind kind, const system_account& a) {
-        if (a.name.empty() && a.number != 0) all.insert({kind, a.number});
+        if (a.name.empty() && a.number != 0 && !fit.misses(kind, a)) all.insert({kind, a.number});
     });
     return all;
+}
+
+/// The numbers for which this node must still send names. The record of a link lacks its metadata between a chown and the
+/// step that makes the link anew.
+inline bare_accounts owed_by(const local_record& record) {
+    if (!record.owes_names) return {};
+    return bare_accounts_of(record.metadata ? *record.metadata : *record.seen, record.fit);
 }
 
 /// Gives the bare accounts of `record` the names that their numbers have in `named`. Returns the parts that change.
@@ -48,12 +55,15 @@ inline metadata_parts add_late_names(local_record& record, const file_metadata& 
     if (!record.owes_names) return 0;
     file_metadata value = *record.metadata;
     value.change_accounts([&](account_kind kind, system_account& bare) {
+        if (record.fit.misses(kind, bare)) return;
         for_each_account(named, [&](account_kind other_kind, const system_account& other) {
             if (bare.name.empty() && other_kind == kind && other.number == bare.number) bare = other;
         });
     });
     const metadata_parts changed = value.differences(*record.metadata);
-    if (changed != 0) record.metadata = std::move(value);
+    if (changed == 0) return 0;
+    detail::join_repeated_entries(value);
+    record.metadata = std::move(value);
     return changed;
 }
 
@@ -66,8 +76,8 @@ inline bool has_late_names(const local_record& record, const file_metadata& name
 /// Whether the record keeps `owes_names` when it gets committed metadata. Another node may have sent other numbers.
 inline bool still_owes_names(const local_record& record, const file_metadata& committed) {
     if (!record.owes_names) return false;
-    const bare_accounts bare = bare_accounts_of(committed);
-    return !bare.empty() && std::ranges::includes(bare_accounts_of(*record.seen), bare);
+    const bare_accounts bare = bare_accounts_of(committed, record.fit);
+    return !bare.empty() && std::ranges::includes(owed_by(record), bare);
 }
 
 }  // namespace lockstep::sync

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
+#include <lockstep/folder/mirror/local/rights_fit.hpp>
 #include <lockstep/folder/tree/local_entry.hpp>
 
 #include <cstdint>
@@ -48,8 +49,16 @@ struct local_record : folder::local_entry {
     /// This node has sent an account of `metadata` without a name, and sends the name once it has one. Other nodes must
     /// not do that, since the number may mean somebody else there.
     bool owes_names = false;
+    /// Set if this machine lacks accounts of `metadata`. Then `mode` and `metadata` are still as in the cluster, while
+    /// `disk.mode` and `seen` have the stand-ins and the narrowed rights.
+    shared_fit fit{};
     friend bool operator==(const local_record&, const local_record&) = default;
 };
+
+/// The mode that a step with this record sets.
+inline std::uint32_t mode_on_disk(const local_record& record) noexcept {
+    return record.fit ? record.mode & ~record.fit->closed_bits : record.mode;
+}
 
 /// Call when the file has just been read or written.
 inline void forget_doubts(local_record& record) noexcept {

@@ -9,9 +9,11 @@
 #include <lockstep/folder/mirror/local/time_grain.hpp>
 
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -172,6 +174,7 @@ public:
         by_inode_.erase(inode_of{}(*record));
         marked_.erase(id);
         unequal_.erase(id);
+        replace_fitted(record, nullptr);
         by_id_.erase(id);
     }
 
@@ -216,6 +219,33 @@ public:
         unequal_.visit_from(root_entry, [&](const packed_record& record) { return f(record.unpacked()); });
         return unequal_.size();
     }
+
+    /// Whether any record has a `fit`.
+    bool has_fitted() const noexcept { return !fitted_.empty(); }
+    /// Like visit_unequal_xattrs(), for the records with a `fit`.
+    template <class F>
+    std::size_t visit_fitted(F f) const {
+        const content_key first{{}, std::numeric_limits<std::int64_t>::min(), root_entry};
+        fitted_.visit_from(first, [&](const packed_record& record) { return f(record.unpacked()); });
+        return fitted_.size();
+    }
+    /// The same for those with this content and, if it is given, this mtime on the disk.
+    template <class F>
+    void visit_fitted_with(const content_hash& hash, std::optional<std::int64_t> mtime_ns, F f) const {
+        const content_key first{hash, mtime_ns.value_or(std::numeric_limits<std::int64_t>::min()), root_entry};
+        fitted_.visit_from(first, [&](const packed_record& record) {
+            const bool has_mtime = !mtime_ns || record.disk().mtime_ns == *mtime_ns;
+            return record.entry()->hash == hash && has_mtime && f(record.unpacked());
+        });
+    }
+    /// The accounts that any record lacks. Linear in the number of records with a `fit`.
+    missing_accounts all_missing() const {
+        missing_accounts all;
+        fitted_.for_each([&](const packed_record& r) { all.insert(r.fit()->missing.begin(), r.fit()->missing.end()); });
+        return all;
+    }
+    /// Grows whenever all_missing() may have changed.
+    std::uint64_t fit_changes() const noexcept { return fit_changes_; }
 
     /// Whether the chain of parents leads from `id` to the root, or to an entry that is parked in staging.
     bool is_rooted(entry_id id) const {
@@ -286,6 +316,19 @@ private:
         }
     };
 
+    using content_key = std::tuple<content_hash, std::int64_t, entry_id>;
+    struct content_of {
+        content_key operator()(const packed_record& r) const noexcept {
+            return {r.entry()->hash, r.disk().mtime_ns, r.id()};
+        }
+    };
+
+    void replace_fitted(const packed_record* old, const packed_record* fresh) {
+        if (old && old->fit()) fitted_.erase(content_of{}(*old));
+        if (fresh && fresh->fit()) fitted_.put(fresh);
+        if ((old ? old->fit() : shared_fit()) != (fresh ? fresh->fit() : shared_fit())) ++fit_changes_;
+    }
+
     static known_record unpacked(const packed_record* r) { return r ? known_record(r->unpacked()) : std::nullopt; }
     static bool is_mount_or_held(const packed_record& r) noexcept {
         return r.held() != hold::none || r.disk().mount == mount_point::yes;
@@ -306,6 +349,7 @@ private:
         else marked_.erase(record.id);
         if (has_unequal_xattrs(record)) unequal_.put(fresh.get());
         else unequal_.erase(record.id);
+        replace_fitted(old, fresh.get());
         has_had_metadata_ = has_had_metadata_ || record.metadata;
         by_id_.put(std::move(fresh));
     }
@@ -349,6 +393,8 @@ private:
     persistent_index<const packed_record*, inode_of> by_inode_;
     persistent_index<const packed_record*, id_of> marked_;   ///< mount points and held entries
     persistent_index<const packed_record*, id_of> unequal_;  ///< see has_unequal_xattrs()
+    persistent_index<const packed_record*, content_of> fitted_;
+    std::uint64_t fit_changes_ = 0;
     folder::recent_metadata recent_;
     bool has_had_metadata_ = false;
 };

@@ -55,6 +55,30 @@ inline std::uint8_t rights_of(const acl_entries& list, acl_tag tag) noexcept {
     return found == list.end() ? std::uint8_t{7} : found->rights;
 }
 
+inline bool has_mask(const acl_entries& list) noexcept {
+    return std::ranges::count(list, acl_tag::mask, &acl_entry::tag) != 0;
+}
+
+/// Whether two entries are for the same account. Their numbers may be those of two machines.
+inline bool is_same_subject(const acl_entry& a, const acl_entry& b) noexcept {
+    return a.tag == b.tag && a.who.name == b.who.name && (!a.who.name.empty() || a.who.number == b.who.number);
+}
+
+/// An ACL can have an account twice: by its name, and by the bare number that it had on a machine that lacked the name.
+/// Once both are known to be the same, the account keeps the rights that both entries give.
+inline void join_repeated_entries(file_metadata& value) {
+    if (!value.acls) return;
+    for (acl_entries* const list : {&value.acls->access, &value.acls->defaults}) {
+        acl_entries joined;
+        for (const acl_entry& e : *list) {
+            const auto first = std::ranges::find_if(joined, [&](const acl_entry& j) { return is_same_subject(j, e); });
+            if (first == joined.end()) joined.push_back(e);
+            else first->rights = static_cast<std::uint8_t>(first->rights & e.rights);
+        }
+        *list = std::move(joined);
+    }
+}
+
 inline void limit_entries(acl_entries& list, acl_tag tag, unsigned rights) noexcept {
     for (acl_entry& e : list)
         if (e.tag == tag) e.rights = static_cast<std::uint8_t>(e.rights & rights);
@@ -107,8 +131,7 @@ inline void narrow(fitted_rights& rights) {
     // New files get the stand-in group by the setgid bit. Only a mask records what their creator has asked for.
     acl_entries& defaults = value.acls->defaults;
     leave_out(defaults, missing);
-    if (lacks_group && value.acls->setgid && std::ranges::count(defaults, acl_tag::mask, &acl_entry::tag) != 0)
-        replace_owning_group(defaults);
+    if (lacks_group && value.acls->setgid && has_mask(defaults)) replace_owning_group(defaults);
 }
 
 template <class Match>
@@ -142,6 +165,7 @@ result<fitted_rights> fit_rights(std::uint32_t mode, file_metadata committed, co
         else failure = local.error();
     });
     if (failure) return failure;
+    detail::join_repeated_entries(out.metadata);
     return out;
 }
 

@@ -25,14 +25,14 @@ public:
     packed_record(const local_record& r, folder::shared_entry candidate, folder::recent_metadata& recent)
         : held_(r.held), parked_(r.parked), stamps_trusted_(r.stamps_trusted), doubted_(r.doubted),
           maybe_open_(r.maybe_open), subvolume_(r.subvolume), suspect_(r.suspect), unverified_(r.unverified),
-          owes_names_(r.owes_names),
+          owes_names_(r.owes_names), has_outdated_rights_(r.has_outdated_rights),
           entry_(candidate && holds(r, *candidate) ? std::move(candidate) : make_record(entry_of(r, recent))),
-          disk_(r.disk), listed_ns_(r.listed_ns), volume_(r.volume), seen_(recent.share(r.seen)) {}
+          disk_(r.disk), listed_ns_(r.listed_ns), volume_(r.volume), seen_(recent.share(r.seen)), fit_(r.fit) {}
 
     local_record unpacked() const {
         const folder::entry& e = *entry_;
         return {{e.id, e.where, e.type, e.mode, e.mtime_ns, e.hash, e.size, e.content_version, e.placement_version,
-                 parked_, e.metadata},
+                 parked_, e.metadata, has_outdated_rights_},
                 disk_,
                 stamps_trusted_,
                 doubted_,
@@ -44,7 +44,8 @@ public:
                 suspect_,
                 seen_,
                 unverified_,
-                owes_names_};
+                owes_names_,
+                fit_};
     }
 
     const folder::shared_entry& entry() const noexcept { return entry_; }
@@ -53,6 +54,7 @@ public:
     const file_status& disk() const noexcept { return disk_; }
     bool parked() const noexcept { return parked_; }
     bool unverified() const noexcept { return unverified_; }
+    const shared_fit& fit() const noexcept { return fit_; }
     hold held() const noexcept { return held_; }
 
 private:
@@ -79,11 +81,13 @@ private:
     bool suspect_ : 1;
     bool unverified_ : 1;
     bool owes_names_ : 1;
+    bool has_outdated_rights_ : 1;
     folder::shared_entry entry_;
     file_status disk_;
     std::int64_t listed_ns_;
     std::uint64_t volume_;
     folder::shared_metadata seen_;
+    shared_fit fit_;
 };
 
 }  // namespace lockstep::sync

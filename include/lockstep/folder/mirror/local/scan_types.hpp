@@ -91,6 +91,11 @@ struct found_metadata {
     bool needs_scan = false;     ///< the entry has moved, so `offers` is not known, and a failed read is not reported
     bare_accounts unanswered{};  ///< those of `named` whose look-up has failed, or still runs
     bool sends_late_names = false;  ///< the edit may add names that an earlier one lacked (scan/account_watch.hpp)
+
+    // The edit tracker sets these for a path that lacks accounts here (fitted_edits.hpp).
+    shared_fit fit{};
+    std::optional<std::uint32_t> mode{};  ///< as for the cluster
+    bool needs_fit = false;               ///< a user has set these rights, so a step must narrow them again
 };
 
 /// Fsyncs an inode through a descriptor that it keeps open, so a user may rename the inode meanwhile. Blocking.
@@ -163,8 +168,15 @@ struct finding {
     bool is_synced = false;  ///< for a large file: it was fsynced after it was read
 
     /// The replicated bits of the mode.
-    std::uint32_t mode() const noexcept { return disk.mode & (sends_sticky_bit ? folder::sticky_bit | 0777 : 0777); }
+    std::uint32_t mode() const noexcept {
+        return metadata.mode.value_or(disk.mode & (sends_sticky_bit ? folder::sticky_bit | 0777 : 0777));
+    }
 };
+
+/// Whether the mode on the disk is not the one that `known` describes. A fitted record has a wider mode than its file.
+inline bool has_other_mode(const finding& found, const local_record& known) noexcept {
+    return known.fit ? ((found.disk.mode ^ known.disk.mode) & 01777) != 0 : found.mode() != known.mode;
+}
 
 /// Precondition: has_unequal_xattrs(record).
 inline skip_reason why_unequal_xattrs(const local_record& record) {
@@ -178,7 +190,7 @@ inline void compare_with(finding& found, const local_record& known, bool content
     // FAT ignores chmod, so a file's mode there may always differ from the replicated mode. That is not an edit as long
     // as the mode equals the one in the last stat result.
     const bool as_written = !directory && found.disk.mode == known.disk.mode;
-    const bool attributes = (!link && !as_written && known.mode != found.mode()) ||
+    const bool attributes = (!link && !as_written && has_other_mode(found, known)) ||
                             (!link && !directory && !has_known_mtime(found.disk, known.disk, known.mtime_ns));
     found.what = content_changed || attributes ? finding::kind::changed : finding::kind::refreshed;
     found.content_changed = content_changed;

@@ -83,9 +83,11 @@ private:
     }
 
     /// Mode and mtime are set by two calls, so either may be missing.
-    void find_attributes(const local_record& wanted, local_record record) {
+    void find_attributes(const local_record& intended, local_record record) {
         const auto found = finder_.find(record);
         if (!found) return;
+        local_record wanted = intended;
+        wanted.mode = mode_on_disk(intended);
         take_half_change(disk_, found->path, found->disk, wanted, record);
         const std::uint32_t bits = folder::mode_bits_of(record.type) | 0777;
         const bool has_mode = (found->disk.mode & bits) == (directory_mode(wanted.mode, record) & bits);
@@ -99,6 +101,7 @@ private:
             record.mtime_ns = wanted.mtime_ns;
             record.disk.mtime_ns = found->disk.mtime_ns;
         }
+        if (intended.fit) take_fit(disk_, found->path, found->disk, intended, record);
         disk_.sync_later(found->path, found->disk.type);
         disk_.put(record);
     }

@@ -195,7 +195,7 @@ private:
     /// its owner. If it still has that temporary mode, sets the committed mode.
     void place_directory(intent_record intent, const detail::sighting& found) {
         file_status disk = found.disk;
-        const std::uint32_t mode = with_special_bits(intent.record.mode, disk.mode);
+        const std::uint32_t mode = with_special_bits(mode_on_disk(intent.record), disk.mode);
         if ((disk.mode & ~set_id_bits) == (intent.built.mode & ~set_id_bits) && disk.mode != mode) {
             disk_.unsynced.insert(found.path);
             auto opened = disk_.open(found.path);
@@ -203,7 +203,7 @@ private:
             if (!opened || !fs_.set_mode(*opened, mode)) intent.record.mode = disk.mode & ~set_id_bits;
         }
         // Store the expected mode. If a user has set a different one, the first scan then sees the difference.
-        disk.mode = with_special_bits(intent.record.mode, disk.mode);
+        disk.mode = with_special_bits(mode_on_disk(intent.record), disk.mode);
         place(intent, disk);
     }
 

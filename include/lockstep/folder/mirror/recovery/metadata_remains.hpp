@@ -34,17 +34,23 @@ inline metadata_parts parts_made_of(const file_metadata& now, const std::vector<
     return (had_owner ? owner_part : 0) | (had_acls ? acls_part : 0) | (had_xattrs ? xattrs_part : 0);
 }
 
-/// Forgets the parts that differ at `path` and stem from `versions`, or all parts if the file cannot be read.
 template <file_system FileSystem>
-void forget_remains(recovering_disk<FileSystem>& disk, const std::string& path, local_record& record,
-                    const std::vector<file_metadata>& versions) {
+result<file_metadata> metadata_at(recovering_disk<FileSystem>& disk, const std::string& path, metadata_parts parts) {
     if constexpr (stores_metadata<FileSystem>) {
         const split_path at(path);
         auto parent = disk.open(at.parent);
         auto file = parent ? conclusive(disk.fs.open_entry(*parent, at.name)) : parent.error();
-        const auto now = file ? conclusive(disk.fs.read_metadata(*file, record.seen->known())) : file.error();
-        record.seen = record.seen->only(now ? ~(now->differences(*record.seen) & parts_made_of(*now, versions)) : 0);
+        return file ? conclusive(disk.fs.read_metadata(*file, parts)) : file.error();
     }
+    return make_error_code(errc::unsupported);
+}
+
+/// Forgets the parts that differ at `path` and stem from `versions`, or all parts if the file cannot be read.
+template <file_system FileSystem>
+void forget_remains(recovering_disk<FileSystem>& disk, const std::string& path, local_record& record,
+                    const std::vector<file_metadata>& versions) {
+    const auto now = metadata_at(disk, path, record.seen->known());
+    record.seen = record.seen->only(now ? ~(now->differences(*record.seen) & parts_made_of(*now, versions)) : 0);
 }
 
 /// Accounts for a change in place to `wanted` that may have stopped after any call of set_metadata().
@@ -68,6 +74,29 @@ void take_half_change(recovering_disk<FileSystem>& disk, const std::string& path
     sometimes(probe::attributes_set_unrecorded, record.disk.mode != now.mode);
     record.mode = recorded_mode(record, now.mode);
     record.disk.mode = now.mode;
+}
+
+/// Call after take_half_change() if `wanted` is fitted. If the file has the accounts of that step, the record must say so.
+/// Otherwise a user's chmod would send the stand-ins and the narrowed ACL along. The step is taken again in any case.
+template <file_system FileSystem>
+void take_fit(recovering_disk<FileSystem>& disk, const std::string& path, const file_status& now,
+              const local_record& wanted, local_record& record) {
+    constexpr metadata_parts rights_parts = owner_part | acls_part;
+    const auto unmasked = [](file_metadata value) {
+        if (value.acls && !value.acls->access.empty()) value.acls->access.pop_back();
+        return value;
+    };
+    const auto present = metadata_at(disk, path, rights_parts);
+    if (!present || unmasked(*present).differences(unmasked(*wanted.seen)) != 0) return;
+    const bool has_users_mode = record.disk.mode != now.mode;
+    const metadata_parts parts = rights_parts & wanted.seen->known();
+    const metadata_parts explained = parts & ~record.seen->known();
+    record.seen = record.seen->with(parts, *wanted.seen).with(has_users_mode ? 0 : explained, *present);
+    record.metadata = record.metadata->with(parts, *wanted.metadata);
+    if (has_users_mode) record.disk.mode = (record.disk.mode & ~01777u) | mode_on_disk(wanted);
+    if ((record.disk.mode & 01777) == mode_on_disk(wanted)) record.mode = wanted.mode;
+    record.fit = wanted.fit;
+    record.has_outdated_rights = true;
 }
 
 /// A node that does not read a part misses its changes. If it gets the option again, the cluster's value counts.

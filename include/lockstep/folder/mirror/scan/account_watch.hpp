@@ -154,14 +154,8 @@ private:
     }
 
     void read_records() {
-        local_.for_each([this](const sync::local_record& record) { owed_.merge(owed_by(record)); });
+        local_.for_each([this](const sync::local_record& record) { owed_.merge(sync::owed_by(record)); });
         if (!owed_.empty()) barrier_begins();
-    }
-
-    /// The record of a link lacks its metadata between a chown and the step that makes the link anew.
-    static sync::bare_accounts owed_by(const sync::local_record& record) {
-        if (!record.owes_names) return {};
-        return sync::bare_accounts_of(record.metadata ? *record.metadata : *record.seen);
     }
 
     void ask_soon() {
@@ -239,7 +233,7 @@ private:
     void scan_paths_of(const sync::bare_accounts& named) {
         for (const sync::bare_account& account : named) owed_.erase(account);
         local_.for_each([&](const sync::local_record& record) {
-            sync::bare_accounts owed = owed_by(record);
+            sync::bare_accounts owed = sync::owed_by(record);
             const bool has_name = std::ranges::any_of(owed, [&](const auto& one) { return named.contains(one); });
             if (const auto path = has_name ? local_.path_of(record.id) : std::nullopt) scan(*path);
             owed_.merge(owed);

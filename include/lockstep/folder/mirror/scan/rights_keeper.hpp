@@ -45,10 +45,13 @@ public:
 
     void fill(mirror_status& status) const {
         const sync::local_tree& local = context_.tracker.local();
-        const std::uint64_t others = status.skipped.count;
-        status.skipped.count = others + local.visit_unequal_xattrs([&](const sync::local_record& record) {
-            return status.skipped.add(local.last_path_of(record.id).value_or(""), explain(why_unequal_xattrs(record)));
-        });
+        const auto add = [&](const sync::local_record& record, std::string why) {
+            return status.skipped.add(local.last_path_of(record.id).value_or(""), std::move(why));
+        };
+        std::uint64_t count = status.skipped.count;
+        count += local.visit_unequal_xattrs([&](const auto& r) { return add(r, explain(why_unequal_xattrs(r))); });
+        count += local.visit_fitted([&](const sync::local_record& r) { return add(r, explain(*r.fit)); });
+        status.skipped.count = count;
     }
 
 private:

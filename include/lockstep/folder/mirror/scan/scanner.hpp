@@ -418,7 +418,7 @@ private:
                                        mount_away(fs_, *root_, path, *known) != hold::none;
             const bool is_mount_now = (is_mount && !was_mount) || is_other_disk;
             // Even without a chmod since the last scan, `known->mode` may differ from the disk. Report that too.
-            if (is_back || is_mount_now || changed != 0 || known->mode != found.mode())
+            if (is_back || is_mount_now || changed != 0 || has_other_mode(found, *known))
                 add_change(std::move(found), *known, /*content=*/false);
         } else if (const known_record from = request_.local.find_inode(found.disk, parent_entry(request_.local, path));
                    from && from->type == folder::entry_type::directory && renames_.has_left(*from, found)) {
@@ -430,7 +430,7 @@ private:
             fresh = true;
         } else if (same_place && !arrived) {
             // A new inode, as after `rm -r d; mkdir d`. The directory keeps its id, and its children are scanned again.
-            found.what = known->mode == found.mode() ? finding::kind::refreshed : finding::kind::changed;
+            found.what = has_other_mode(found, *known) ? finding::kind::changed : finding::kind::refreshed;
             found.entry = known->id;
             if (!evidence_.was_changed(known->id, found.disk)) found.missing = hold::unexplained;
             out_.findings.push_back(std::move(found));

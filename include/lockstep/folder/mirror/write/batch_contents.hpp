@@ -49,7 +49,7 @@ private:
                 drop_step(at);
                 continue;
             }
-            // A large file is not built again for each look at its missing owner.
+            // A large file is not built again for each attempt to look its owner up.
             const bool writes = step.what == sync::disk_action::kind::write;
             step.is_trial = writes && e && !e->manifest.empty() && unwritable_.waits_for_account(e->id);
             if (writes && !step.is_trial) {

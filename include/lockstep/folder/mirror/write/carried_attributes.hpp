@@ -42,7 +42,8 @@ public:
             const auto carrier = fs_.status_at(*place_, name);
             if (!carrier) return false;
             if (carrier->type == file_type::directory)
-                (void)fs_.set_directory_mode_at(staging, staged, with_special_bits(entry.mode | 0700, carrier->mode));
+                (void)fs_.set_directory_mode_at(staging, staged,
+                                                with_special_bits(mode_on_disk(entry) | 0700, carrier->mode));
             return fs_.copy_attributes(*place_, name, staging, staged).has_value();
         }
         return false;

@@ -21,6 +21,7 @@ inline bool needs_new_inode(const sync::local_record& old, const folder::local_e
                             folder::metadata_scope scope) {
     const bool is_shared = old.type == folder::entry_type::file && sync::may_have_more_names(old.disk);
     if (!is_shared && old.type != folder::entry_type::symlink) return false;
+    if (old.fit && scope.has_owners()) return true;  // each step looks for the missing accounts
     return scope.outdated(old.metadata, wanted.metadata) != 0 || (scope.has_owners() && old.mode != wanted.mode);
 }
 

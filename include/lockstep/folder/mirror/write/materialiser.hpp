@@ -156,6 +156,8 @@ private:
         return true;
     }
 
+    static bool sets_rights(const disk_action& action) { return builds(action) || action.what == kind::set_attributes; }
+
     /// The common beginning of the names of this batch's intents.
     std::string staged_names() const { return std::string(staged_prefix) + std::to_string(request_.nonce) + "-"; }
 
@@ -164,7 +166,7 @@ private:
         const disk_action& action = step.action;
         if (!changes_nothing(action)) step.staged.name = staged_names() + std::to_string(number);
         if (action.built.starts_with(draft_prefix)) step.staged.name += "-" + action.built;  // see discard_built()
-        if (builds(action) || action.what == kind::set_attributes) detail::find_wanted_metadata(batch_, step);
+        if (sets_rights(action)) detail::find_wanted_metadata(batch_, step);
         if (builds(action) && step.is_done()) build_in_staging(batch_, step);
     }
 
@@ -234,6 +236,7 @@ private:
                 step.action.expected->disk = *at->second->placed;
                 step.action.expected->seen = at->second->outcome.record.seen;
                 if (!builds(step.action)) step.action.record.seen = step.action.expected->seen;
+                if (!sets_rights(step.action)) step.action.record.fit = at->second->outcome.record.fit;
             }
             if (step.action.moves_by_copy) batch_.carried.save(*batch_.root, step.action);
             if (step.action.what != kind::write) batch_.plain_parent.reset();

@@ -5,6 +5,8 @@
 #include <lockstep/folder/mirror/local/disk_types.hpp>
 #include <lockstep/folder/mirror/local/set_metadata.hpp>
 
+#include <set>
+
 namespace lockstep::sync::detail {
 
 /// The members need stores_metadata. Each leaves in `action.record.seen` what the file has afterwards.
@@ -16,15 +18,23 @@ public:
     metadata_writer(FileSystem& fs, folder::metadata_scope scope)
         : fs_(fs), scope_(scope), accounts_(fs, scope.owners) {}
 
-    /// The parts that a step must set, in this machine's numbers. After an error, `outcome` names the account.
-    result<file_metadata> wanted_by(const disk_action& action, disk_outcome& outcome) {
-        const folder::shared_metadata& committed = action.record.metadata;
-        const bool is_in_place = action.what == disk_action::kind::set_attributes && action.expected;
-        metadata_parts parts = is_in_place ? scope_.outdated(action.expected->metadata, committed) : scope_.parts();
-        if (is_in_place && action.expected->mode != action.record.mode) parts |= scope_.parts() & acls_part;
-        auto wanted = accounts_.for_disk(committed->only(parts));
-        if (!wanted) outcome.account = accounts_.failed_at();
-        return wanted;
+    /// The parts that a step must set, in this machine's numbers. If accounts are missing, sets `action.record.fit`.
+    /// After an error, `outcome` names the account.
+    result<file_metadata> wanted_by(disk_action& action, disk_outcome& outcome) {
+        local_record& record = action.record;
+        metadata_parts parts = parts_of(action);
+        if (!scope_.has_owners()) return record.metadata->only(parts);
+        auto fitted = fit(record, parts, outcome);
+        // Owner, ACLs and mode are fitted together.
+        if (fitted && !fitted->missing.empty() && (parts & rights_parts) != rights_parts)
+            fitted = fit(record, parts | rights_parts, outcome);
+        if (!fitted) return fitted.error();
+        const shared_fit next({std::move(fitted->missing), record.mode & ~fitted->mode});
+        if (next != last_fit_) last_fit_ = next;
+        record.fit = last_fit_;
+        record.has_outdated_rights = false;
+        if (record.fit) fitted_.insert(record.id);
+        return std::move(fitted->metadata);
     }
 
     /// For a file in staging that has `mode`. Returns whether it has changed.
@@ -66,6 +76,28 @@ public:
     }
 
 private:
+    static constexpr metadata_parts rights_parts = owner_part | acls_part;
+
+    metadata_parts parts_of(const disk_action& action) const {
+        if (action.what != disk_action::kind::set_attributes || !action.expected) return scope_.parts();
+        metadata_parts parts = scope_.outdated(action.expected->metadata, action.record.metadata);
+        if (action.expected->mode != action.record.mode) parts |= acls_part;
+        if (action.expected->fit || fitted_.contains(action.entry)) parts |= rights_parts;
+        return parts & scope_.parts();
+    }
+
+    result<fitted_rights> fit(const local_record& record, metadata_parts parts, disk_outcome& outcome) {
+        // A number that this node has sent means this machine's account, even if that has got a name meanwhile.
+        const bare_accounts own = owed_by(record);
+        const auto match = [&, in_book = matches_of(accounts_)](account_kind kind, const system_account& who) {
+            if (who.name.empty() && own.contains({kind, who.number})) return result<system_account>(who);
+            auto found = in_book(kind, who);
+            if (!found && found.error() != errc::unknown_account) outcome.account = accounts_.failed_at();
+            return found;
+        };
+        return fit_rights(record.mode, record.metadata->only(parts), fs_.own_accounts(), match);
+    }
+
     static file_type type_of(const disk_action& action) noexcept {
         return action.record.type == folder::entry_type::directory ? file_type::directory : file_type::regular;
     }
@@ -86,6 +118,8 @@ private:
     folder::metadata_scope scope_;
     account_book<FileSystem> accounts_;
     std::optional<disk_rights> before_;
+    shared_fit last_fit_;        ///< lets a run of equal files share one value
+    std::set<entry_id> fitted_;  ///< by this batch, so the `expected` of their later steps does not tell
 };
 
 }  // namespace lockstep::sync::detail

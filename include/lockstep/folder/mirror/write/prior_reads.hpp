@@ -71,7 +71,7 @@ private:
         const folder::entry* const e = wanted.find(id);
         const bool keeps_content = e && e->hash == here->hash;
         const bool gets_attributes =
-            keeps_content && (e->mode != here->mode || e->mtime_ns != here->mtime_ns ||
+            keeps_content && (e->mode != here->mode || e->mtime_ns != here->mtime_ns || here->has_outdated_rights ||
                               context_.rights.metadata.outdated(here->metadata, e->metadata) != 0);
         const bool leaves_path = !keeps_content || e->where != here->where;
         std::vector<sync::local_record> files;

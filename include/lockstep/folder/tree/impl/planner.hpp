@@ -212,6 +212,7 @@ private:
     /// new file arrives under the old rights. set_final_modes() adds the new permissions.
     void restrict_directory(const local_entry& there, const entry& wanted) {
         local_entry result = there;
+        result.has_outdated_rights = false;
         result.mode = wanted.mode ^ wider_for_others(wanted.mode, there.mode);
         if (!scope_.has_owners()) result.mode |= 0700u;  // the writer sets any other mode only at the end of its batch
         grant_access(there.where.parent, /*write=*/false);
@@ -228,7 +229,8 @@ private:
         return (scope_.outdated(there.metadata, wanted.metadata) & ~xattrs_part) != 0;
     }
     bool has_rights_of(const local_entry& there, const local_entry& wanted) const {
-        return there.mode == wanted.mode && scope_.outdated(there.metadata, wanted.metadata) == 0;
+        return there.mode == wanted.mode && !there.has_outdated_rights &&
+               scope_.outdated(there.metadata, wanted.metadata) == 0;
     }
 
     /// Returns the target state of an entry on disk. A directory keeps its current mtime and a symlink its current
@@ -244,6 +246,7 @@ private:
         result.hash = wanted.hash;
         result.size = wanted.size;
         result.metadata = wanted.metadata;
+        result.has_outdated_rights = false;
         result.content_version = wanted.content_version;
         result.placement_version = wanted.placement_version;
         result.parked = false;

@@ -3,6 +3,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
+#include <lockstep/folder/mirror/edits/fitted_edits.hpp>
 #include <lockstep/folder/mirror/edits/metadata_edits.hpp>
 
 #include <algorithm>
@@ -12,6 +13,8 @@ namespace lockstep::sync {
 using folder::operation;
 
 LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t generation, const folder::tree& committed) {
+    if (const auto real = detail::with_real_rights(found, local_, former_)) return find(*real, generation, committed);
+    former_.note(found, local_);
     if (!arriving_.empty() && wait_for_arriving(found, generation)) return;
     if (wait_for_records_above(found, generation)) return;
     using kind = finding::kind;
@@ -278,7 +281,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     command.where = old.where;
     // Some file systems, such as FAT, cannot store the committed mode or mtime. Do not propose that as a user's change.
     const bool is_file = old.type == folder::entry_type::file;
-    if (is_file && found.disk.mode == old.disk.mode) command.mode = old.mode;
+    if (is_file && found.disk.mode == old.disk.mode && !found.metadata.fit) command.mode = old.mode;
     if (is_file && found.content_changed) command.mtime_ns = mtime_of_edit(found.disk, old.disk, old.mtime_ns);
     else if (is_file && has_known_mtime(found.disk, old.disk, old.mtime_ns)) command.mtime_ns = old.mtime_ns;
     const bool was_moved_over = found.content_changed && is_another(found.disk, old, local_);
@@ -386,6 +389,10 @@ LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, find
     if (by_entry_.contains(item.expected.id)) return false;
     sometimes(probe::displaced_edit_proposed);
     found.path = item.path;
+    if (item.expected.fit && item.expected.type == entry_type_of(found.disk.type)) {
+        detail::merge_with_origin(found, item.expected);
+        found.metadata.fit = item.expected.fit;
+    }
     folder::command command = describe(found, operation::write);
     command.entry = item.expected.id;
     command.where = item.expected.where;
@@ -534,7 +541,9 @@ LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_i
     record.maybe_open = found.maybe_open;
     record.metadata = found.metadata.named;
     record.seen = found.metadata.seen;
-    record.owes_names = !bare_accounts_of(*record.metadata).empty();
+    record.owes_names = !bare_accounts_of(*record.metadata, found.metadata.fit).empty();
+    record.fit = found.metadata.fit;
+    record.has_outdated_rights = found.metadata.needs_fit;
     return record;
 }
 

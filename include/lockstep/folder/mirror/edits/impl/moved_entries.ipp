@@ -77,7 +77,7 @@ LOCKSTEP_DECL bool edit_tracker::changes_before_move(const finding& found, local
     if (delayed_.contains(old.id)) old.where = delayed_.place(old.id);
     local_record next = old;
     next.where = where;
-    if (found.disk.mode != old.disk.mode) next.mode = found.mode();
+    if (found.disk.mode != old.disk.mode || found.metadata.fit) next.mode = found.mode();
     const bool has_other_accounts = detail::changes_since(old, found.metadata).sets != 0;
     return folder::detail::changes_before_move(local_, old, local_, next, has_other_accounts);
 }
@@ -88,7 +88,7 @@ LOCKSTEP_DECL void edit_tracker::propose_rights_first(const finding& found, cons
                                                       std::uint64_t generation) {
     sometimes(probe::rights_proposed_before_move);
     local_record record = old;
-    if (found.disk.mode != old.disk.mode) record.mode = found.mode();
+    if (found.disk.mode != old.disk.mode || found.metadata.fit) record.mode = found.mode();
     record.disk.mode = found.disk.mode;
     if (old.type == folder::entry_type::file) record.stamps_trusted = false;
 

@@ -12,7 +12,7 @@
 namespace lockstep::sync {
 namespace detail {
 
-inline constexpr std::uint8_t journal_version = 5;
+inline constexpr std::uint8_t journal_version = 6;
 enum class tag : std::uint8_t {
     record = 1,
     erased = 2,
@@ -29,6 +29,7 @@ enum class tag : std::uint8_t {
 
 /// The lowest format version that can hold the record.
 inline std::uint8_t version_of(const local_record& r) noexcept {
+    if (r.fit) return 6;
     if (r.metadata || r.seen) return 5;
     if (r.volume != 0) return is_subvolume(r) ? 4 : 3;
     const bool plain = r.disk.mount == mount_point::unknown && r.held == hold::none && r.listed_ns == 0;
@@ -78,6 +79,27 @@ inline mount_point read_mount(byte_reader& from) {
     return static_cast<mount_point>(mount);
 }
 
+inline void write(byte_buffer& to, const rights_fit& fit) {
+    append_le(to, static_cast<std::uint8_t>(fit.closed_bits));
+    append_le(to, static_cast<std::uint32_t>(fit.missing.size()));
+    for (const auto& [kind, who] : fit.missing) {
+        append_le(to, static_cast<std::uint8_t>(kind));
+        append_le(to, who.number);
+        append_text(to, who.name);
+    }
+}
+inline shared_fit read_fit(byte_reader& from) {
+    rights_fit fit;
+    fit.closed_bits = from.number<std::uint8_t>();
+    for (auto left = from.number<std::uint32_t>(); left != 0 && !from.failed(); --left) {
+        const auto kind = from.number<std::uint8_t>();
+        if (kind > static_cast<std::uint8_t>(account_kind::group)) from.fail();
+        fit.missing.insert({static_cast<account_kind>(kind), {from.number<std::uint32_t>(), from.text()}});
+    }
+    if (fit.missing.empty()) from.fail();
+    return shared_fit(std::move(fit));
+}
+
 inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) {
     write(to, r.id);
     write(to, r.where.parent);
@@ -92,14 +114,16 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     // Both flags together mean `unverified`.
     const bool is_trusted = r.stamps_trusted && !r.doubted, is_doubted = r.doubted || r.unverified;
     const int metadata_flags = r.metadata || r.seen ? 16 | (r.owes_names ? 32 : 0) : 0;
+    const int fit_flags = r.fit ? 64 | (r.has_outdated_rights ? 128 : 0) : 0;
     append_le(to, static_cast<std::uint8_t>((r.parked ? 1 : 0) | (is_trusted ? 2 : 0) | (is_doubted ? 4 : 0) |
-                                            (version >= 4 && is_subvolume(r) ? 8 : 0) | metadata_flags));
+                                            (version >= 4 && is_subvolume(r) ? 8 : 0) | metadata_flags | fit_flags));
     write(to, r.disk);
     if (version < 2) return;
     append_le(to, static_cast<std::uint8_t>(r.disk.mount));
     append_le(to, static_cast<std::uint8_t>(r.held));
     append_le(to, static_cast<std::uint64_t>(r.listed_ns));
     if (version >= 3) append_le(to, r.volume);
+    if (r.fit) write(to, *r.fit);
     if (!r.metadata && !r.seen) return;
     folder::append_metadata(to, *r.metadata);
     folder::append_metadata(to, *r.seen);
@@ -119,7 +143,7 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     r.content_version = log_index(from.number<std::uint64_t>());
     r.placement_version = log_index(from.number<std::uint64_t>());
     const auto flags = from.number<std::uint8_t>();
-    if (flags > (version >= 5 ? 63 : version == 4 ? 15 : 7)) from.fail();
+    if (flags > (version >= 6 ? 255 : version == 5 ? 63 : version == 4 ? 15 : 7)) from.fail();
     r.parked = (flags & 1) != 0;
     r.stamps_trusted = (flags & 2) != 0;
     (r.stamps_trusted ? r.unverified : r.doubted) = (flags & 4) != 0;
@@ -134,6 +158,8 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     if (version >= 3) r.volume = from.number<std::uint64_t>();
     r.owes_names = (flags & 32) != 0;
     if (r.owes_names && (flags & 16) == 0) from.fail();
+    if ((flags & 64) != 0) r.fit = read_fit(from);
+    r.has_outdated_rights = (flags & 128) != 0;
     if ((flags & 16) == 0) return r;
     r.metadata = folder::read_metadata(from);
     r.seen = folder::read_metadata(from);
@@ -141,8 +167,8 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
 }
 
 inline std::uint8_t version_of(const intent_record& i) noexcept {
-    if (i.in_place || !i.parent_modes.empty()) return 5;
-    return std::max(version_of(i.record), i.expected ? version_of(*i.expected) : std::uint8_t{1});
+    const std::uint8_t own = i.in_place || !i.parent_modes.empty() ? 5 : 1;
+    return std::max({own, version_of(i.record), i.expected ? version_of(*i.expected) : own});
 }
 inline void write(byte_buffer& to, const intent_record& i, std::uint8_t version) {
     append_text(to, i.staged);
@@ -217,7 +243,9 @@ inline proposed_edit read_proposal(byte_reader& from) {
 
 inline std::uint8_t version_of(const root_status&) noexcept { return 2; }
 inline std::uint8_t version_of(const taken_record&) noexcept { return 5; }
-inline std::uint8_t version_of(const proposed_edit&) noexcept { return 5; }
+inline std::uint8_t version_of(const proposed_edit& edit) noexcept {
+    return edit.record ? std::max(std::uint8_t{5}, version_of(*edit.record)) : std::uint8_t{5};
+}
 inline std::uint8_t version_of(const edit_recorded&) noexcept { return 5; }
 inline std::uint8_t version_of(const whole_record&) noexcept { return 5; }
 inline std::uint8_t version_of(const applied_record&) noexcept { return 5; }

@@ -31,7 +31,8 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     auto before = fs.status(*file);
     if (!before) return step.fail(before.error());
     if (!same_state(*before, action.expected->disk)) return step.retry();
-    const auto next_mode = change_metadata(batch, step, *file, *before, file_mode(action.record.mode, before->mode));
+    const auto next_mode =
+        change_metadata(batch, step, *file, *before, file_mode(mode_on_disk(action.record), before->mode));
     if (!next_mode) return;
     const std::uint32_t mode = *next_mode;
     if (auto set = set_plain_mode(batch, **parent, *file, mode); !set) {
@@ -84,7 +85,7 @@ void set_directory_mode(disk_batch<FileSystem, Journal>& batch, disk_step& step)
     // Do not overwrite a user's chmod that no scan has found yet.
     if (batch.rights.mode_of(action.path, *now) != action.expected->disk.mode) return step.retry();
     const auto next_mode =
-        change_metadata(batch, step, **opened, *now, directory_mode(action.record.mode, *action.expected));
+        change_metadata(batch, step, **opened, *now, directory_mode(mode_on_disk(action.record), *action.expected));
     if (!next_mode) return;
     // Later steps and fsyncs may need to open the directory. So a mode that denies its owner access is set at the end
     // of the batch.

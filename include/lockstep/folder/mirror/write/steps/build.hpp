@@ -18,7 +18,7 @@ namespace detail {
 template <file_system FileSystem, class Journal>
 result<file_status> build_directory(disk_batch<FileSystem, Journal>& batch, const disk_step& step) {
     const std::uint32_t access = batch.request.scope.has_owners() ? 0 : loosened_bits;
-    LOCKSTEP_TRY(batch.fs.make_directory(*batch.staging, step.staged.name, step.action.record.mode | access));
+    LOCKSTEP_TRY(batch.fs.make_directory(*batch.staging, step.staged.name, mode_on_disk(step.action.record) | access));
     return batch.fs.status_at(*batch.staging, step.staged.name);
 }
 
@@ -43,7 +43,7 @@ result<file_status> build_file(disk_batch<FileSystem, Journal>& batch, disk_step
     const auto data = write_with_holes(fs, *file, 0, action.content.view());
     if (!data) return data.error();
     if (*data < action.content.size()) LOCKSTEP_TRY(fs.resize(*file, action.content.size()));
-    LOCKSTEP_TRY(fs.set_mode(*file, action.record.mode));
+    LOCKSTEP_TRY(fs.set_mode(*file, mode_on_disk(action.record)));
     LOCKSTEP_TRY(give_metadata(batch, step, *file));
     LOCKSTEP_TRY(fs.set_mtime(*file, action.record.mtime_ns));
     if (batch.synced_device) return fs.status(*file);

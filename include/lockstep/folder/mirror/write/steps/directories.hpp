@@ -24,7 +24,7 @@ void make_directory(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
         batch.drop(step);
         return batch.fail_at(step, placed.error(), **parent, at.name);
     }
-    const std::uint32_t mode = with_special_bits(action.record.mode, step.staged.disk.mode);
+    const std::uint32_t mode = with_special_bits(mode_on_disk(action.record), step.staged.disk.mode);
     if ((mode & 0700) != 0700) batch.rights.at_end(action.path, mode);
     batch.touched.insert(at.parent);
     batch.staging_touched = true;

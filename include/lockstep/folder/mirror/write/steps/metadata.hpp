@@ -7,10 +7,14 @@
 
 namespace lockstep::sync::detail {
 
-/// Sets `step.wanted`, or fails the step. Call before anything is built or announced.
+/// Sets `step.wanted` and the record's `fit`, or fails the step. Call before anything is built or announced.
 template <file_system FileSystem, class Journal>
 void find_wanted_metadata(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     if constexpr (stores_metadata<FileSystem>) {
+        // A node that has lost its option keeps narrowed rights, until the cluster has another mode for the path.
+        local_record& record = step.action.record;
+        if (step.action.expected && step.action.expected->mode != record.mode && !batch.request.scope.has_owners())
+            record.fit = {};
         if (batch.request.scope.empty()) return;
         auto wanted = batch.metadata.wanted_by(step.action, step.outcome);
         if (wanted && step.action.is_trial) step.retry();
@@ -32,7 +36,7 @@ template <file_system FileSystem, class Journal>
 result<> give_metadata(disk_batch<FileSystem, Journal>& batch, disk_step& step, typename FileSystem::file& built) {
     if constexpr (stores_metadata<FileSystem>)
         if (!batch.request.scope.empty())
-            LOCKSTEP_TRY(batch.metadata.give(built, step.action, step.wanted, step.action.record.mode));
+            LOCKSTEP_TRY(batch.metadata.give(built, step.action, step.wanted, mode_on_disk(step.action.record)));
     return {};
 }
 
