@@ -52,7 +52,7 @@ set_tests_properties(program_owner_cuts rights_upgrade PROPERTIES TIMEOUT 600 LA
 add_to_suites(thorough program_owner_cuts rights_upgrade NEEDS lockstep_main)
 
 # Several users on one machine, the rights of the system's unit, and unusual settings of a machine.
-foreach(name users user_group system owners lookups servers restores differences)
+foreach(name users user_group system owners lookups stand_ins servers restores differences)
     add_test(NAME rights_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/${name}_test.py)
     set_tests_properties(rights_${name} PROPERTIES TIMEOUT 600 LABELS program
         ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")

@@ -250,6 +250,20 @@ inline std::map<std::uint64_t, node_line> progress_of_nodes(const cluster& all, 
     return lines;
 }
 
+/// Readers have no lines of their own, so this names the first few that cannot catch up by themselves.
+inline void add_troubles_of_readers(const cluster& all, std::vector<std::string>& notes) {
+    constexpr std::size_t named_max = 3;
+    std::size_t named = 0;
+    for (const auto* reader : all.readers) {
+        const standing how = standing_of(*reader);
+        const std::string path = reason_of(*reader, "unwritable"), name = "Reader " + text_of(*reader, "id");
+        if (how == standing::waiting) notes.push_back(name + " waits for " + reason_of(*reader, "waiting_for"));
+        else if (how == standing::behind && !path.empty()) notes.push_back(name + " cannot write " + path);
+        else continue;
+        if (++named == named_max) return;
+    }
+}
+
 /// Lines about the witness, stored files and readers, such as "40 readers: 39 in sync, 1 away".
 inline std::vector<std::string> shape_notes(const cluster& all) {
     std::vector<std::string> notes;
@@ -270,6 +284,7 @@ inline std::vector<std::string> shape_notes(const cluster& all) {
     notes.push_back(counted(all.readers.size(), "reader", "readers") + ": " + std::to_string(in_sync) + " in sync" +
                     (behind == 0 ? "" : ", " + std::to_string(behind) + " behind") +
                     (away == 0 ? "" : ", " + std::to_string(away) + " away"));
+    add_troubles_of_readers(all, notes);
     return notes;
 }
 

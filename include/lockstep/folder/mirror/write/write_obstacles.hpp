@@ -51,6 +51,11 @@ public:
         });
     }
 
+    /// Whether a path is not written because the directory service does not answer.
+    bool waits_for_lookups() const {
+        return std::ranges::any_of(unwritable_.items(), [](const auto& item) { return !item.second.account.empty(); });
+    }
+
     /// Whether this is a directory that the cluster removed, but that stays on this disk because it contains something
     /// that is not replicated, such as a socket or an ignored file. The directory of a mounted disk does not count: a
     /// user can unmount the disk.

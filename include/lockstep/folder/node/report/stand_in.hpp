@@ -85,9 +85,11 @@ private:
         }));
     }
 
-    /// A path that waits for a person does not count, as long as the node has its content.
+    /// A path that waits for a person does not count, as long as the node has its content. But a reader must not
+    /// serve requests while it lacks paths only because it cannot look their owners up.
     bool has_written() const {
         if (node_.synced_index() >= needed_) return true;
+        if (is_reader() && node_.mirror() && node_.mirror()->obstacles().waits_for_lookups()) return false;
         return node_.mirror() && !node_.disk_trouble() && !node_.mirror()->obstacles().may_lack_content() &&
                !node_.finally_unwritable_at(needed_).empty();
     }
