@@ -198,6 +198,7 @@ private:
         for (auto& m : run_.machines()) {
             const auto& feed = of_.users[m->id().value - 1]->feed;
             if (!feed || !run_.takes_part(m->id()) || m->id().value <= what_.tuned.disks_without_case) continue;
+            if (!of_.trees.narrowed().empty()) continue;  // the feed has the cluster's modes
             if (!feed->listing().equals(m->disk(), run_type::root_path))
                 return "a listing from the feed differs from the disk";
         }
@@ -250,7 +251,7 @@ private:
             if (run_.takes_part(m->id()) && has_files(m->id())) present.insert(m->id());
         std::string what = of_.trees.difference(present);
         for (const node_id id : present)
-            if (what.empty()) what = of_.rights.difference_on(id);
+            if (what.empty()) what = of_.rights.difference_on(id, of_.trees.narrowed());
         return what.empty() ? of_.trees.temporary_name(present) : what;
     }
 

@@ -12,13 +12,24 @@ inline std::uint32_t meant_by(const system_account& a) {
     return lacks_name ? late_account : account_called(a.name).value_or(a.number);
 }
 
+/// An account that has both a named and a bare entry gets either of them, depending on the machine.
+inline acl_entries widest_of_repeated(const acl_entries& sorted) {
+    acl_entries list;
+    for (const acl_entry& e : sorted) {
+        if (!list.empty() && list.back().tag == e.tag && list.back().who == e.who) list.back().rights |= e.rights;
+        else list.push_back(e);
+    }
+    return list;
+}
+
 /// An unknown part is that of a plain file of root.
 inline inode_rights committed_rights(std::uint32_t mode, file_metadata value) {
     value.change_accounts([](account_kind, system_account& a) { a = {meant_by(a)}; });
     const file_owner owner = value.owner.value_or(file_owner());
     const file_acls acls = value.acls.value_or(file_acls());
     return {mode | (acls.setgid ? setgid_mode : 0),
-            {owner.user.number, owner.group.number, acls.access, acls.defaults, value.xattrs.value_or(file_xattrs())}};
+            {owner.user.number, owner.group.number, widest_of_repeated(acls.access), widest_of_repeated(acls.defaults),
+             value.xattrs.value_or(file_xattrs())}};
 }
 
 /// The rights without the other parts.

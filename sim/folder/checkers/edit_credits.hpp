@@ -133,6 +133,16 @@ public:
     }
 
     bool stores(const metadata_piece& piece) const noexcept { return (piece.part & parts_) != 0; }
+    /// A node with stand-ins merges a user's mode, owner and ACLs with the committed ones, so it sends values that its disk
+    /// never had. It still needs a user's call.
+    void allow_stand_ins() noexcept { has_stand_ins_ = (parts_ & owner_part) != 0; }
+    bool may_be_merged(aspect what) const noexcept {
+        return has_stand_ins_ && (what == aspect::mode || what == aspect::owner || what == aspect::acls);
+    }
+    bool was_ever_set(std::string_view path, aspect what) const {
+        return std::ranges::any_of(paths_.inodes_at(path),
+                                   [&](std::uint64_t inode) { return account_of(inode).ever_set.contains(what); });
+    }
     /// Whether an inode at this path has ever had the value.
     bool had(std::string_view path, const metadata_piece& piece, std::uint64_t value) const {
         return std::ranges::any_of(paths_.inodes_at(path), [&](std::uint64_t inode) {
@@ -183,6 +193,7 @@ private:
         std::optional<std::uint32_t> mode;
         std::map<std::uint32_t, std::uint64_t> modes_until;  ///< for each former mode, the call that ended it
         std::set<std::pair<aspect, std::uint64_t>> pieces;   ///< all values that its metadata has had
+        std::set<aspect> ever_set;                           ///< of all credits, also the spent ones
     };
 
     void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
@@ -304,6 +315,7 @@ private:
 
     void add(const disk_inode& inode, aspect what, std::uint64_t value, known_paths::place at = {}) {
         const auto links = std::max<std::uint64_t>(inode.links, 1);
+        accounts_[inode.serial].ever_set.insert(what);
         accounts_[inode.serial].credits.push_back({inode.serial, calls_, what, value, links, std::move(at),
                                                    world_.now(), links, paths_.last_path_of(inode.serial)});
     }
@@ -331,6 +343,7 @@ private:
     std::uint64_t session_boots_ = 0;    ///< the power failures before the last session
     std::uint64_t recovered_boots_ = 0;  ///< those before the last session that made an edit
     bool lacks_records_ = false;
+    bool has_stand_ins_ = false;
     std::optional<time_point> stopped_at_;  ///< cleanly, until a later process has opened a session
     time_point last_placed_at_{};
 };

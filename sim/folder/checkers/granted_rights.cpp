@@ -77,7 +77,7 @@ public:
             if (known.names.contains(original)) known.names.insert(copy);
     }
 
-    std::string difference() const {
+    std::string difference(const std::set<std::string>& narrowed) const {
         std::string text;
         committed_.tree.for_each([&](const folder::entry& e) {
             const std::string path = *committed_.tree.path_of(e.id);
@@ -85,6 +85,7 @@ public:
             if (!inode || !text.empty()) return;
             const inode_rights found = only_parts(parts_, inode->rights());
             const inode_rights wanted = only_parts(parts_, committed_.of_entry[e.id].back().rights);
+            if (narrowed.contains(path) && found.is_within(wanted)) return;
             if (found != wanted) text = on_node(path) + " has " + found.text() + " instead of " + wanted.text();
         });
         return text;
@@ -212,8 +213,8 @@ void granted_rights::applied(node_id id, log_index index, const folder::tree& af
     });
 }
 
-std::string granted_rights::difference_on(node_id id) const {
-    return disks_.contains(id) ? disks_.at(id)->difference() : "";
+std::string granted_rights::difference_on(node_id id, const std::set<std::string>& narrowed) const {
+    return disks_.contains(id) ? disks_.at(id)->difference(narrowed) : "";
 }
 
 }  // namespace lockstep::sim

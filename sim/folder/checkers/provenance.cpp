@@ -60,6 +60,7 @@ public:
 
     /// The path of a new directory whose mode is neither its former one nor that on the node, or an empty string.
     std::string directory_with_other_mode(const std::map<entry_id, folder::entry>& former) const {
+        if (credits_.may_be_merged(aspect::mode)) return {};
         std::string_view path = command_.path;
         const folder::entry* e = after_.find(after_.find(own_id()) ? own_id() : command_.entry);
         for (; e; e = after_.find(e->where.parent)) {
@@ -189,7 +190,8 @@ private:
             // The credit of a chmod must stay, since its mode may follow.
             const auto found = credits_.find(command_.path, aspect_of(piece), value);
             if (found && found->at != known_paths::place{} && !claimed_.empty()) claim_along(aspect_of(piece), value);
-            return !credits_.stores(piece) || credits_.had(command_.path, piece, value);
+            return !credits_.stores(piece) || credits_.may_be_merged(aspect_of(piece)) ||
+                   credits_.had(command_.path, piece, value);
         }
         const bool is_named = std::ranges::count(changes.xattrs, piece.name) != 0;
         if (!is_named && (changes.sets & piece.part) == 0) return true;
@@ -210,7 +212,7 @@ private:
     bool claim(aspect what, std::uint64_t value, std::optional<std::uint64_t> of_content = {}) {
         const auto found = credits_.find(command_.path, what, value, of_content);
         if (found) claimed_.push_back(*found);
-        return found.has_value();
+        return found || (credits_.may_be_merged(what) && credits_.was_ever_set(command_.path, what));
     }
     /// For an aspect that the command carries along with a content, whether a user has changed it or not.
     void claim_along(aspect what, std::uint64_t value) {
@@ -256,6 +258,13 @@ provenance::~provenance() = default;
 
 void provenance::watch(node_id id, sim_disk& disk, metadata_parts parts) {
     nodes_[id] = std::make_unique<watched_node>(world_, disk, root_, parts);
+}
+
+void provenance::allow_stand_ins() {
+    for (auto& [id, node] : nodes_) {
+        node->credits.allow_stand_ins();
+        node->syncs.ignore_modes();
+    }
 }
 
 void provenance::lost_records(node_id id) {

@@ -55,6 +55,9 @@ public:
     /// Call once a node has had to send a command in an old log format. In those, an edit sets both mode and mtime, and
     /// each directory returns with the mode 0755.
     void allow_old_formats() noexcept { has_old_formats_ = true; }
+    /// Call once the cluster has an account that some machine lacks. From then on, a new mode, owner or ACL needs a call of
+    /// a user, but may differ from what that call has left on the disk.
+    void allow_stand_ins();
     /// Call before a user saves a file anew whose content no node has. That save removes the old entry.
     void replaces_destroyed(const std::string& path) { destroyed_.insert(path); }
     /// Call for each barrier that covers all edits from before `asked`.

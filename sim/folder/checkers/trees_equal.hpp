@@ -54,6 +54,9 @@ public:
     /// reports that its disk cannot have the committed name.
     std::function<std::string(node_id, const std::string& path)> committed_path;
 
+    /// Returns the paths whose modes may differ between the disks.
+    std::function<std::set<std::string>()> narrowed = [] { return std::set<std::string>(); };
+
     /// Stops comparing the disk of a machine that is no member.
     void leave_out(node_id node) { disks_.erase(node); }
 
@@ -65,6 +68,7 @@ public:
         for (const auto& [node, disk] : disks_) {
             if (!among.empty() && !among.contains(node)) continue;
             auto lines = with_committed_paths(node, tree_of(*disk, root_, coarsest_.options.stamp_grain_ns));
+            forget_narrowed_modes(lines);
             if (first_node == no_node) {
                 first = std::move(lines);
                 first_node = node;
@@ -136,6 +140,14 @@ private:
                 return "trees differ at " + path + ": node " + std::to_string(a.value) + " has " + say(of_a, path) +
                        ", node " + std::to_string(b.value) + " has " + say(of_b, path);
         return {};
+    }
+
+    void forget_narrowed_modes(tree_lines& lines) const {
+        for (const std::string& path : narrowed()) {
+            const auto line = lines.find("/" + path);
+            const std::size_t at = line == lines.end() ? std::string::npos : line->second.find(" mode ");
+            if (at != std::string::npos) line->second.erase(at, line->second.find(" size ") - at);
+        }
     }
 
     tree_lines with_committed_paths(node_id node, tree_lines lines) const {
