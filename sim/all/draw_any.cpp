@@ -272,6 +272,9 @@ public:
         for (std::uint64_t* const machine :
              {&t.servers.late_accounts, &t.servers.refusing_disks, &t.servers.disks_without_xattrs})
             if (random_.one_in(2)) *machine = any_node().value;
+        if (auto random = world_.fork("vanishing accounts"); t.servers.late_accounts != 0 && random.one_in(2))
+            t.servers.vanish_after =
+                std::chrono::floor<std::chrono::milliseconds>(draw(random, options_act_after, s_.faulty));
         if (auto random = world_.fork("slow look-ups"); random.one_in(2)) t.servers.slow_lookups = random.between(1, 3);
         // Only the node that has sent a bare number can send its name, so the others cannot settle without it.
         for (const std::uint64_t author : {t.servers.late_accounts, t.servers.slow_lookups})

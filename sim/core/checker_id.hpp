@@ -96,6 +96,7 @@ namespace lockstep::sim {
     X(snapshot_members)                                                                                                \
     X(sound_majority)                                                                                                  \
     X(spare_budget)                                                                                                    \
+    X(stand_ins)                                                                                                       \
     X(state_machine_safety)                                                                                            \
     X(steady_leader)                                                                                                   \
     X(successive_saves)                                                                                                \

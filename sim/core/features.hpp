@@ -71,6 +71,7 @@ void for_each_feature(const tunables& t, F f) {
     f("xattrs", t.servers.xattrs);
     f("hidden-conflicts", on(t.node.hide_conflicts));
     f("late-accounts", t.servers.late_accounts);
+    f("vanishing-accounts", on(t.servers.vanish_after != duration::zero()));
     f("slow-lookups", t.servers.slow_lookups);
     f("refused-owners", t.servers.refusing_disks);
     f("refused-xattrs", t.servers.disks_without_xattrs);

@@ -22,8 +22,10 @@ struct server_tunables {
     std::uint64_t late_accounts = 0, refusing_disks = 0;  ///< until the faults end
     std::uint64_t slow_lookups = 0;                       ///< likewise
     std::uint64_t disks_without_xattrs = 0;
+    duration vanish_after{};  ///< for so long, the machines of `late_accounts` still have the account
 
     bool any() const noexcept { return owners != 0 || xattrs != 0; }
+    bool has_stand_ins() const noexcept { return (late_accounts != 0 || slow_lookups != 0) && !by_number; }
 
     void configure(node_options& o) const {
         if (lists(owners, o.id)) o.owners = by_number ? owner_matching::numbers : owner_matching::names;
@@ -36,7 +38,7 @@ struct server_tunables {
     }
     machine_accounts accounts_of(node_id id, bool with_faults) const {
         return {.shift = by_number ? 0 : static_cast<std::uint32_t>(id.value),
-                .lacks_account = with_faults && lists(late_accounts, id),
+                .lacks_account = with_faults && lists(late_accounts, id) && vanish_after == duration::zero(),
                 .refuses_account = with_faults && lists(refusing_disks, id),
                 .refuses_xattrs = lists(disks_without_xattrs, id),
                 .is_slow = with_faults && lists(slow_lookups, id)};

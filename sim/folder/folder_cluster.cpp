@@ -19,6 +19,7 @@
 #include <sim/folder/checkers/provenance.hpp>
 #include <sim/folder/checkers/purged_files.hpp>
 #include <sim/folder/checkers/single_copies.hpp>
+#include <sim/folder/checkers/stand_ins.hpp>
 #include <sim/folder/checkers/stored_contents.hpp>
 #include <sim/folder/checkers/timely_edits.hpp>
 #include <sim/folder/checkers/trees_equal.hpp>
@@ -94,6 +95,7 @@ public:
         trees_->committed_path = [this](node_id id, const std::string& path) {
             return liveness_->committed_path(id, path);
         };
+        trees_->narrowed = [this] { return stand_ins_.lasting(); };
         liveness_.emplace(*this, what_,
                           detail::folder_liveness::parts{site_, faults_->atlas(), users_, locks_, admin_, copies_,
                                                          *trees_, rights_, damage_, contents_, purged_, provenance_});
@@ -285,12 +287,13 @@ private:
         const kernel_event_counts& counts = machines()[id.value - 1]->event_counts();
         return counts.dropped + counts.halved + counts.apart;
     }
+    static bool has_stand_ins(const skipped_path& p) { return p.why.starts_with("its rights are narrowed"); }
     /// Whether a barrier must cover every file closed on this node. It cannot once the kernel has silently lost or
     /// reordered an event of this process. Nor does it wait for paths reported as inaccessible.
     bool told_of_edits(node_id id, time_point since) const {
         if (events_missed_by(id) != events_missed_before_.at(id)) return false;
         return directories_.allowed_all(id, since) && mounts_.all_seen(id, since) &&
-               program_of(id)->node.status().skipped.first.empty();
+               std::ranges::all_of(program_of(id)->node.status().skipped.first, has_stand_ins);
     }
 
     void ask_purge(node_id id, const std::string& path) {
@@ -324,7 +327,24 @@ private:
         w_.after(std::chrono::seconds(1), trace_kind::user, nullptr, 0, [this] { keep_asking_peers(); });
     }
 
+    void let_accounts_vanish() {
+        w_.after(what_.tuned.servers.vanish_after, trace_kind::user, nullptr, 0, [this] {
+            for (const auto& m : machines())
+                m->disk().accounts.lacks_account =
+                    !has_workload_ended_ && lists(what_.tuned.servers.late_accounts, m->id());
+        });
+    }
+    void judge_stand_ins(log_index index, const folder::command& command, const folder::tree& tree) {
+        const std::size_t author = command.session.node.value - 1;
+        stand_ins_.applied(index, command, tree,
+                           author < machines().size() && machines()[author]->disk().accounts.lacks_account);
+        if (!what_.tuned.servers.has_stand_ins()) return;
+        if (committed_rights(0, *command.metadata).names(late_account)) provenance_.allow_stand_ins();
+        if (command.type == folder::entry_type::directory) history_.gave_mode(command.mode);  // it may be merged
+    }
+
     void begin_workload() override {
+        if (what_.tuned.servers.vanish_after != duration::zero()) let_accounts_vanish();
         if (what_.tuned.witnesses != 0 || what_.tuned.node.rest_after != duration::zero()) keep_asking_peers();
         upgrades_.begin(machines());
         locks_.start(machines(), history_, root_path);
@@ -346,6 +366,7 @@ private:
     }
     void end_workload() override {
         liveness_->workload_ended();
+        has_workload_ended_ = true;
         for (const auto& m : machines())
             m->disk().accounts = what_.tuned.servers.accounts_of(m->id(), /*with_faults=*/false);
         admin_.calm();
@@ -516,6 +537,9 @@ private:
         for (auto& m : machines()) {
             if (!members().is_present(m->id())) trees_->leave_out(m->id());
             excuse_strays(*m);
+            for (const std::string& path : stand_ins_.lasting())
+                if (const inode_ptr narrowed = m->disk().find(root_path + ("/" + path)))
+                    history_.gave_mode(narrowed->mode);
             if (local_versions* const reader = folders_.reader(m->id())) reader->ended(members().is_present(m->id()));
         }
     }
@@ -523,6 +547,7 @@ private:
     void command_applied(node_id on, log_index index, const folder::command& command, const folder::tree& tree) {
         if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
         takers_.applied(command);
+        judge_stand_ins(index, command, tree);
         provenance_.applied(index, command, tree);
         rights_.applied(on, index, tree);
         purged_.applied(index, command);
@@ -619,6 +644,8 @@ private:
     std::map<node_id, std::uint64_t> events_missed_before_;  ///< by the earlier processes of each node
     provenance provenance_{w_, root_path};
     granted_rights rights_{w_, root_path};
+    stand_ins stand_ins_{w_, what_.tuned.servers};
+    bool has_workload_ended_ = false;
     contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};
     folder_checkers<node_type> folders_;
     std::unique_ptr<trees_equal> trees_;

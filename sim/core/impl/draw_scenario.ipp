@@ -148,6 +148,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "xattrs",
                                           "hide-conflicts",
                                           "late-accounts",
+                                          "accounts-vanish-after",
                                           "slow-lookups",
                                           "refusing-disks",
                                           "disks-without-xattrs",
