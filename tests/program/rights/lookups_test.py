@@ -54,6 +54,17 @@ class Lookups(Servers):
         self.assertIn(f"user:{CAROL_ON_B}:r", root.does("getfacl -n b/d/f"))
         self.assertEqual(os.stat("b/old").st_mode & 0o777, 0o600)
 
+    def test_a_conflict_copy_gets_the_late_name_too(self) -> None:
+        set_users("a", carol=CAROL_ON_A)
+        self.serve_both()
+        root.does("echo 1 >a/f; lockstep barrier a; lockstep barrier b")
+        self.running["b"].stop()
+        root.does(f"echo 2 >b/f; chown {CAROL_ON_B} b/f; echo 3 >a/f; lockstep barrier a")
+        self.serve_with_users("b")
+        (lost,) = Path("b").glob("f.conflict-*")
+        set_users("b", carol=CAROL_ON_B)
+        until("the copy has its owner", lambda: user_of(f"a/{lost.name}") == CAROL_ON_A)
+
     def test_another_node_gives_no_name_to_a_bare_number(self) -> None:
         set_users("a", eve=CAROL_ON_B)
         self.serve_both()

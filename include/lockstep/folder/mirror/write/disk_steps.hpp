@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <map>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -41,6 +42,16 @@ inline std::set<entry_id> emptied_read_only(const std::vector<folder::action>& p
         if (step.what == kind::move || step.what == kind::park) ids.erase(step.entry);
     return ids;
 }
+
+namespace sync::detail {
+
+/// A conflict copy is written as a new file, but has the accounts that this node has sent for the file `original`.
+inline void inherit_owed_names(local_record& copy, const std::string& original, const local_tree& local) {
+    const auto id = original.empty() ? std::nullopt : local.child(copy.where.parent, original);
+    if (id) copy.owes_names = still_owes_names(*local.find(*id), *copy.metadata);
+}
+
+}  // namespace sync::detail
 
 /// Returns the disk actions for `planned`. A step that changes only version numbers needs no disk action; its new local
 /// record is passed to `adopt` instead.
@@ -78,6 +89,7 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
             if (local) action.expected = *local;
             else if (record.type == folder::entry_type::file)
                 action.original = folder::original_name(committed, step.entry);
+            sync::detail::inherit_owed_names(record, action.original, tracker.local());
             action.record = record;
             action.final_mode = step.final_mode;
             action.sync_content = unconfirmed.contains(step.entry) && tracker.needs_sync(step.entry);
