@@ -702,20 +702,20 @@ TEST_CASE("a node that takes neither sends nor loses its old copy") {
     sent.session.node = node_id(2);
     sent.path = "f";
 
-    SUBCASE("it is aside, and a user makes another file") {
+    SECTION("it is aside, and a user makes another file") {
         b.write("/data/.lockstep/aside", "f.~1~", "old");
         checker.users_begin();
         checker.applied(sent);
         checker.ended();
         CHECK(b.verdict().empty());
     }
-    SUBCASE("it is sent") {
+    SECTION("it is sent") {
         checker.users_begin();
         sent.hash = sha256(as_bytes("old"));
         checker.applied(sent);
         CHECK(b.failed_checker() == "taken_copy");
     }
-    SUBCASE("it is not aside") {
+    SECTION("it is not aside") {
         checker.ended();
         CHECK(b.failed_checker() == "taken_copy");
     }
