@@ -89,6 +89,7 @@ def the_path_is_read_as_its_user_means_it(nodes: Cluster) -> None:
     ends(one, f"barrier --admin {address} --path /site", 2, "expected a path")
     ends(one, "barrier --path ..", 2, "outside the replicated directory")
     ends(one, "lock --path .lockstep job -- true", 2, "belongs to the node")
+    ends(one, f"lock --path {'x' * 256} job -- true", 2, "too long")
 
     def status_of(query: str, path: object = None) -> int:
         connection = http.client.HTTPConnection(address, timeout=PATIENCE_S)

@@ -5,6 +5,7 @@
 #include "admin_client.hpp"
 
 #include <lockstep/folder/tree/path.hpp>
+#include <lockstep/folder/tree/tree_path.hpp>
 #include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/trusted_path.hpp>
 
@@ -171,6 +172,10 @@ std::optional<std::string> tree_path(const local_node& node, const std::string& 
 std::optional<std::string> covering_path(const local_node& node, const std::string& given) {
     auto path = tree_path(node, given);
     if (!path) return path;
+    if (!lockstep::folder::is_tree_path(*path)) {
+        complain("--path " + given + ": a name in this path is too long");
+        return std::nullopt;
+    }
     std::error_code error;
     const auto real = std::filesystem::weakly_canonical(std::filesystem::path(node.here) / given, error);
     const auto target = error ? std::nullopt : part_below(node.directory, real);
