@@ -233,6 +233,31 @@ public:
         if (random_.one_in(2)) add_fault(s_, 3s, fault_kind::crash_in_calls, no_node, 6s);
     }
 
+    /// A reader holds a part of the tree, and restarts with other parts. Users move trees between the few names from
+    /// which the parts are drawn.
+    void partial_reader() {
+        begin_folder(random_.between(2, 3));
+        invite_with_roles();
+        tunables& t = s_.tuned;
+        t.witnesses = t.learners = 0;
+        t.readers = t.parts = s_.nodes;
+        t.user.names = random_.between(2, 4);
+        t.user.trees_one_in = 2;
+        t.node.inline_max = one_of(random_, std::array{0u, 1024u, 4096u});
+        t.ignores = random_.one_in(3);
+        if (random_.one_in(3)) add_thin_files();
+        add_edits(1s);
+        add_copy(2s, node_id(1), 2, 20'000);
+        const auto any_name = [&] { return std::string(1, static_cast<char>('a' + random_.below(t.user.names))); };
+        for (duration at = 2s; at < s_.faulty; at += draw(random_, 10ms, 2s))
+            add_edit(at, node_id(1), {edit_verb::move, any_name(), any_name()});
+        add_faults({part::transfers, part::writer, part::snapshots});
+        for (duration at = 3s; at < s_.faulty; at += draw(random_, 2s, 8s)) {
+            fault& crash = add_fault(s_, at, fault_kind::crash, node_id(s_.nodes), draw(random_, 1ms, 2s));
+            crash.how = random_.one_in(2) ? crash_kind::power : crash_kind::process;
+        }
+    }
+
     /// One or two members are removed, while all users work.
     void shrinking() {
         begin_folder(5);
@@ -370,6 +395,7 @@ public:
         inspect();
         if (s_.tuned.barrier_pause_max != 0s || s_.tuned.lock_users != 0)
             s_.tuned.barrier_paths = world_.fork("barrier paths").one_in(2);
+        give_parts();
         s_.tuned.rewinds = s_.workload == workload_kind::machine && !s_.tuned.machine_on_disk;
         make_legal(s_.tuned);
         std::erase_if(s_.faults, [this](const fault& f) { return f.at >= s_.faulty; });
@@ -509,6 +535,14 @@ private:
             s_.tuned.inspects = world_.fork("inspects").one_in(2);
     }
 
+    /// Half of the readers hold only a part of the tree.
+    void give_parts() {
+        if (s_.tuned.parts != 0) return;
+        random_generator random = world_.fork("readers with parts");
+        for (node_id id(1); id.value <= s_.nodes; ++id.value)
+            if (lists(s_.tuned.readers, id) && random.one_in(2)) s_.tuned.parts = 10 * s_.tuned.parts + id.value;
+    }
+
     void invite_with_roles() {
         s_.keys = true;
         tunables& t = s_.tuned;
@@ -621,6 +655,7 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 60 == 53) return &themed_run::deployments;
     if (seed % 60 == 33) return &themed_run::offline_saves;
     if (seed % 36 == 30) return &themed_run::migration;
+    if (seed % 48 == 43) return &themed_run::partial_reader;
     if (seed % 120 == 117) return &themed_run::flawed_machine;
     if (seed % 20 == 5) return &themed_run::offline_work;
     if (seed % 12 == 10) return &themed_run::history_work;

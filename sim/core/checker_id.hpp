@@ -88,6 +88,7 @@ namespace lockstep::sim {
     X(purged_files)                                                                                                    \
     X(quorum_contact)                                                                                                  \
     X(read_freshness)                                                                                                  \
+    X(reader_parts)                                                                                                    \
     X(removals)                                                                                                        \
     X(rewound_log)                                                                                                     \
     X(running_node_wins)                                                                                               \

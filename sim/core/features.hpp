@@ -61,6 +61,7 @@ void for_each_feature(const tunables& t, F f) {
     f("feed", on(t.feed && t.node.history.enabled));
     f("learners", t.learners);
     f("readers", t.readers);
+    f("parts", t.parts);
     f("witness", t.witnesses);
     f("takers", t.takers);
     f("lies", on(t.lies));

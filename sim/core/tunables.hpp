@@ -78,6 +78,7 @@ struct tunables {
     bool rewinds = false;            ///< at the end, a copy of a node with a machine in memory is rewound
     /// With keys: the machines that are invited with these roles. Each decimal digit is the number of one.
     std::uint64_t learners = 0, readers = 0, witnesses = 0;
+    std::uint64_t parts = 0;       ///< likewise: the readers that hold only a part of the tree
     std::uint64_t lock_users = 0;  ///< scripts that update a counter under a lock, on the machines in turn
     /// Unless it is zero, each of them runs one job of this length instead. They ask a second apart, from `lock_start` on.
     duration lock_work{};
@@ -119,6 +120,9 @@ inline newcomer_role role_of(const tunables& t, node_id machine) {
 }
 
 inline bool takes(const tunables& t, node_id machine) { return machine.value != 1 && lists(t.takers, machine); }
+inline bool has_parts(const tunables& t, node_id machine) {
+    return lists(t.parts, machine) && role_of(t, machine) == newcomer_role::reader;
+}
 
 inline node_id leader_preferred_by(const tunables& t, node_id machine) {
     return node_id(machine.value == t.preferred_leader && t.rival_leader != 0 ? t.rival_leader : t.preferred_leader);
@@ -327,6 +331,7 @@ void for_each_tunable(T& t, F f) {
     flag("rewinds", t.rewinds);
     number("learners", t.learners, 0, 98'765'432);
     number("readers", t.readers, 0, 98'765'432);
+    number("parts", t.parts, 0, 98'765'432);
     number("witnesses", t.witnesses, 0, 98'765'432);
     number("takers", t.takers, 0, 98'765'432);
     flag("lies", t.lies);

@@ -96,6 +96,7 @@ public:
             return liveness_->committed_path(id, path);
         };
         trees_->narrowed = [this] { return stand_ins_.lasting(); };
+        trees_->part_of = std::bind_front(&reader_parts::of, &parts_);
         liveness_.emplace(*this, what_,
                           detail::folder_liveness::parts{site_, faults_->atlas(), users_, locks_, admin_, copies_,
                                                          *trees_, rights_, damage_, contents_, purged_, provenance_});
@@ -157,6 +158,7 @@ public:
         add_checker(damage_);
         add_checker(*trees_);
         add_checker(final_);
+        add_checker(parts_);
         add_checker(contents_);
         if (what.tuned.user.logs != 0) add_checker(*log_files_);
         if (hooks.trace && hooks.trace->wants(traced::files))
@@ -218,7 +220,7 @@ private:
         const feed_listing listing(w_, home, history_, std::bind_front(&committed_past::tree_at, &owed_.past()));
         u.feed = std::make_unique<feed_client>(w_, home, what_.nodes, listing, [this](node_id id) {
             const sim_disk* const disk = may_have_old_files(id) ? nullptr : &machines()[id.value - 1]->disk();
-            return feed_client::source{history_of(id), disk,
+            return feed_client::source{has_parts(what_.tuned, id) ? nullptr : history_of(id), disk,
                                        folders_.reader(id) ? &folders_.reader(id)->history() : nullptr};
         });
     }
@@ -409,6 +411,7 @@ private:
         if (what_.keys && !members().has_joined(id) && may_write_newest_format()) upgrade_newcomer(id);
         node_options o = options_of(id);
         takers_.starting(id, o);
+        o.only = parts_.start(id);
         const bool is_mistaken = mistakes_.spoil(m, o);
         standings_.forget(id);
         owed_.started(id);
@@ -551,6 +554,7 @@ private:
         provenance_.applied(index, command, tree);
         rights_.applied(on, index, tree);
         purged_.applied(index, command);
+        parts_.applied(index, command, tree);
         if (what_.tuned.arrive_in_order) order_.applied(index, command, tree);
         if (what_.tuned.arrive_in_order) releases_.applied(command, tree);
         if (what_.tuned.single_copies) conflicts_.applied(index, command, tree);
@@ -580,7 +584,7 @@ private:
         node_type* const node = site_.node_at(id);
         if (!node) return std::nullopt;
         return inspected_node{*node->core(),
-                              node->committed(),
+                              node->shown(),
                               node->sync() ? &node->sync()->tracker().local() : nullptr,
                               restores_.was_rolled_back(id),
                               [node] { return node->status(); },
@@ -592,7 +596,7 @@ private:
         const sim_disk* const disk = &machines()[id.value - 1]->disk();
         const node_type* const node = running(id);
         if (!node || !node->sync() || node->sync()->tracker().session().node != id) return {disk};
-        return {disk, &node->sync()->tracker(), &node->committed()};
+        return {disk, &node->sync()->tracker(), &node->shown()};
     }
 
     std::optional<std::uint64_t> count_files(const expectation& e) const override {
@@ -685,6 +689,9 @@ private:
     write_order order_{root_path};
     whole_releases releases_{root_path};
     single_copies conflicts_;
+    reader_parts parts_{w_, what_.tuned, [this](node_id id, const content_hash& chunk) {
+                            return running(id) && running(id)->chunks().holds(chunk);
+                        }};
     std::map<node_id, log_index> last_applied_;
     administrator admin_{site_, *faults_, what_};
     rollback_guard rollbacks_{site_, faults_->atlas(), restores_};

@@ -115,6 +115,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "rewinds",
                                           "learners",
                                           "readers",
+                                          "parts",
                                           "witnesses",
                                           "takers",
                                           "lies",

@@ -251,7 +251,7 @@ private:
                 return can_prefer_leader(out_.what) ? ""
                                                     : "preferred-leader needs the workload folder, machine or groups";
             });
-        if (name == "learners" || name == "readers" || name == "witnesses" || name == "takers")
+        if (name == "learners" || name == "readers" || name == "witnesses" || name == "takers" || name == "parts")
             check_later([this]() -> std::string { return out_.what.keys ? "" : "roles need the line \"keys\""; });
         return rest();
     }

@@ -155,7 +155,7 @@ private:
         d.placed = [this, id](const std::string& path) {
             const Node* node = node_(id);
             if (!node) return log_index{};
-            return stands_since(node->committed(), node->sync() ? node->sync()->tracker().local() : sync::local_tree(),
+            return stands_since(node->shown(), node->sync() ? node->sync()->tracker().local() : sync::local_tree(),
                                 path);
         };
         d.applied = [this, id] {
@@ -164,8 +164,8 @@ private:
         };
         d.stands = [this, id](const std::string& path, std::uint64_t key) {
             const Node* node = node_(id);
-            const auto found = node ? node->committed().resolve(path) : std::nullopt;
-            const folder::entry* e = found ? node->committed().find(*found) : nullptr;
+            const auto found = node ? node->shown().resolve(path) : std::nullopt;
+            const folder::entry* e = found ? node->shown().find(*found) : nullptr;
             return e && e->type == folder::entry_type::file && edit_history::key(e->hash) == key;
         };
         d.whole = [this](std::uint64_t key) { return is_committed(key); };

@@ -119,6 +119,7 @@ public:
 
     /// Whether the node's history must give this version. One of thin size may need peers.
     bool must_serve(node_id id, const folder::entry& file, bool reaches_all) {
+        if (has_parts(tuned_, id) && !file.manifest.empty()) return false;  // it may never have needed it
         if (file.content_version <= losses_.at(id).replaced_at() || is_hit(id, file)) return false;
         if (faults_.troubles(id, world_.now() - change_noticed_within, {fault_kind::root_gone})) return false;
         const chunked_content* const c = contents_.find(file.hash);
@@ -257,7 +258,7 @@ private:
     /// Whether the node may apply an entry without its chunks, if that was committed before it reached the node's log.
     bool may_lack_content(node_id id, log_index index, std::uint64_t size) const {
         const watched& w = machines_.at(id);
-        if (w.logged_when_full.contains(index)) return true;
+        if (w.logged_when_full.contains(index) || has_parts(tuned_, id)) return true;
         if (!has_budgets(tuned_) || size < thin_bytes_min()) return false;
         return w.replays || index <= last_recorded_commit(w.box->disk(), w.box->options().state);
     }

@@ -1,10 +1,11 @@
 // Checks, on request and at the end of a run, that all disks hold the same tree: names, types, modes, contents and file
 // modification times. No temporary name of a move may remain. A disk that ignores case may hold a file under a
-// temporary name, if its node reports that.
+// temporary name, if its node reports that. A reader with a part must hold exactly that part of the others' tree.
 // Source: README, "What it promises".
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
+#include <sim/folder/checkers/reader_parts.hpp>
 
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/folder/mirror/local/staging.hpp>
@@ -57,25 +58,27 @@ public:
     /// Returns the paths whose modes may differ between the disks.
     std::function<std::set<std::string>()> narrowed = [] { return std::set<std::string>(); };
 
+    /// Returns the paths that a node holds, or none for the whole tree.
+    std::function<std::vector<std::string>(node_id)> part_of = [](node_id) { return std::vector<std::string>(); };
+
     /// Stops comparing the disk of a machine that is no member.
     void leave_out(node_id node) { disks_.erase(node); }
 
     /// Describes the first path that differs between the disks of `among`, or all disks by default. Empty if none does.
     std::string difference(const std::set<node_id>& among = {}) const {
         if (are_plainly_equal(among)) return {};
-        std::map<std::string, std::string> first;
-        node_id first_node;
+        std::map<node_id, tree_lines> all;
         for (const auto& [node, disk] : disks_) {
             if (!among.empty() && !among.contains(node)) continue;
-            auto lines = with_committed_paths(node, tree_of(*disk, root_, coarsest_.options.stamp_grain_ns));
-            forget_narrowed_modes(lines);
-            if (first_node == no_node) {
-                first = std::move(lines);
-                first_node = node;
-            } else if (lines != first) {
-                if (std::string what = difference(first_node, first, node, lines); !what.empty()) return what;
-            }
+            all[node] = with_committed_paths(node, tree_of(*disk, root_, coarsest_.options.stamp_grain_ns));
+            forget_narrowed_modes(all[node]);
         }
+        const auto whole = std::ranges::find_if(all, [this](const auto& one) { return part_of(one.first).empty(); });
+        if (whole == all.end()) return {};
+        for (const auto& [node, lines] : all)
+            if (std::string what = difference(whole->first, within(part_of(node), whole->second), node, lines);
+                !what.empty())
+                return what;
         return {};
     }
 
@@ -107,7 +110,7 @@ private:
             if (!among.empty() && !among.contains(node)) continue;
             const inode_ptr top = disk->find(root_);
             if (!first) first = top;
-            if (!top || !have_equal_entries(*first, *top)) return false;
+            if (!top || !part_of(node).empty() || !have_equal_entries(*first, *top)) return false;
         }
         return true;
     }
@@ -148,6 +151,14 @@ private:
             const std::size_t at = line == lines.end() ? std::string::npos : line->second.find(" mode ");
             if (at != std::string::npos) line->second.erase(at, line->second.find(" size ") - at);
         }
+    }
+
+    static tree_lines within(const std::vector<std::string>& only, tree_lines lines) {
+        const std::string of_directory = std::to_string(static_cast<int>(file_type::directory)) + " ";
+        std::erase_if(lines, [&](const auto& one) {
+            return !reader_parts::shows(only, one.first.substr(1), one.second.starts_with(of_directory));
+        });
+        return lines;
     }
 
     tree_lines with_committed_paths(node_id node, tree_lines lines) const {

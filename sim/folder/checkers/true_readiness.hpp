@@ -62,10 +62,15 @@ private:
         if (is_hindered_) return;
         committed.for_each([&](const folder::entry& e) {
             if (e.type != folder::entry_type::file || std::max(e.content_version, e.placement_version) > owed) return;
+            if (!s.only.empty() && has_moved_after(committed, e, owed)) return;  // it may have been outside the part
             world_.judged(checker_id::true_readiness);
             if (!shown_.contains(e.hash) && !given_up_.contains(edit_history::key(e.hash)))
                 wrong("is ready without a file", committed.path_of(e.id).value());
         });
+    }
+    static bool has_moved_after(const folder::tree& committed, const folder::entry& e, log_index index) {
+        const folder::entry* const parent = committed.find(e.where.parent);
+        return e.placement_version > index || (parent && has_moved_after(committed, *parent, index));
     }
     /// A node still calls itself starting during its first writes.
     static bool is_writing(const node_status& s) {
