@@ -57,6 +57,14 @@ lockstep::admin_hooks hooks_for_user(lockstep::any_folder_node& node, user_locks
     return hooks;
 }
 
+detail::admin_answer too_many(const char* whose, std::size_t limit, const char* things) {
+    return detail::admin_answer::failure(detail::http_status::service_unavailable,
+                                         whose + (" " + std::to_string(limit)) + " " + things +
+                                             " on this node, which is the limit: wait for one to end");
+}
+
+}  // namespace
+
 /// What one user has open.
 struct caller {
     caller(lockstep::asio_runtime& rt, lockstep::any_folder_node& node, detail::request_handler react)
@@ -79,14 +87,6 @@ struct caller {
     detail::admin_routes routes;
     std::shared_ptr<detail::admin_connections> connections;
 };
-
-detail::admin_answer too_many(const char* whose, std::size_t limit, const char* things) {
-    return detail::admin_answer::failure(detail::http_status::service_unavailable,
-                                         whose + (" " + std::to_string(limit)) + " " + things +
-                                             " on this node, which is the limit: wait for one to end");
-}
-
-}  // namespace
 
 class user_server::body {
 public:
