@@ -1,4 +1,4 @@
-// The refusal and the status text of the option `take`. The purpose of the node's key says durably that it takes, and
+// The refusal of the option `take`. The purpose of the node's key says durably that it takes, and
 // folder/mirror/taking.hpp decides when that ends.
 #pragma once
 
@@ -24,12 +24,6 @@ start_result check_take(FileSystem& fs, const node_options& o) {
     }
     return {errc::invalid_argument, o.names.take + " needs " + o.names.join +
                                         " at the first start: it takes the files of the cluster that this node joins"};
-}
-
-/// `obstacle` names a path and what is wrong with it, or is empty.
-inline std::string taking_text(const std::string& obstacle) {
-    const std::string text = "this node is still taking the cluster's files, so edits made here go aside";
-    return obstacle.empty() ? text : text + ". It waits for " + obstacle;
 }
 
 }  // namespace lockstep::detail

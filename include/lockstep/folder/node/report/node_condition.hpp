@@ -11,7 +11,6 @@
 #include <lockstep/folder/mirror/local/status.hpp>
 #include <lockstep/folder/mirror/write/unwritable.hpp>
 #include <lockstep/folder/node/options.hpp>
-#include <lockstep/folder/node/parts/folder_taking.hpp>
 #include <lockstep/folder/node/status.hpp>
 #include <lockstep/folder/tree/path.hpp>
 
@@ -28,6 +27,16 @@ enum class folder_phase : std::uint8_t {
     replicating,  ///< the mirror scans and writes the directory
     witnessing,   ///< in place of the last two: a witness has no mirror
 };
+
+namespace detail {
+
+/// `obstacle` names a path and what is wrong with it, or is empty.
+inline std::string taking_text(const std::string& obstacle) {
+    const std::string text = "this node is still taking the cluster's files, so edits made here go aside";
+    return obstacle.empty() ? text : text + ". It waits for " + obstacle;
+}
+
+}  // namespace detail
 
 /// A view of the parts of a node. Lifetime: the parts must outlive the view.
 template <class Member, class Tree, class Recovery, class Mirror>
