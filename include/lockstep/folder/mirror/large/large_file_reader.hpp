@@ -256,12 +256,16 @@ private:
     }
 
     /// A file that was written a moment ago must be read three times, since its timestamps could hide another write.
-    /// For a very large file, it is quicker to wait until they cannot.
+    /// For a very large file, it is quicker to wait until they cannot. After `chown -R`, the wait spares many reads.
     void start(const key& k) {
         const reading& r = readings_.at(k);
         const duration wait(sync::until_stamps_reveal_writes(r.disk, context_.fs.clock_ns(), sync::cut_racy_ns));
         const bool is_very_large = r.disk.size / options_.piece_bytes >= pieces_worth_a_wait;
-        if (r.is_open || !is_very_large || wait == duration::zero() || wait > stamps_wait_max) return cut_next(k);
+        const bool seems_unwritten = r.known && r.known->disk.size == r.disk.size &&
+                                     r.known->disk.mtime_ns == r.disk.mtime_ns &&
+                                     r.disk.size >= options_.piece_bytes / 4;
+        if (r.is_open || !(is_very_large || seems_unwritten) || wait == duration::zero() || wait > stamps_wait_max)
+            return cut_next(k);
         context_.rt.schedule(context_.now() + wait + clock_tick_max, alive_.guard([this, k, number = r.number] {
             if (still(k, number)) cut_next(k);
         }));
