@@ -289,7 +289,7 @@ private:
         const kernel_event_counts& counts = machines()[id.value - 1]->event_counts();
         return counts.dropped + counts.halved + counts.apart;
     }
-    static bool has_stand_ins(const skipped_path& p) { return p.why.starts_with("its rights are narrowed"); }
+    static bool has_stand_ins(const skipped_path& p) { return p.why.starts_with(sync::stand_in_reason); }
     /// Whether a barrier must cover every file closed on this node. It cannot once the kernel has silently lost or
     /// reordered an event of this process. Nor does it wait for paths reported as inaccessible.
     bool told_of_edits(node_id id, time_point since) const {

@@ -125,6 +125,10 @@ chosen_rights restored_metadata::with_accounts(const std::string& path, const pa
     // In the replicated directory, another stand-in than the node's would count as a change of the owner.
     auto fitted = lockstep::sync::fit_rights(old.mode, wanted, gives_away && !is_copy_ ? node_accounts_ : self, match);
     if (!fitted) return {.refusal = fitted.error().message() + " (" + printable(accounts_.failed_at()) + ")"};
+    if (gives_away && !is_copy_ && old.metadata.owner && !fitted->missing.empty()) {
+        awaited_.merge(fitted->missing);
+        return {.first = {fitted->mode, std::move(fitted->metadata)}, .real = old};
+    }
     missing_.merge(fitted->missing);
     if (fitted->mode != old.mode && !is_link) note_narrowed(path, "an account is missing");
     if (!gives_away && fitted->metadata.owner) fitted->metadata.owner->user = self.user;
@@ -170,7 +174,10 @@ std::string restored_metadata::left_out_text() const {
             " narrower rights, because " + why);
     if (!missing_.empty())
         add("this machine lacks " + printable(lockstep::sync::accounts_text(missing_)) +
-            ": to give the paths back, create that account and restore them again with --at");
+            ", so the paths get stand-ins");
+    if (!awaited_.empty())
+        add("this machine lacks " + printable(lockstep::sync::accounts_text(awaited_)) +
+            ": the paths get their real rights on each node that has these accounts");
     if ((left_out_ & account_parts) != 0)
         add(node_.has_owners() ? "owners are not restored: that needs root"
                                : "owners and ACLs are not restored: that needs root, and a node with --owners");

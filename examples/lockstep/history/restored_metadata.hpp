@@ -21,6 +21,7 @@ struct chosen_rights {
     /// Holds with any group. It is for a user who may not give the group of `first`, or a disk that refuses its ACL.
     std::optional<path_rights> fallback{};
     lockstep::file_metadata in_cluster{};  ///< what the path will hand on to entries that arrive without an owner
+    std::optional<path_rights> real{};     ///< what the node is to send, if `first` has stand-ins
     std::string refusal{};                 ///< why the path cannot be restored; or empty
 };
 
@@ -69,7 +70,8 @@ private:
 
     lockstep::metadata_parts left_out_ = 0;
     bool lacks_past_ = false;
-    lockstep::sync::missing_accounts missing_;
+    lockstep::sync::missing_accounts missing_;        ///< whose stand-ins stay
+    lockstep::sync::missing_accounts awaited_;        ///< whose names the node sends
     std::map<std::string, narrowed_paths> narrowed_;  ///< by reason
 };
 

@@ -6,6 +6,7 @@
 #include <lockstep/folder/http/history_json.hpp>
 #include <lockstep/folder/http/wording/figures.hpp>
 #include <lockstep/folder/http/wording/json_fields.hpp>
+#include <lockstep/folder/mirror/local/rights_fit.hpp>
 #include <lockstep/folder/spares/options.hpp>
 #include <lockstep/folder/tree/path.hpp>
 
@@ -207,11 +208,33 @@ std::optional<chosen_rights> restorer::rights_for(const std::string& path, const
 bool restorer::set_rights(const std::string& path, const chosen_rights& chosen,
                           const std::function<lockstep::result<>(const path_rights&)>& set) {
     if (asked_.is_dry) return true;
+    if (chosen.real && !announce(path, chosen.first, *chosen.real)) return false;
     const lockstep::result<> first = set(chosen.first);
+    if (chosen.real && !first) node_.post(with_query("/announce-rights", {{"path", path}}));
     if (first.error() != lockstep::errc::rights_refused || !chosen.fallback) return check(path, first);
     if (!check(path, set(*chosen.fallback))) return false;
     metadata_.note_fallback(path, chosen);
     return true;
+}
+
+/// Without this, the node would send the stand-ins, and so take the path from its owner on all nodes.
+bool restorer::announce(const std::string& path, const path_rights& on_disk, const path_rights& real) {
+    if (++announced_ % (lockstep::sync::rights_announcement::waiting_max / 4) == 0) pass_barrier(node_);
+    const auto accounts_of = [](const path_rights& rights) {
+        const auto bytes = lockstep::folder::encode_metadata(rights.metadata.only(~lockstep::xattrs_part));
+        return std::string(lockstep::as_text(bytes));
+    };
+    const answer got = node_.post(with_query("/announce-rights", {{"path", path},
+                                                                  {"mode", std::to_string(real.mode & 0777)},
+                                                                  {"real", accounts_of(real)},
+                                                                  {"disk_mode", std::to_string(on_disk.mode & 0777)},
+                                                                  {"on_disk", accounts_of(on_disk)}}));
+    if (!got.problem.empty()) return fail(path, got.problem);
+    if (got.status == 409)
+        return fail(path, "its rights differ only for accounts that this machine lacks, and stay: "
+                          "restore it on a server that has them");
+    return got.status == 200 ||
+           fail(path, "the node does not take its real rights: " + unexpected_answer_text({}, got));
 }
 
 bool restorer::fetch(const std::string& path, const wanted_item& wanted, std::uint32_t mode) {

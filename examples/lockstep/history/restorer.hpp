@@ -69,6 +69,7 @@ private:
     /// Calls `set` with the first choice, and if that is refused, with the fallback. Returns whether one has worked.
     bool set_rights(const std::string& path, const chosen_rights& chosen,
                     const std::function<lockstep::result<>(const path_rights&)>& set);
+    bool announce(const std::string& path, const path_rights& on_disk, const path_rights& real);
     bool fetch(const std::string& path, const wanted_item& wanted, std::uint32_t mode);
     bool holds_unknown(const std::string& top);
     bool remove(const std::string& path);
@@ -85,6 +86,7 @@ private:
     restored_metadata metadata_{node_, asked_.to};
     std::map<std::string, parent_directory, std::less<>> directories_{{"", metadata_.top()}};  ///< those in place
     tally tally_;
+    std::uint64_t announced_ = 0;
     bool has_missed_content_ = false;
     bool is_hopeless_ = false;  ///< the node is gone, or the disk is full
 };

@@ -103,7 +103,7 @@ class Restores(Servers):
 
     def test_the_files_of_a_removed_account_come_back(self) -> None:
         self.spreads("a", "mkdir bob; echo secret >bob/will; chown -R bob:bob bob; chmod 750 bob; chmod 640 bob/will")
-        before, at = rights("a"), index()
+        before = rights("a")
         set_accounts()
         self.spreads("a", "rm -r bob")
         for more, top in (("--to $PWD/saved", "saved"), ("", "a")):
@@ -116,7 +116,7 @@ class Restores(Servers):
         self.keeps_from_ann("bob/will")
 
         set_accounts(bob=BOB_ID)
-        self.spreads("a", f"lockstep restore bob --at {at}")
+        root.does("lockstep barrier a; lockstep barrier b")
         self.assertEqual(rights("b"), before)
 
 

@@ -110,10 +110,12 @@ class Servers(Host):
 
     def test_an_account_is_removed_and_its_home_restored(self) -> None:
         User(ACCOUNTS["alice"], TEAM_ID).does("echo plan | tee a/share/plan a/share/overlooked >a/home/alice/notes")
-        root.does("setfacl -m u:alice:rwx,d:u:alice:rwx a/share; lockstep barrier a")
+        root.does("setfacl -m u:alice:rwx,d:u:alice:rwx a/share; cd a/share; touch private; chmod 600 private")
+        root.does("lockstep barrier a")
         until("node 2 has joined", lambda: '"joining":true' not in root.does("lockstep status --json a"))
         root.does("cd a\n" + examples_in("Removing an account")[0])
         self.assertEqual(root.does("find b -user alice; getfacl -R b/share | grep -c alice || true"), "0\n")
+        self.assertEqual(root.does("stat -c %a b/share/private"), "600\n")
         root.does("chown alice a/share/overlooked; lockstep barrier --all a")
         for name in ("passwd", "group"):
             Path(name).write_text(re.sub(r"^alice:.*\n", "", Path(name).read_text(), flags=re.M))

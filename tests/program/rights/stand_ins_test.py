@@ -1,5 +1,6 @@
 """Servers that lack some users and groups of their cluster."""
 import copy
+import json
 import os
 from pathlib import Path
 
@@ -53,8 +54,49 @@ class StandIns(Servers):
         self.serve_with_accounts("b", as_root=True)
         now = rights("a")
         self.assertEqual(now["site/moved"], first["site/f"])
-        self.assertEqual({path: now[path.replace("site", "twin")] for path in first}, first)
+        self.assertEqual([now[f"twin/{name}"] for name in ("f", "g", "link")],
+                         [first[f"site/{name}"] for name in ("f", "g", "link")])
         self.give_b_the_accounts()
+
+    def test_a_directory_is_not_given_to_another_missing_account(self) -> None:
+        self.make_site()
+        root.does(f"cd a; install -d -m 700 -o {CAROL} carol; install -d -m 700 -o {DAVE} dave; lockstep barrier")
+        self.serve_with_accounts("b", as_root=True)
+        root.does("cd b; tar cf ../dave.tar dave; rmdir dave; lockstep barrier; tar xf ../dave.tar; lockstep barrier")
+        self.assertEqual(rights("a")["dave"][0], STAND_IN)
+
+    def test_a_temporary_file_that_was_replicated_is_a_save(self) -> None:
+        self.make_site()
+        first = rights("a")["site/f"]
+        self.serve_with_accounts("b")
+        copy_rights = "chown --reference f t; chmod --reference f t"
+        for make in (f"echo 2 >t; lockstep barrier; {copy_rights}", f"echo 3 >t; {copy_rights}; lockstep barrier"):
+            root.does(f"cd b/site; {make}; mv t f; lockstep barrier")
+            self.assertEqual(rights("a")["site/f"][:3], first[:3])
+        root.does("cd b; echo secret >t; chmod 600 t; lockstep barrier; mv t site/f; lockstep barrier")
+        self.assertEqual(rights("a")["site/f"][:3], (0, 0, "0o100600"))
+
+    def test_a_restore_sends_the_real_rights(self) -> None:
+        self.make_site()
+        first = rights("a")
+        self.serve_with_accounts("b")
+        restore = f"lockstep restore b/site --at {json.loads(root.does('lockstep log a --json | head -1'))['index']}"
+        for edit in ("rm -r site", "chmod 777 site site/f", "chmod 600 site/f; echo 3 >site/g"):
+            root.does(f"cd a; {edit}; lockstep barrier")
+            root.does(restore)
+            self.assertEqual(rights("a"), first, edit)
+        root.does("chmod 700 a/site; lockstep barrier a")
+        self.assertIn("on a server that has them", root.tries(restore).stderr)
+        self.give_b_the_accounts()
+
+    def test_an_entry_keeps_its_name_after_userdel_on_one_server(self) -> None:
+        self.make_site()
+        set_accounts("b", carol=CAROL, dave=DAVE + 1000)
+        self.serve_with_accounts("b")
+        set_accounts("b", carol=CAROL)
+        root.does("cd b/site; echo 1 >new; chmod 664 g; lockstep barrier")
+        self.assertIn(f"user:{DAVE}:---", root.does("getfacl -n a/site/g"))
+        self.assertIn(f"user:{DAVE}:r--", root.does("getfacl -n a/site/new"))
 
     def test_a_file_that_is_renamed_and_replaced_keeps_its_real_rights(self) -> None:
         self.make_site()

@@ -50,6 +50,9 @@ public:
         return node_.decide_removals(path, choice);
     }
     result<> untrack(const std::string& path) override { return node_.untrack(path); }
+    result<> announce_rights(const std::string& path, std::optional<sync::rights_announcement> rights) override {
+        return node_.announce_rights(path, std::move(rights));
+    }
     lockstep::history::reader& history() override { return node_.history(); }
     lock_service& locks() override { return node_.locks(); }
     result<std::shared_ptr<verification>> verify(const std::string& path) override { return node_.verify(path); }

@@ -41,6 +41,8 @@ struct admin_hooks {
     unique_function<unique_function<void()>(const std::string& path, duration, barrier_scope,
                                             unique_function<void(barrier_result)>)>
         open_barrier_at{};
+    /// Without it, POST /announce-rights is refused.
+    unique_function<result<>(const std::string& path, std::optional<sync::rights_announcement>)> announce_rights{};
 };
 
 /// All hooks but `invite`, `invite_as` and `change_members`. `directory` is absolute. Stop the server before the node.
@@ -52,6 +54,9 @@ inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory)
     hooks.locks = &node.locks();
     hooks.verify = [&node](const std::string& path) { return node.verify(path); };
     hooks.untrack = [&node](const std::string& path) { return node.untrack(path); };
+    hooks.announce_rights = [&node](const std::string& path, auto rights) {
+        return node.announce_rights(path, std::move(rights));
+    };
     hooks.why = [&node](std::string path, auto done) { node.why(std::move(path), std::move(done)); };
     hooks.status = [&node] {
         node.ask_peers();  // the peers' answers appear in the next status

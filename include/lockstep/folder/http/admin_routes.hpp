@@ -7,6 +7,7 @@
 #include <lockstep/cluster/http/member_routes.hpp>
 #include <lockstep/folder/http/admin_hooks.hpp>
 #include <lockstep/folder/http/admin_route.hpp>
+#include <lockstep/folder/http/announce_route.hpp>
 #include <lockstep/folder/http/base_route.hpp>
 #include <lockstep/folder/http/bearer_token.hpp>
 #include <lockstep/folder/http/event_routes.hpp>
@@ -43,6 +44,7 @@ public:
         add(event_routes(history_));
         routes_.push_back(base_route(history_));
         routes_.push_back(untrack_route(hooks_));
+        routes_.push_back(announce_route(hooks_));
         routes_.push_back(why_route(hooks_));
         routes_.push_back(verify_route(hooks_));
         routes_.push_back(locks_.route(hooks_.locks));
@@ -116,7 +118,8 @@ private:
     member_kind node_kind() const { return hooks_.kind ? hooks_.kind() : member_kind::data; }
     /// Only a data member edits files, and a witness knows none.
     bool is_for_kind(const std::string& path) const {
-        for (const char* edits : {"/accept-removals", "/history/purge", "/page-restore", "/page-resolve", "/untrack"})
+        for (const char* edits :
+             {"/accept-removals", "/history/purge", "/page-restore", "/page-resolve", "/untrack", "/announce-rights"})
             if (path == edits) return node_kind() == member_kind::data;
         for (const char* reads : {"/restore-removals", "/history", "/history/trim", "/log", "/tree", "/conflicts",
                                   "/base", "/file", "/copy", "/events", "/why", "/verify"})

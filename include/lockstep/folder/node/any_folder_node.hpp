@@ -4,6 +4,7 @@
 #include <lockstep/base/result.hpp>
 #include <lockstep/cluster/member/start_result.hpp>
 #include <lockstep/folder/history/reader.hpp>
+#include <lockstep/folder/mirror/local/rights_fit.hpp>
 #include <lockstep/folder/node/folder_changes.hpp>
 #include <lockstep/folder/node/locks/lock_service.hpp>
 #include <lockstep/folder/node/options.hpp>
@@ -49,6 +50,7 @@ public:
     virtual void why(std::string path, unique_function<void(path_explanation)> done) = 0;
     virtual std::size_t decide_removals(const std::string& path, removal_choice choice) = 0;
     virtual result<> untrack(const std::string& path) = 0;
+    virtual result<> announce_rights(const std::string& path, std::optional<sync::rights_announcement> rights) = 0;
     virtual lockstep::history::reader& history() = 0;
     virtual lock_service& locks() = 0;
     virtual result<std::shared_ptr<verification>> verify(const std::string& path) = 0;

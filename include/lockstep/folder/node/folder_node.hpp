@@ -160,6 +160,13 @@ public:
         return mirror_->untrack(path);
     }
 
+    /// Call before you write `path` with stand-ins. The node then sends its real rights, once. Without `rights`, it forgets
+    /// them. Errors: would_block until the node replicates; already_exists if a directory would not change on this disk.
+    result<> announce_rights(const std::string& path, std::optional<sync::rights_announcement> rights) {
+        if (!replicates()) return make_error_code(errc::would_block);
+        return mirror_->announce_rights(path, std::move(rights));
+    }
+
     /// Calls `done` with how `path` stands on this node, and why. `path` is relative to the replicated directory.
     void why(std::string path, unique_function<void(path_explanation)> done) {
         explainer_.explain(std::move(path), condition_, std::move(done));

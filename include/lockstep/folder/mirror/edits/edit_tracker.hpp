@@ -4,6 +4,7 @@
 
 #include <lockstep/base/config.hpp>
 #include <lockstep/base/time.hpp>
+#include <lockstep/folder/mirror/edits/announced_rights.hpp>
 #include <lockstep/folder/mirror/edits/delayed_moves.hpp>
 #include <lockstep/folder/mirror/edits/edit_syncs.hpp>
 #include <lockstep/folder/mirror/edits/former_inodes.hpp>
@@ -129,6 +130,16 @@ public:
     /// Handles one difference that a scan found between the disk and local(). `committed` shows the conflicts that
     /// earlier edits of the file have met.
     LOCKSTEP_DECL void find(const finding& found, std::uint64_t generation, const folder::tree& committed = {});
+    /// See announced_rights::add(). Without `rights`, forgets those of the path.
+    bool announce(const std::string& path, std::optional<rights_announcement> rights) {
+        announced_.forget(path);
+        return !rights || announced_.add(path, std::move(*rights), local_);
+    }
+    /// A conflict copy is written as a new file, but has the accounts that this node has sent for its original.
+    bool owes_names_of_copy(const local_record& copy) const {
+        const auto owed = owing_copies_.find(copy.id);
+        return owed != owing_copies_.end() && owed->second == bare_accounts_of(*copy.metadata);
+    }
     /// For the first scan after the journal was lost. If a seemingly new file equals the committed file at its path,
     /// adds it to the local tree without a proposal, and returns true. A proposal would create a new version, with
     /// which other nodes' edits of the current version would conflict.
@@ -565,6 +576,9 @@ private:
     std::set<entry_id> with_ignored_;
     opened_directories opened_;
     detail::former_inodes former_;
+    detail::announced_rights announced_;
+    static constexpr std::size_t owing_copies_max = 4096;
+    std::map<entry_id, bare_accounts> owing_copies_;  // the latest conflict copies of edits that lacked names
     std::map<entry_id, std::uint32_t> closed_modes_;  // of directories with a temporary mode, or whose chmod waits
     detail::removed_directories removed_directories_;
     gone_versions gone_;

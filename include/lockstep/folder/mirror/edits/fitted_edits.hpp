@@ -138,15 +138,16 @@ inline void merge_with_parent(finding& found, const local_record& parent) {
     found.metadata.named = std::move(named);
 }
 
-/// Finds the fitted path of which `found` is a copy with all its rights. `visit` offers the candidates. Returns nothing if
-/// several could be that one, and differ in the cluster.
-template <class Visit>
-known_record sole_look_alike(const finding& found, Visit visit) {
+/// The origin of a file or link as `cp -a` or `ln` makes it: a fitted one with the same bytes, time and rights. Nothing if
+/// several could be that one, and differ in the cluster. Directories look too much alike, and a wrong origin would give one
+/// to a stranger.
+inline known_record copied_file(const finding& found, const local_tree& local) {
     constexpr std::size_t candidates_max = 4096;
+    if (found.disk.type == file_type::directory) return std::nullopt;
     known_record origin;
     std::size_t candidates = 0;
     bool is_certain = true;
-    visit([&](const local_record& one) {
+    local.visit_fitted_with(found.hash, found.disk.mtime_ns, [&](const local_record& one) {
         const bool looks_alike = one.disk.type == found.disk.type && one.disk.mode == found.disk.mode &&
                                  one.seen->owner && (one.seen->differences(*found.metadata.seen) & ~xattrs_part) == 0;
         if (looks_alike && !origin) origin = one;
@@ -156,23 +157,6 @@ known_record sole_look_alike(const finding& found, Visit visit) {
         return is_certain;
     });
     return is_certain ? origin : std::nullopt;
-}
-
-/// The origin of a file as `cp -a` or `ln` makes it.
-inline known_record copied_file(const finding& found, const local_tree& local) {
-    if (found.disk.type != file_type::regular) return std::nullopt;
-    return sole_look_alike(found, [&](auto f) { local.visit_fitted_with(found.hash, found.disk.mtime_ns, f); });
-}
-
-/// The origin of any other path that has root's stand-in, such as a copied directory. Nothing but a copy gives that number.
-inline known_record copied_stand_in(const finding& found, const local_tree& local) {
-    const auto is_stand_in = [](const system_account& a) {
-        return a.name.empty() && a.number >= stand_in_number_min && a.number <= stand_in_number_max;
-    };
-    const std::optional<file_owner>& owner = found.metadata.named->owner;
-    if (!owner || (!is_stand_in(owner->user) && !is_stand_in(owner->group))) return std::nullopt;
-    if (found.disk.type == file_type::regular) return sole_look_alike(found, [&](auto f) { local.visit_fitted(f); });
-    return sole_look_alike(found, [&](auto f) { local.visit_fitted_with(found.hash, std::nullopt, f); });
 }
 
 /// Rewrites `found` for a path whose rights do not stem from a record of its own. `old` is that record, if any.
@@ -189,15 +173,22 @@ inline void merge_new_rights(finding& found, const known_record& old, const loca
         origin = local.find_path(split_path(found.path).parent);
         if (origin && origin->fit) merge_with_parent(found, *origin);
     }
-    if (known_record source = copied_stand_in(found, local)) {
-        found.metadata.named = on_disk;
-        found.metadata.mode.reset();
-        origin = std::move(source);
-        merge_with_origin(found, *origin);
-    }
     if (found.metadata.named == on_disk && !found.metadata.mode) return;
     found.metadata.fit = origin->fit;
     found.metadata.needs_fit = true;
+}
+
+/// The known file that a user has renamed over `old`, if it brings its own rights. A temporary file that has been given
+/// the stand-ins of `old` does not: that is a save of `old`, whether or not a scan has seen the file in between.
+inline known_record renamed_over(const finding& found, const local_record& old, const local_tree& local) {
+    if (!found.content_changed || !is_another(found.disk, old, local)) return std::nullopt;
+    known_record moved = local.find_inode(found.disk, old.where.parent);
+    if (!old.fit || !old.metadata->owner || found.metadata.seen->owner != old.seen->owner) return moved;
+    const auto has_stand_in_user = [](const local_record& r) {
+        return r.metadata->owner && r.fit.misses(account_kind::user, r.metadata->owner->user);
+    };
+    // The temporary file may have inherited a stand-in for its group.
+    return !moved->fit || (has_stand_in_user(old) && !has_stand_in_user(*moved)) ? std::nullopt : moved;
 }
 
 /// `found` as the cluster must see it. Nothing if that makes no difference.
@@ -209,14 +200,14 @@ inline std::optional<finding> with_real_rights(const finding& found, const local
     if (!has_origins || found.metadata.fit || (!is_of_entry && found.what != appeared)) return std::nullopt;
     known_record old = is_of_entry ? local.find(found.entry) : std::nullopt;
     if (old && old->type != entry_type_of(found.disk.type)) old.reset();
-    const bool was_moved_over = old && found.content_changed && is_another(found.disk, *old, local);
-    if (was_moved_over) old = local.find_inode(found.disk, old->where.parent);
+    const known_record other = old ? renamed_over(found, *old, local) : std::nullopt;
+    if (other) old = other;
 
     finding real = found;
     if (old && old->fit) {
         merge_with_origin(real, *old);
         real.metadata.fit = old->fit;
-        real.metadata.needs_fit = was_moved_over || found.disk.mode != old->disk.mode ||
+        real.metadata.needs_fit = other || found.disk.mode != old->disk.mode ||
                                   (old->seen->differences(*found.metadata.seen) & ~xattrs_part) != 0;
     } else {
         merge_new_rights(real, old, local, former);

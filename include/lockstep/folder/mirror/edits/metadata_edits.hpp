@@ -20,7 +20,7 @@ inline std::vector<std::string> changed_xattrs(const file_xattrs& old, const fil
 inline folder::metadata_changes changes_since(const local_record& old, const found_metadata& found) {
     if (!found.seen || found.yields) return {};
     const metadata_parts other = old.seen->differences(*found.seen);
-    folder::metadata_changes changes{other & ~xattrs_part, found.offers & ~old.seen->known()};
+    folder::metadata_changes changes{(other & ~xattrs_part) | found.restores, found.offers & ~old.seen->known()};
     if ((other & xattrs_part) != 0)
         changes.xattrs = changed_xattrs(old.metadata->xattrs ? *old.seen->xattrs : file_xattrs(), *found.seen);
     return changes;

@@ -229,13 +229,11 @@ public:
         fitted_.visit_from(first, [&](const packed_record& record) { return f(record.unpacked()); });
         return fitted_.size();
     }
-    /// The same for those with this content and, if it is given, this mtime on the disk.
+    /// The same for those with this content, and this mtime on the disk.
     template <class F>
-    void visit_fitted_with(const content_hash& hash, std::optional<std::int64_t> mtime_ns, F f) const {
-        const content_key first{hash, mtime_ns.value_or(std::numeric_limits<std::int64_t>::min()), root_entry};
-        fitted_.visit_from(first, [&](const packed_record& record) {
-            const bool has_mtime = !mtime_ns || record.disk().mtime_ns == *mtime_ns;
-            return record.entry()->hash == hash && has_mtime && f(record.unpacked());
+    void visit_fitted_with(const content_hash& hash, std::int64_t mtime_ns, F f) const {
+        fitted_.visit_from(content_key{hash, mtime_ns, root_entry}, [&](const packed_record& record) {
+            return record.entry()->hash == hash && record.disk().mtime_ns == mtime_ns && f(record.unpacked());
         });
     }
     /// The accounts that any record lacks. Linear in the number of records with a `fit`.

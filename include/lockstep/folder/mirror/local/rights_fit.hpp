@@ -4,8 +4,10 @@
 #include <lockstep/base/shared_record.hpp>
 #include <lockstep/folder/mirror/local/missing_accounts.hpp>
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace lockstep::sync {
@@ -36,10 +38,22 @@ private:
     shared_record<rights_fit> value_;
 };
 
+/// The rights that a program wants for a path, and those that it writes instead.
+struct rights_announcement {
+    static constexpr std::size_t waiting_max = 4096;  ///< that no scan has met yet
+
+    std::uint32_t mode = 0;
+    file_metadata real{};  ///< the owner and the ACLs, as the cluster names them
+    std::uint32_t disk_mode = 0;
+    file_metadata on_disk{};  ///< the same parts, in this machine's numbers
+};
+
+inline constexpr std::string_view stand_in_reason = "this machine has no match for ";
+
 /// For `status` and `why`.
 inline std::string explain(const rights_fit& fit) {
     const bool has_number = std::ranges::any_of(fit.missing, [](const auto& one) { return one.who.name.empty(); });
-    return "its rights are narrowed here, since this machine has no match for " + accounts_text(fit.missing) +
+    return std::string(stand_in_reason) + accounts_text(fit.missing) + ", so the path has other rights here" +
            (has_number ? " (a number without a name matches only where it has no name either)" : "");
 }
 

@@ -96,6 +96,7 @@ struct found_metadata {
     shared_fit fit{};
     std::optional<std::uint32_t> mode{};  ///< as for the cluster
     bool needs_fit = false;               ///< a user has set these rights, so a step must narrow them again
+    metadata_parts restores = 0;          ///< these parts of `named` are sent even if the disk has not changed
 };
 
 /// Fsyncs an inode through a descriptor that it keeps open, so a user may rename the inode meanwhile. Blocking.

@@ -11,7 +11,6 @@
 #include <cstddef>
 #include <map>
 #include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -43,16 +42,6 @@ inline std::set<entry_id> emptied_read_only(const std::vector<folder::action>& p
     return ids;
 }
 
-namespace sync::detail {
-
-/// A conflict copy is written as a new file, but has the accounts that this node has sent for the file `original`.
-inline void inherit_owed_names(local_record& copy, const std::string& original, const local_tree& local) {
-    const auto id = original.empty() ? std::nullopt : local.child(copy.where.parent, original);
-    if (id) copy.owes_names = still_owes_names(*local.find(*id), *copy.metadata);
-}
-
-}  // namespace sync::detail
-
 /// Returns the disk actions for `planned`. A step that changes only version numbers needs no disk action; its new local
 /// record is passed to `adopt` instead.
 template <class F>
@@ -73,7 +62,8 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
         const sync::known_record local = before != latest.end() ? before->second : tracker.local().find(step.entry);
         sync::local_record record = local ? *local : sync::local_record{};
         static_cast<folder::local_entry&>(record) = step.result;
-        record.owes_names = local && sync::still_owes_names(*local, *record.metadata);
+        record.owes_names =
+            local ? sync::still_owes_names(*local, *record.metadata) : tracker.owes_names_of_copy(record);
         const bool writes =
             step.what == planned_kind::write_content ||
             (step.what == planned_kind::set_attributes && local && needs_new_inode(*local, record, scope));
@@ -89,7 +79,6 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
             if (local) action.expected = *local;
             else if (record.type == folder::entry_type::file)
                 action.original = folder::original_name(committed, step.entry);
-            sync::detail::inherit_owed_names(record, action.original, tracker.local());
             action.record = record;
             action.final_mode = step.final_mode;
             action.sync_content = unconfirmed.contains(step.entry) && tracker.needs_sync(step.entry);

@@ -6,6 +6,7 @@
 #include <lockstep/cluster/member/lasting_problems.hpp>
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/concepts/observer.hpp>
+#include <lockstep/folder/mirror/local/rights_fit.hpp>
 #include <lockstep/folder/node/report/conflict_copies.hpp>
 #include <lockstep/folder/node/status.hpp>
 
@@ -69,11 +70,12 @@ private:
     }
 
     void see_paths(const node_status& status, time_point now) {
-        for (const skipped_path& skipped : status.skipped.first)
-            if (!is_held(status, skipped.path))
-                problems_.see("skipped " + skipped.path, now,
-                              {report::level::warning, skipped.path + " is not replicated: " + skipped.why},
-                              skipped.path + " is no longer skipped: it can be replicated, or was removed");
+        for (const auto& [path, why] : status.skipped.first) {
+            if (is_held(status, path)) continue;
+            const char* const trouble = why.starts_with(sync::stand_in_reason) ? ": " : " is not replicated: ";
+            problems_.see("skipped " + path, now, {report::level::warning, path + trouble + why},
+                          path + " is no longer skipped: it can be replicated, or was removed");
+        }
         // The node itself reports when a path becomes unwritable, so only the end of that problem is reported here.
         if (!status.works()) return;
         for (const skipped_path& waiting : status.unwritable.first)

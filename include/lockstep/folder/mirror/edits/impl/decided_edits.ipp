@@ -50,8 +50,12 @@ LOCKSTEP_DECL void edit_tracker::take_outcome(log_index index, const folder::com
         if (outcome.kind == kind::invalid) skip_refused(proposal.saved_file);
         return;
     }
-    if (outcome.kind == kind::conflict_copy && command.what == operation::write)
+    if (outcome.kind == kind::conflict_copy && command.what == operation::write) {
         bases_.lost(command.entry, outcome.entry);
+        if (const known_record edited = local_.find(command.entry); edited && edited->owes_names)
+            owing_copies_[outcome.entry] = owed_by(*edited);
+        if (owing_copies_.size() > owing_copies_max) owing_copies_.erase(owing_copies_.begin());
+    }
     const bool changes_bytes = command.what == operation::write || command.what == operation::remove;
     if (changes_bytes && outcome.kind != kind::conflict_copy && outcome.kind != kind::refused)
         bases_.forget(command.entry);

@@ -4,6 +4,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 #include <lockstep/folder/mirror/edits/fitted_edits.hpp>
+#include <lockstep/folder/mirror/edits/kept_names.hpp>
 #include <lockstep/folder/mirror/edits/metadata_edits.hpp>
 
 #include <algorithm>
@@ -13,6 +14,13 @@ namespace lockstep::sync {
 using folder::operation;
 
 LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t generation, const folder::tree& committed) {
+    if (const auto restored = announced_.applied_to(found, local_)) {
+        const std::uint64_t last_proposed = next_sequence_;
+        find(*restored, generation, committed);
+        if (next_sequence_ != last_proposed) announced_.forget(found.path);
+        return;
+    }
+    if (const auto kept = detail::with_kept_names(found, local_)) return find(*kept, generation, committed);
     if (const auto real = detail::with_real_rights(found, local_, former_)) return find(*real, generation, committed);
     former_.note(found, local_);
     if (!arriving_.empty() && wait_for_arriving(found, generation)) return;
@@ -281,10 +289,9 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     command.where = old.where;
     // Some file systems, such as FAT, cannot store the committed mode or mtime. Do not propose that as a user's change.
     const bool is_file = old.type == folder::entry_type::file;
-    if (is_file && found.disk.mode == old.disk.mode && !found.metadata.fit) command.mode = old.mode;
+    if (is_file && found.disk.mode == old.disk.mode && !found.metadata.fit && !old.fit) command.mode = old.mode;
     if (is_file && found.content_changed) command.mtime_ns = mtime_of_edit(found.disk, old.disk, old.mtime_ns);
     else if (is_file && has_known_mtime(found.disk, old.disk, old.mtime_ns)) command.mtime_ns = old.mtime_ns;
-    const bool was_moved_over = found.content_changed && is_another(found.disk, old, local_);
     const flaw why = flaw_of(found, old);
     sometimes(probe::torn_file_kept_beside, why == flaw::torn);
     if (why == flaw::torn) torn_paths_.push_back(found.path);
@@ -303,8 +310,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     forget_doubts(record);
     record.mode = command.mode;
     record.mtime_ns = command.mtime_ns;
-    const known_record moved_here = was_moved_over ? local_.find_inode(found.disk, old.where.parent) : std::nullopt;
-    detail::add_metadata(command, record, old, found.metadata, moved_here);
+    detail::add_metadata(command, record, old, found.metadata, detail::renamed_over(found, old, local_));
     if (found.content_changed) {
         record.hash = found.hash;
         record.size = found.size;
