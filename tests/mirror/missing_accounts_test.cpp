@@ -1,5 +1,6 @@
 // Tests the rights that a path gets on a machine that lacks accounts, and what an edit of that path sends.
 #include <lockstep/folder/mirror/edits/fitted_edits.hpp>
+#include <lockstep/folder/mirror/edits/kept_names.hpp>
 
 #include <tests/catch.hpp>
 
@@ -109,8 +110,13 @@ TEST_CASE("an edit of a path with stand-ins sends only what its user has changed
     CHECK(node.sent().first == 0440);
     node.found.disk.mode = 0600;
     node.on_disk.owner->group = {20};
-    CHECK(node.sent() == std::pair(0660u, file_metadata{file_owner{gone, team}, file_acls{}}));
-    ++node.found.disk.inode;  // an editor's new file, in the editor's group
+    CHECK(node.sent() == std::pair(0600u, file_metadata{file_owner{gone, team}, file_acls{}}));
+}
+
+TEST_CASE("a private file of another group gets no hidden bits from the file that it replaces") {
+    fitted_node node(0604, {file_owner{gone, gone}, file_acls{}});
+    node.on_disk.owner = {{20}, {20}};
+    ++node.found.disk.inode;
     CHECK(node.sent().first == 0600);
 }
 
@@ -148,4 +154,17 @@ TEST_CASE("a new file inherits the real group and default ACL of its directory")
     node.on_disk.acls = file_acls{{{owning_group, {}, 0}, {mask, {}, 6}}};
     const file_acls inherited{{{user, gone, 4}, {owning_group, {}, 7}, {mask, {}, 6}}};
     CHECK(node.sent() == std::pair(0660u, file_metadata{file_owner{root, gone}, inherited}));
+}
+
+TEST_CASE("an entry that has lost its name keeps the cluster's, unless a user has removed one like it") {
+    const system_account also_gone{31, "also gone"};
+    const acl_entries committed{{user, team, 4}, {user, gone, 4}, {user, also_gone, 4}};
+    const acl_entries before{{user, {20}, 4}, {user, {130}, 4}, {user, {131}, 4}};
+    acl_entries now{{user, team, 4}, {user, {130}, 4}, {user, {131}, 4}};
+    lockstep::sync::detail::keep_names(now, before, committed);
+    CHECK(now == committed);
+
+    const acl_entries without_team{{user, {130}, 4}, {user, {131}, 4}};
+    lockstep::sync::detail::keep_names(now = without_team, before, committed);
+    CHECK(now == without_team);
 }

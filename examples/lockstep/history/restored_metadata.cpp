@@ -6,6 +6,7 @@
 #include <lockstep/folder/http/wording/figures.hpp>
 #include <lockstep/folder/http/wording/json_fields.hpp>
 #include <lockstep/folder/mirror/local/set_metadata.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <sys/stat.h>
 
@@ -49,7 +50,8 @@ std::uint32_t group_handed_on(const std::string& directory, std::uint32_t own) {
 }  // namespace
 
 restored_metadata::restored_metadata(node_connection& node, const std::string& to)
-    : is_copy_(!to.empty()), node_(scope_of(node)), scope_(node_), node_accounts_(accounts_of(node.node())),
+    : directory_(node.node().directory), is_copy_(!to.empty()), node_(scope_of(node)), scope_(node_),
+      node_accounts_(accounts_of(node.node())),
       accounts_(files_, node_.has_owners() ? node_.owners : owner_matching::names,
                 lockstep::sync::detail::lookup_wait::unlimited) {
     if (!files_.may_set_owners()) scope_.owners = owner_matching::off;
@@ -105,6 +107,7 @@ chosen_rights restored_metadata::choose(const std::string& path, const tree_item
         return node_.has_owners() || is_copy_ ? with_accounts(path, old, is_link)
                                               : without_accounts(path, old, parent, wanted, replaced);
     if (!presumed_group_ || is_link) {
+        if (!is_link && !is_copy_ && !replaced) note_inherited(path, old.mode);
         const path_rights inherited = inherited_rights(parent.metadata, old.mode, wanted.is_directory());
         return {old, std::nullopt, replaced ? rights_of(*replaced).metadata : inherited.metadata};
     }
@@ -161,6 +164,14 @@ void restored_metadata::note_fallback(const std::string& path, const chosen_righ
         note_narrowed(path, "you cannot set the former group and ACL");
 }
 
+/// Call for a path whose former group and ACL are unknown. It may have shut out those whom its directory now lets in.
+void restored_metadata::note_inherited(const std::string& path, std::uint32_t mode) {
+    if (!first_heir_.empty() || (mode >> 3 & ~mode & 7) == 0) return;
+    const auto above = rights_on_disk(directory_ + "/" + std::string(lockstep::folder::split_last(path).first), 0);
+    if (above && above->metadata.acls && (above->metadata.acls->setgid || !above->metadata.acls->defaults.empty()))
+        first_heir_ = path;
+}
+
 void restored_metadata::note_narrowed(const std::string& path, const char* why) {
     ++narrowed_.try_emplace(why, narrowed_paths{path}).first->second.count;
 }
@@ -172,6 +183,9 @@ std::string restored_metadata::left_out_text() const {
         add(shown_path(paths.first) +
             (paths.count == 1 ? " gets" : " and " + lockstep::wording::grouped(paths.count - 1) + " more get") +
             " narrower rights, because " + why);
+    if (!first_heir_.empty())
+        add("check who may read " + shown_path(first_heir_) +
+            ": no node has sent its former group and ACL, so restored paths inherit those of their directory");
     if (!missing_.empty())
         add("this machine lacks " + printable(lockstep::sync::accounts_text(missing_)) +
             ", so the paths get stand-ins");

@@ -60,18 +60,19 @@ class Owners(Servers):
         self.spreads("a", "chown -h 63001 twin/*")
 
     def test_a_change_of_rights_reads_a_large_file_once(self) -> None:
-        def read_by_b() -> int:
+        def read_by_nodes() -> list[int]:
             root.does("lockstep barrier a; sleep 1; lockstep barrier b")
-            return int(root.does(f"head -1 /proc/{self.running['b'].pid}/io").split()[1])
+            return [int(root.does(f"head -1 /proc/{self.running[name].pid}/io").split()[1]) for name in "ab"]
 
         size = 40 << 20
         root.does(f"mkdir a; head -c {size} /dev/urandom >a/film")
         self.serve("a")
         self.serve("b")
         for change in (f"chown {ann.id}", "chmod 640", "setfacl -m g:team:r"):
-            before = read_by_b()
+            before = read_by_nodes()
             root.does(f"{change} a/film")
-            self.assertLess(read_by_b() - before, 1.5 * size, change)
+            for now, then in zip(read_by_nodes(), before):
+                self.assertLess(now - then, 1.5 * size, change)
         self.assertEqual(rights("b"), rights("a"))
 
     def test_a_node_warns_if_it_may_take_no_leases(self) -> None:

@@ -69,7 +69,7 @@ class StandIns(Servers):
         self.make_site()
         first = rights("a")["site/f"]
         self.serve_with_accounts("b")
-        copy_rights = "chown --reference f t; chmod --reference f t"
+        copy_rights = "setfacl -b t; chown --reference f t; chmod --reference f t"
         for make in (f"echo 2 >t; lockstep barrier; {copy_rights}", f"echo 3 >t; {copy_rights}; lockstep barrier"):
             root.does(f"cd b/site; {make}; mv t f; lockstep barrier")
             self.assertEqual(rights("a")["site/f"][:3], first[:3])

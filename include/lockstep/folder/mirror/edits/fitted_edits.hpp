@@ -98,10 +98,10 @@ inline void merge_with_origin(finding& found, const local_record& origin) {
         merged_acl(now, old, entries_below_owner(origin.mode, access_of(committed)), origin.fit->missing);
     limit_by_chmod(list, entries_below_owner(found.disk.mode, access_of(*found.metadata.seen)), old,
                    (origin.disk.mode & ~found.disk.mode) >> 6 & 7);
-    // An editor that cannot keep the group leaves its user's own, which must not get the rights of the real one.
-    const bool has_other_group = named.owner && before.owner && named.owner->group.number != before.owner->group.number;
-    if (has_other_group && !same_inode(found.disk, origin.disk))
-        limit_entries(list, acl_tag::owning_group, rights_of(now, acl_tag::owning_group));
+    // Whoever chooses another group sees the narrowed bits, and may well mean them: a `chmod` to those changes nothing.
+    if (named.owner && before.owner && named.owner->group.number != before.owner->group.number)
+        for (const acl_tag tag : {acl_tag::owning_group, acl_tag::others})
+            limit_entries(list, tag, rights_of(now, tag));
     if (origin.type != folder::entry_type::symlink) found.metadata.mode = mode_with(found.mode(), list);
 
     if (knows_acls) {
