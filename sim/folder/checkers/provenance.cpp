@@ -212,7 +212,9 @@ private:
     bool claim(aspect what, std::uint64_t value, std::optional<std::uint64_t> of_content = {}) {
         const auto found = credits_.find(command_.path, what, value, of_content);
         if (found) claimed_.push_back(*found);
-        return found || (credits_.may_be_merged(what) && credits_.was_ever_set(command_.path, what));
+        if (found || !credits_.may_be_merged(what)) return found.has_value();
+        // Another group makes the narrowed rights the real ones.
+        return credits_.was_ever_set(command_.path, what) || credits_.was_ever_set(command_.path, aspect::owner);
     }
     /// For an aspect that the command carries along with a content, whether a user has changed it or not.
     void claim_along(aspect what, std::uint64_t value) {
