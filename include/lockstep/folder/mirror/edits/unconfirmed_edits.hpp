@@ -44,6 +44,16 @@ public:
         step.record.placement_version = entry->placement_version;
         return step;
     }
+    /// Like take_step(), for a disk that may not hold the committed state yet. Precondition: the entry has a path.
+    sync::disk_action take_step_as_it_is(entry_id id, const sync::local_tree& local) {
+        ids_.erase(id);
+        sync::disk_action step;
+        step.what = sync::disk_action::kind::confirm;
+        step.entry = id;
+        step.path = *local.path_of(id);
+        step.record = *local.find(id);
+        return step;
+    }
 
 private:
     std::set<entry_id> ids_;

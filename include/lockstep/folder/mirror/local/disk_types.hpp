@@ -43,6 +43,11 @@ struct disk_action {
     std::optional<std::uint32_t> final_mode{};  ///< as in folder::action
 };
 
+/// Whether the step only writes to the journal.
+inline bool changes_nothing(const disk_action& action) {
+    return action.what == disk_action::kind::confirm || action.what == disk_action::kind::forget;
+}
+
 /// An old file or directory that this node moved to staging in order to replace or remove it. A user may have edited it
 /// at the last moment, so it counts as edited until a check shows otherwise. It stays in staging, with an intent in the
 /// journal, until no program can write to it and any edit is committed.

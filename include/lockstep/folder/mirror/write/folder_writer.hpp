@@ -349,6 +349,7 @@ private:
         if (has_arrived) plan_deferred();
         if (options_.is_taking) keep_directories_closed(actions);
         keep_one_volume(actions);
+        record_volume_first(actions);
         if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, context_.now() + options_.retry_after);
         if (actions.empty()) {
             // A disk error also ends without a write, if the cluster has removed the last unwritable file.
@@ -419,6 +420,30 @@ private:
             if (fits) actions.push_back(std::move(step));
             else if (actions.empty()) actions = steps_across_volumes(step);
             else defer(step);
+        }
+    }
+
+    /// Recovery finds a volume's staging directory through the records of its top directory and of those above. Without
+    /// them it would drop the intents, and a later start would delete the old files. So while the journal lacks one of
+    /// these records, the batch only writes them. The fsync of the next batch's intents makes them durable too.
+    void record_volume_first(std::vector<sync::disk_action>& actions) {
+        if (volume_.empty() || std::ranges::all_of(actions, sync::changes_nothing)) return;
+        const sync::local_tree& local = tracker_.local();
+        std::vector<entry_id> lacking;
+        for (auto id = local.resolve(volume_).value_or(root_entry); id != root_entry;
+             id = local.find(id)->where.parent) {
+            const auto confirms = [id](const sync::disk_action& s) {
+                return s.entry == id && sync::changes_nothing(s);
+            };
+            if (context_.unconfirmed.contains(id) || std::ranges::any_of(actions, confirms)) lacking.push_back(id);
+        }
+        if (lacking.empty()) return;
+        for (const sync::disk_action& step : std::exchange(actions, {})) defer(step);
+        for (entry_id id : lacking) {
+            if (is_busy(id)) continue;
+            actions.push_back(context_.unconfirmed.take_step_as_it_is(id, local));
+            actions.back().sync_content = tracker_.needs_sync(id);
+            plan_again(id);
         }
     }
 

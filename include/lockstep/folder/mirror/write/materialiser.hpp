@@ -77,9 +77,6 @@ private:
     /// is harmless, because a rename from staging to another file system fails.
     bool is_covered(directory& root) { return is_other_volume(fs_, root, request_.volume, request_.volume_number); }
 
-    static bool changes_nothing(const disk_action& action) {
-        return action.what == kind::confirm || action.what == kind::forget;
-    }
     static bool removes(const disk_action& action) {
         return action.what == kind::remove_file || action.what == kind::remove_directory || action.what == kind::forget;
     }
