@@ -1,11 +1,12 @@
 """Servers join with --take, and have mounts or other owners in their old copies."""
 import os
+import signal
 import subprocess
 from pathlib import Path
 
-from nodes import PATIENCE_S, tool
-from rights.host import main, root
-from rights.several_servers import Servers
+from nodes import PATIENCE_S, tool, until
+from rights.host import ann, main, root
+from rights.several_servers import Servers, rights
 
 
 def old_texts(top: str) -> list[str]:
@@ -55,6 +56,36 @@ class Taking(Servers):
         node.stop()
         root.does("mount --bind disk0 b/www")
         self.assert_b_keeps(old)
+
+    def assert_ann_never_reads(self, new_rights: str, old_rights: str, name: str) -> None:
+        """Ann may enter `d` under one of these rights. The file `name` exists only under the other."""
+        root.does("mkdir -m 700 -p a/d b/d; head -c 20M /dev/urandom >a/d/large; echo new >a/d/new")
+        root.does(f"(cd b/d; echo old >large; seq 1500 | xargs touch); cd a; {new_rights}; cd ../b; {old_rights}")
+        self.serve("a", "--owners numbers")
+        self.invite_b()
+        node = self.start(root, f"{self.fixed['b']} --owners numbers")
+
+        def has_ended() -> bool:
+            node.send_signal(signal.SIGSTOP)
+            try:
+                self.assertEqual(ann.tries(f"grep -s -e ^old -e ^new b/d/{name}").stdout, "")
+                return rights("b") == rights("a")
+            finally:
+                node.send_signal(signal.SIGCONT)
+
+        until("the rights are the cluster's", has_ended)
+
+    def test_an_acl_waits_for_the_old_files(self) -> None:
+        self.assert_ann_never_reads(f"setfacl -m u:{ann.id}:rx d", "chmod 750 d", "large")
+
+    def test_an_owner_waits_for_the_old_files(self) -> None:
+        self.assert_ann_never_reads(f"chown {ann.id} d", ":", "large")
+
+    def test_a_group_waits_for_the_old_files(self) -> None:
+        self.assert_ann_never_reads("chgrp team d; chmod 750 d", "chmod 750 d", "large")
+
+    def test_the_old_group_cannot_read_the_new_files(self) -> None:
+        self.assert_ann_never_reads("chmod 750 d", "chgrp team d; chmod 750 d", "new")
 
 
 if __name__ == "__main__":

@@ -396,9 +396,11 @@ private:
     }
 
     void keep_directories_closed(std::vector<sync::disk_action>& actions) {
+        sync::detail::shielded_files shielded(tracker_.local(), committed_, context_.rights.metadata);
         for (sync::disk_action& step : std::exchange(actions, {})) {
-            if (sync::detail::opens_too_early(step, tracker_.local(), committed_)) defer(step);
-            else actions.push_back(std::move(step));
+            const bool is_left = shielded.restrain(step);
+            if (is_left) actions.push_back(std::move(step));
+            else defer(step);
         }
     }
 
