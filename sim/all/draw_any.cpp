@@ -213,8 +213,9 @@ public:
         s_.keys = true;
         s_.faulty = 12s;
         tunables& t = s_.tuned;
-        // These users would begin before the taking has ended, and a mount point that the cluster lacks holds it up.
-        t.user.logs = t.races_one_in = t.mounts = 0;
+        // These users would begin before the taking has ended.
+        t.user.logs = t.races_one_in = 0;
+        t.mounts = world_.fork("mounts of takers").one_in(3) ? 1 : 0;
         t.erases = t.feed = false;
         t.barrier_pause_max = 2s;
         if (random_.one_in(3)) add_thin_files();

@@ -58,7 +58,7 @@ public:
         std::map<node_id, const sim_disk*> disks;
         for (auto& m : machines()) {
             if (has_files(m->id())) disks.emplace(m->id(), &m->disk());
-            if (m->id().value <= what.tuned.mounts) add_mounts(*m);
+            if (has_mounts(m->id())) add_mounts(*m);
             m->disk().ignore_rename_flags(m->id().value <= what.tuned.unsafe_disks);
             m->disk().enforce_modes(what.tuned.user.closes_directories);
             m->disk().accounts = what.tuned.servers.accounts_of(m->id(), /*with_faults=*/true);
@@ -225,9 +225,12 @@ private:
         });
     }
 
-    /// Mounts two disks, one inside the other.
+    bool has_mounts(node_id id) const { return (takes(what_.tuned, id) ? 1 : id.value) <= what_.tuned.mounts; }
+    /// Mounts two disks, one inside the other. A machine that takes has them where the first machine has, since a mount
+    /// point that the cluster lacks would hold the taking up.
     void add_mounts(machine& m) {
-        const std::string outer = std::string(mount_prefix) + std::to_string(m.id().value);
+        const std::uint64_t number = takes(what_.tuned, m.id()) ? 1 : m.id().value;
+        const std::string outer = std::string(mount_prefix) + std::to_string(number);
         for (const std::string& path : {outer, outer + "/" + outer + "b"}) mounts_.add(m, path, m.options().disk);
     }
     /// Returns a running node that has applied all committed entries, or null if there is none.
@@ -271,7 +274,7 @@ private:
     /// number if there are several file systems. A start without the marker is then rightly refused.
     bool is_known_without_marker(machine& m) const {
         const inode_ptr top = m.disk().find(root_path);
-        const bool has_one_disk = m.id().value > what_.tuned.mounts && !what_.tuned.state_disk;
+        const bool has_one_disk = !has_mounts(m.id()) && !what_.tuned.state_disk;
         return has_one_disk || (top && top->birth_ns % 1'000'000'000 != 0);
     }
     /// Whether the run is free of faults that could make a node unreachable from the leader.
@@ -529,12 +532,12 @@ private:
     }
 
     void before_end() override {
+        takers_.ended();
         if (what_.tuned.inspects && !w_.failed()) {
             inspector_.verify_at_rest();
             inspector_.await_readiness();
             settle("after verify");
         }
-        takers_.ended();
         for (const node_id id : members().present())
             if (members().has_data(id)) locks_.check_counter(id);
         for (auto& m : machines()) {

@@ -6,6 +6,7 @@
 #include <sim/disk/directory_copy.hpp>
 #include <sim/folder/checkers/taken_copy.hpp>
 #include <sim/folder/users/machine_users.hpp>
+#include <sim/folder/users/mount_points.hpp>
 #include <sim/members/site.hpp>
 
 #include <chrono>
@@ -69,12 +70,15 @@ private:
     /// Makes a directory differ in each way: missing, other and extra entries, and other types, modes and times.
     /// Adds each path of a file to `files`, with whether only this copy has its content.
     void age(copied_thing& directory, const std::string& path, std::map<std::string, bool>& files) {
-        std::erase_if(directory.entries, [this](const auto&) { return random_.one_in(6); });
+        directory.entries.erase(".lockstep");  // of a mounted disk
+        std::erase_if(directory.entries,
+                      [this](const auto& e) { return !is_mount_point(e.first) && random_.one_in(6); });
         for (auto extras = random_.below(path.empty() ? 6 : 2); extras != 0; --extras)
             directory.entries["stale" + std::to_string(extras)] =
                 random_.one_in(3) ? copied_thing{file_type::directory, 0755, 0, {}, {}} : new_file();
         for (auto& [name, thing] : directory.entries) {
-            const bool is_replaced = random_.one_in(thing.type == file_type::directory ? 10 : 4);
+            const bool is_replaced =
+                !is_mount_point(name) && random_.one_in(thing.type == file_type::directory ? 10 : 4);
             if (is_replaced) thing = new_file();
             const bool is_directory = thing.type == file_type::directory;
             if (random_.one_in(4)) thing.mode = is_directory ? 0700 : 0600;

@@ -9,6 +9,7 @@
 
 #include <sim/disk/sim_disk.hpp>
 #include <sim/folder/users/edit_history.hpp>
+#include <sim/folder/users/mount_points.hpp>
 
 #include <lockstep/folder/tree/command.hpp>
 
@@ -54,7 +55,11 @@ public:
 
     /// A full disk may keep a file in staging.
     void barrier_passed(time_point asked) { require_in(".lockstep", asked, "passed a barrier before it set aside"); }
-    void ended() { require_in(".lockstep/aside", never, "lost"); }
+    /// Afterwards the inspector may damage a file, which the node rightly sends as a conflict copy.
+    void ended() {
+        require_in(".lockstep/aside", never, "lost");
+        users_begin();
+    }
 
 private:
     struct owed_file {
@@ -69,10 +74,18 @@ private:
         return owed_.try_emplace(edit_history::key(file->content), owed_file{path, since}).first->first;
     }
 
+    /// Adds the contents in `directory` of the volume, and of the volumes that are mounted in its top directory.
+    void collect(const std::string& volume, const std::string& directory, std::set<std::uint64_t>& into) const {
+        if (const inode_ptr place = disk_.find(volume + "/" + directory))
+            for_each_file(*place, [&](const disk_inode& file) { into.insert(edit_history::key(file.content)); });
+        if (const inode_ptr top = disk_.find(volume))
+            for (const auto& [name, below] : top->entries)
+                if (is_mount_point(name)) collect(volume + "/" + name, directory, into);
+    }
+
     void require_in(const std::string& directory, time_point before, const std::string& violation) {
         std::set<std::uint64_t> there;
-        if (const inode_ptr top = disk_.find(root_ + "/" + directory))
-            for_each_file(*top, [&](const disk_inode& file) { there.insert(edit_history::key(file.content)); });
+        collect(root_, directory, there);
         for (const auto& [key, file] : owed_) {
             if (file.since >= before) continue;
             world_.judged(checker_id::taken_copy);
