@@ -47,8 +47,7 @@ public:
         // Any node may end the temporary name of another node's file.
         if (command.session.node != node_ || command.what == open_session || command.what == move) return;
         world_.judged(checker_id::taken_copy);
-        const bool keeps_damage = command.what == write && command.content_base == log_index{};
-        const bool has_no_author = !has_users_ && !keeps_damage && !saved_.contains(command.path);
+        const bool has_no_author = !has_users_ && !saved_.contains(command.path);
         if (has_no_author || secret_.contains(edit_history::key(command.hash)))
             wrong("sent a part of its old copy", command.path);
     }
