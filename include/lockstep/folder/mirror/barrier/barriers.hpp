@@ -418,7 +418,7 @@ private:
 
     /// Whether this node can answer the leader's query. A node that is not replicating yet answers only if it already
     /// knows that it cannot write.
-    bool can_report(log_index index) const { return disk_.mirror() || !disk_.unwritable_at(index).empty(); }
+    bool can_report(log_index index) const { return disk_.mirror() || !disk_.unwritable_at(index, {}).empty(); }
 
     /// Answers the leader if this disk has all changes of `path` up to log index `index`, or if unwritable paths prevent
     /// that. In addition, remembers the query until the disk has them, so that turn() can answer then.

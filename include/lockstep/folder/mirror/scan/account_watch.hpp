@@ -20,6 +20,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 
 namespace lockstep::detail {
@@ -179,6 +180,7 @@ private:
         due_ = never;
         generation_ = std::exchange(next_generation_, std::nullopt);
         auto job = [&fs = context_.fs, all = next_questions()]() mutable {
+            std::ignore = fs;  // unused if it has no accounts
             if constexpr (stores_metadata<typename Context::file_system_type>)
                 for (auto& [account, error] : all)
                     error = sync::detail::look_up(fs, account.kind, {account.number}).error();
