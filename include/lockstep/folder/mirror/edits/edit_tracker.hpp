@@ -492,6 +492,7 @@ private:
     LOCKSTEP_DECL void put(const local_record& record);
     LOCKSTEP_DECL void move_skipped(const std::string& from, const std::optional<std::string>& to);
     LOCKSTEP_DECL void forget(entry_id entry);
+    LOCKSTEP_DECL void note_erased(entry_id entry);
     LOCKSTEP_DECL void drop(entry_id entry);
     LOCKSTEP_DECL folder::version version_seen(const local_record& record) const;
     LOCKSTEP_DECL void unblock(entry_id entry);

@@ -37,7 +37,8 @@ public:
         syncs_.add(std::move(syncs));
         for (const sync::journal_record& note : notes) {
             if (const auto* edit = std::get_if<sync::proposed_edit>(&note)) open_.insert(edit->entry);
-            needs_sync_ = needs_sync_ || std::holds_alternative<sync::whole_record>(note);
+            needs_sync_ = needs_sync_ || std::holds_alternative<sync::whole_record>(note) ||
+                          std::holds_alternative<sync::erased_record>(note);
             records_.push_back(sync::encode_record(note));
         }
         needs_sync_ = needs_sync_ || !commands.empty();

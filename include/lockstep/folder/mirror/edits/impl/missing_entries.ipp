@@ -200,8 +200,18 @@ LOCKSTEP_DECL std::size_t edit_tracker::accept_removals(const std::string& path,
 
 LOCKSTEP_DECL std::size_t edit_tracker::restore_removals(const std::string& path) {
     const std::vector<entry_id> ids = held_below(path);
-    for (const entry_id id : ids) forget(id);
+    for (const entry_id id : ids) {
+        note_erased(id);
+        forget(id);
+    }
     return ids.size();
+}
+
+/// The journal must lose these records before it gets a new one for the directory, which ends the hold. Otherwise a start
+/// would take the files that are not back yet for removed ones. So the directory's own record goes last.
+LOCKSTEP_DECL void edit_tracker::note_erased(entry_id entry) {
+    for (const entry_id child : local_.children(entry)) note_erased(child);
+    notes_.emplace_back(erased_record{entry});
 }
 
 LOCKSTEP_DECL void edit_tracker::propose_again(entry_id directory, std::uint64_t generation) {
