@@ -7,6 +7,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/mirror/displaced/aside_list.hpp>
 #include <lockstep/folder/mirror/displaced/move_aside.hpp>
+#include <lockstep/folder/mirror/local/options.hpp>
 
 #include <algorithm>
 #include <chrono>

@@ -9,6 +9,7 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
+#include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/mirror/barrier/left_out.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
