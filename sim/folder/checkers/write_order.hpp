@@ -80,7 +80,8 @@ private:
         bool holds_back(const edit& later) const {
             const bool is_small = !result || result->manifest.empty();
             const bool is_withdrawn = later.withdraws && (!may_wait || later.former_path == former_target);
-            const bool shares_top = top() == later.top() && top_entry == later.top_entry;
+            const bool waited_together = may_wait && later.may_wait && !result && !later.result;
+            const bool shares_top = top() == later.top() && top_entry == later.top_entry && !waited_together;
             return is_small && author == later.author && index < later.index &&
                    (is_withdrawn || shares_top || (!top().empty() && top() == later.target));
         }
