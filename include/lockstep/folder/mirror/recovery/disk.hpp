@@ -46,6 +46,7 @@ struct recovering_disk {
     std::shared_ptr<directory> root{};
     std::map<std::string, std::shared_ptr<directory>> volumes{};  ///< staging directories, by volume
     std::set<std::string> away{};                                 ///< known volumes that are not mounted
+    std::map<std::string, std::string> unrecorded{};              ///< volumes without a record, by staged name
     std::shared_ptr<directory> staging{};  ///< staging directory of the volume that use_volume() selected
     std::string staging_volume{};
     std::set<std::string> unsynced{};  ///< directories whose latest changes a power failure could still undo
@@ -70,6 +71,29 @@ struct recovering_disk {
             if (its_staging) volumes[path] = std::make_shared<directory>(std::move(*its_staging));
             else if (!is_there) away.insert(path);
         });
+        open_unrecorded_volumes(opened);
+    }
+    /// A mount point has no record for a moment when it gets another id. An old file in its staging directory must not
+    /// lose its intent then. Staged names are unique, so a directory that has one is the right one.
+    void open_unrecorded_volumes(open_root_result<FileSystem>& opened) {
+        std::map<std::string, std::shared_ptr<directory>> tried;
+        for (const auto& [staged, intent] : out.state.intents) {
+            if (intent.in_place || !intent.expected) continue;
+            for (std::string top = split_path(intent.path).parent; !top.empty(); top = split_path(top).parent) {
+                if (volumes.contains(top) && !tried.contains(top)) break;
+                const auto [at, is_new] = tried.try_emplace(top);
+                if (is_new)
+                    if (auto found = detail::conclusive(open_staging(fs, opened, top)))
+                        at->second = std::make_shared<directory>(std::move(*found));
+                if (!at->second || !detail::conclusive(fs.status_at(*at->second, staged))) continue;
+                volumes[top] = at->second;
+                unrecorded[staged] = top;
+            }
+        }
+    }
+    std::string volume_with(const intent_record& intent) const {
+        const auto found = unrecorded.find(intent.staged);
+        return found != unrecorded.end() ? found->second : volume_of(out.state.synced, intent.path);
     }
     /// Selects the staging directory of `volume`, or the root's if the volume has none yet. Returns false if the volume
     /// is not mounted.

@@ -20,7 +20,7 @@ public:
         : disk_(disk), finder_(finder) {}
 
     void complete(intent_record intent) {
-        const std::string volume = volume_of(records_, intent.path);
+        const std::string volume = disk_.volume_with(intent);
         if (is_displaced_intent(intent)) return find_displaced(std::move(intent), volume);
         if (!disk_.use_volume(volume)) return wait_for_disk(std::move(intent), volume);
         const std::string announced = intent.path;
