@@ -332,11 +332,7 @@ public:
         return {};
     }
 
-    /// See folder_node::announce_rights().
-    result<> announce_rights(const std::string& path, std::optional<sync::rights_announcement> rights) {
-        return tracker_.announce(path, std::move(rights)) ? result<>() : make_error_code(errc::already_exists);
-    }
-
+    bool announce(const std::string& path, auto rights) { return tracker_.announce(path, std::move(rights)); }
     aside_files<context_type>& aside() noexcept { return displaced_.aside(); }
     const write_obstacles& obstacles() const noexcept { return writer_.obstacles(); }
     const sync::edit_tracker& tracker() const noexcept { return tracker_; }

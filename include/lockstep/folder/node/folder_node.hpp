@@ -164,7 +164,7 @@ public:
     /// them. Errors: would_block until the node replicates; already_exists if a directory would not change on this disk.
     result<> announce_rights(const std::string& path, std::optional<sync::rights_announcement> rights) {
         if (!replicates()) return make_error_code(errc::would_block);
-        return mirror_->announce_rights(path, std::move(rights));
+        return mirror_->announce(path, std::move(rights)) ? result<>() : make_error_code(errc::already_exists);
     }
 
     /// Calls `done` with how `path` stands on this node, and why. `path` is relative to the replicated directory.

@@ -16,6 +16,7 @@
 #include <lockstep/folder/mirror/local/volumes.hpp>
 #include <lockstep/folder/mirror/write/backlog.hpp>
 #include <lockstep/folder/mirror/write/batch_contents.hpp>
+#include <lockstep/folder/mirror/write/batch_request.hpp>
 #include <lockstep/folder/mirror/write/cross_volume_steps.hpp>
 #include <lockstep/folder/mirror/write/departures.hpp>
 #include <lockstep/folder/mirror/write/disk_steps.hpp>
@@ -397,11 +398,9 @@ private:
 
     void keep_directories_closed(std::vector<sync::disk_action>& actions) {
         sync::detail::shielded_files shielded(tracker_.local(), committed_, context_.rights.metadata);
-        for (sync::disk_action& step : std::exchange(actions, {})) {
-            const bool is_left = shielded.restrain(step);
-            if (is_left) actions.push_back(std::move(step));
+        for (sync::disk_action& step : std::exchange(actions, {}))
+            if (shielded.restrain(step)) actions.push_back(std::move(step));
             else defer(step);
-        }
     }
 
     /// Reduces `actions` to the steps on one volume (mounted file system): that of the first step that can run. The
@@ -416,8 +415,10 @@ private:
                 is_crossing = volumes_.crosses(step);
             }
             // A read-only directory stays open for the steps left out. Otherwise each batch would open and close it.
-            const bool fits = !is_crossing && volumes_.volume_of(step) == volume_ && !volumes_.crosses(step) &&
-                              !(has_left_out && closes_directory(step, actions));
+            const bool closes = has_left_out && step.what == sync::disk_action::kind::set_attributes &&
+                                is_opened_for_steps(step.entry) &&
+                                std::ranges::find(actions, step.entry, &sync::disk_action::entry) != actions.end();
+            const bool fits = !is_crossing && volumes_.volume_of(step) == volume_ && !volumes_.crosses(step) && !closes;
             has_left_out = has_left_out || !fits;
             if (fits) actions.push_back(std::move(step));
             else if (actions.empty()) actions = steps_across_volumes(step);
@@ -425,33 +426,17 @@ private:
         }
     }
 
-    /// Recovery finds a volume's staging directory through the records of its top directory and of those above. Without
-    /// them it would drop the intents, and a later start would delete the old files. So while the journal lacks one of
-    /// these records, the batch only writes them. The fsync of the next batch's intents makes them durable too.
+    /// While the journal lacks a record that recovery needs for the volume, the batch only writes that.
     void record_volume_first(std::vector<sync::disk_action>& actions) {
-        if (volume_.empty() || std::ranges::all_of(actions, sync::changes_nothing)) return;
-        const sync::local_tree& local = tracker_.local();
-        std::vector<entry_id> lacking;
-        for (auto id = local.resolve(volume_).value_or(root_entry); id != root_entry;
-             id = local.find(id)->where.parent) {
-            const auto confirms = [id](const sync::disk_action& s) {
-                return s.entry == id && sync::changes_nothing(s);
-            };
-            if (context_.unconfirmed.contains(id) || std::ranges::any_of(actions, confirms)) lacking.push_back(id);
-        }
+        const auto lacking = sync::detail::unrecorded_way_to(volume_, actions, tracker_.local(), context_.unconfirmed);
         if (lacking.empty()) return;
         for (const sync::disk_action& step : std::exchange(actions, {})) defer(step);
         for (entry_id id : lacking) {
             if (is_busy(id)) continue;
-            actions.push_back(context_.unconfirmed.take_step_as_it_is(id, local));
+            actions.push_back(context_.unconfirmed.take_step_as_it_is(id, tracker_.local()));
             actions.back().sync_content = tracker_.needs_sync(id);
             plan_again(id);
         }
-    }
-
-    bool closes_directory(const sync::disk_action& step, const std::vector<sync::disk_action>& earlier) const {
-        return step.what == sync::disk_action::kind::set_attributes && is_opened_for_steps(step.entry) &&
-               std::ranges::find(earlier, step.entry, &sync::disk_action::entry) != earlier.end();
     }
 
     std::vector<sync::disk_action> steps_across_volumes(const sync::disk_action& move) {
@@ -501,17 +486,9 @@ private:
             end_writing();
             return done(batch_done{.was_empty = true});
         }
-        // Only scan_records knows when a directory's listing time may safely be written to the journal.
-        for (auto& action : actions) action.record.listed_ns = 0;
-        for (auto& action : actions) action.is_synced = action.record.size > options_.piece_bytes;
-        for (auto& action : actions)
-            if (action.expected &&
-                (action.what == sync::disk_action::kind::write || action.what == sync::disk_action::kind::remove_file))
-                action.parent_modes = tracker_.modes_above(action.expected->where.parent, action.path);
         sync::disk_request request{context_.root, std::move(actions), nonce_++, volume_};
         request.scope = context_.rights.metadata;
-        request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
-        if (const auto top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
+        sync::detail::complete_request(request, tracker_, options_.piece_bytes);
         request.leaves_removed = backlog_.size() > options_.batch_actions_max && context_.sweeper.has_room(volume_);
         auto copy = std::make_shared<std::vector<sync::disk_action>>();
         context_.own_renames.clear();

@@ -1,0 +1,42 @@
+// Prepares a batch of steps on one volume for the materialiser. Does no I/O.
+#pragma once
+
+#include <lockstep/folder/mirror/edits/edit_tracker.hpp>
+#include <lockstep/folder/mirror/edits/unconfirmed_edits.hpp>
+#include <lockstep/folder/mirror/local/disk_types.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace lockstep::sync::detail {
+
+/// The directories at and above `volume` whose records the journal must get before `actions` run. Recovery finds a
+/// volume's staging directory through them. The fsync of the next batch's intents makes them durable too.
+inline std::vector<entry_id> unrecorded_way_to(const std::string& volume, const std::vector<disk_action>& actions,
+                                               const local_tree& local, const unconfirmed_edits& unconfirmed) {
+    std::vector<entry_id> lacking;
+    if (volume.empty() || std::ranges::all_of(actions, changes_nothing)) return lacking;
+    for (auto id = local.resolve(volume).value_or(root_entry); id != root_entry; id = local.find(id)->where.parent) {
+        const auto confirms = [id](const disk_action& step) { return step.entry == id && changes_nothing(step); };
+        if (unconfirmed.contains(id) || std::ranges::any_of(actions, confirms)) lacking.push_back(id);
+    }
+    return lacking;
+}
+
+/// Adds what the materialiser needs beyond the plan. A file above `piece_bytes` was fsynced when it was read.
+inline void complete_request(disk_request& request, const edit_tracker& tracker, std::uint64_t piece_bytes) {
+    using kind = disk_action::kind;
+    for (disk_action& action : request.actions) {
+        // Only scan_records knows when a directory's listing time may safely be written to the journal.
+        action.record.listed_ns = 0;
+        action.is_synced = action.record.size > piece_bytes;
+        if (action.expected && (action.what == kind::write || action.what == kind::remove_file))
+            action.parent_modes = tracker.modes_above(action.expected->where.parent, action.path);
+    }
+    request.volume_entry = tracker.local().resolve(request.volume).value_or(root_entry);
+    if (const auto top = tracker.local().find(request.volume_entry)) request.volume_number = top->volume;
+}
+
+}  // namespace lockstep::sync::detail
