@@ -99,7 +99,7 @@ def other_holders_are_named(nodes: Cluster) -> None:
         (author.directory / "key").unlink()
         remarks = remarks_of(begin_purge(author, "key"))
     assert "node 3 is unreachable" in remarks, remarks
-    assert "node 4 may still have such a content: it is a reader" in remarks, remarks
+    assert "node 4 may still have such a content: it has files in .lockstep/aside" in remarks, remarks
     assert "node 1 may still have such a content: a program" in remarks, remarks
 
 
