@@ -23,7 +23,9 @@ TEST_CASE("simulated inodes get the rights that Linux gives them") {
     const auto dir = fs.open_directory(top.path()).value();
     const auto real_rights = [&](const std::string& name) {
         const auto entry = fs.open_entry(dir, name).value();
-        return committed_rights(fs.status(entry)->mode, fs.read_metadata(entry, owner_part | acls_part).value());
+        file_metadata named = fs.read_metadata(entry, owner_part | acls_part).value();
+        named.change_accounts([](account_kind, system_account& a) { a.name = word_for_account(a.number); });
+        return committed_rights(fs.status(entry)->mode, std::move(named));
     };
     auto itself = fs.open_entry(dir, "").value();
     inode_rights model = real_rights("");

@@ -195,6 +195,8 @@ TEST_CASE("drawn runs vary every tunable, up to production sizes") {
         if (t.commit_within != first.commit_within) varied.emplace("commit-within");
         if (t.arrive_within != first.arrive_within) varied.emplace("arrive-within");
         if (t.arrive_in_order) varied.emplace("arrive-in-order");
+        if (t.parts != 0) varied.emplace("parts");
+        if (t.takers != 0) varied.emplace("takers");
         if (t.rewinds) varied.emplace("rewinds");
         if (t.single_copies) varied.emplace("single-copies");
         if (t.runtime.slow_lane != 0) varied.emplace("slow-lane");

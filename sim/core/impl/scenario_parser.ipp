@@ -329,9 +329,10 @@ private:
             const bool anything = e.what.verb == edit_verb::symlink;  // links may lead anywhere
             if (anything ? e.what.to.empty() : !is_edited_path(e.what.to)) return name + ": want a second path";
         }
+        constexpr std::uint64_t saved_bytes_max = 2 * ordered_bytes_max;  // a drawn copy on a slow link is larger
         if (verb->number == edit_number::bytes &&
-            (!parse_whole(next(), e.what.number) || e.what.number > ordered_bytes_max))
-            return name + ": want a number of bytes, up to " + std::to_string(ordered_bytes_max);
+            (!parse_whole(next(), e.what.number) || e.what.number > saved_bytes_max))
+            return name + ": want a number of bytes, up to " + std::to_string(saved_bytes_max);
         if (verb->number == edit_number::mode && (!parse_octal(next(), e.what.number) || e.what.number > 07777))
             return name + ": want a mode such as 644";
         e.what.synced = verb->may_sync && peek() == "synced" && (next(), true);

@@ -481,17 +481,17 @@ TEST_CASE("a follower answers for the path that the leader has sent ahead of its
     asked a(barrier_scope::reachable_nodes, node_id(1), "site");
     a.report(3, all);  // as an earlier release answers
     fake_host host;
-    host.leads = node_id(1);
+    host.leads = node_id(2);
     host.synced = log_index(1);
     host.unwritable = "spool/queue";
     fake_barriers follower = host.make_barriers();
     const auto& note = std::get<synced_report>(a.host.sent.at(0).second);
     const auto& query = std::get<synced_query>(a.host.sent.at(1).second);
 
-    follower.handle(node_id(1), query);
+    follower.handle(node_id(2), query);
     CHECK(host.sent.empty());
-    follower.handle(node_id(1), note);
-    follower.handle(node_id(1), query);
+    follower.handle(node_id(2), note);
+    follower.handle(node_id(2), query);
     a.barriers_.handle(node_id(2), std::get<synced_report>(host.sent.at(0).second));
     a.barriers_.turn();
     REQUIRE(a.results.size() == 1);

@@ -287,7 +287,8 @@ TEST_CASE("a node may propose the owners and attributes that its user sets, and 
     const inode_metadata& on_disk = n.disk.find("/data/a")->metadata;
     folder::command c = n.mode("a", 0644);
     c.sets_mode = false;
-    c.metadata = file_metadata{file_owner{{on_disk.user}}, file_acls{on_disk.access}, on_disk.xattrs};
+    c.metadata = file_metadata{file_owner{{on_disk.user, word_for_account(on_disk.user)}}, file_acls{on_disk.access},
+                               on_disk.xattrs};
     c.changes = changes;
     CHECK(n.accepts(c) == by_user);
 }

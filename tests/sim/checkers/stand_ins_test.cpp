@@ -31,6 +31,7 @@ TEST_CASE("an edit of a missing account's file must not give it to the stand-in"
     edit.type = folder::entry_type::directory;
     edit.entry = {{node_id(1), 1}, 1};
     edit.where = {root_entry, "home"};
+    edit.path = "home";
     edit.metadata = file_metadata{file_owner{missing, other}};
     commit(edit);
     edit.what = folder::operation::set_attributes;
