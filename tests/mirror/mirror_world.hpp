@@ -23,6 +23,7 @@
 #include <set>
 #include <sstream>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace sync_test {
@@ -182,6 +183,8 @@ public:
     /// Scans and applies the log on all nodes until they are idle.
     void settle() {
         for (int round = 0; round < 30; ++round) {
+            // A new file is scanned again and again until its timestamps are old enough, and they use the real clock.
+            if (round == 15) std::this_thread::sleep_for(2 * duration(sync::scan_request{}.racy_ns));
             const std::size_t before = log_.size();
             for (std::size_t i = 1; i <= sites_.size(); ++i) look(i);
             for (std::size_t i = 1; i <= sites_.size(); ++i) deliver(i);
