@@ -42,11 +42,22 @@ unpack_etcd() {
     (cd "$place" && apt-get download -qq etcd-server && dpkg-deb --extract etcd-server_*.deb . && rm etcd-server_*.deb)
 }
 
+# Debian has only Syncthing 1, which waits much longer before it sends a change.
+install_syncthing() {
+    local place=$source_dir/build/syncthing
+    if ensure_conda "$place" syncthing=2; then
+        PATH=$place/bin:$PATH
+    else
+        say "Going on with the system's Syncthing."
+        ensure_commands syncthing
+    fi
+}
+
 install_peers() {
     ensure_commands python3
     ensure_packages libraft-dev libuv1-dev gcc libc6-dev || say "Going on without libraft."
     ensure_commands lsyncd rsync || say "Going on without lsyncd."
-    ensure_commands syncthing || say "Going on without Syncthing."
+    install_syncthing || say "Going on without Syncthing."
     unpack_etcd || say "Going on without etcd. To include it, put the program etcd on the PATH."
 } >&2
 

@@ -1,10 +1,12 @@
 """Starts each system that replicates files. It copies the first of three directories to the other two."""
 
 import json
+import re
 import shlex
 import subprocess
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from xml.sax.saxutils import quoteattr
 
@@ -82,7 +84,8 @@ def lsyncd(method: str, processes: Processes, directories: Sequence[Path]) -> No
     processes.start(["lsyncd", "-nodaemon", "-log", "scarce", settings])
 
 
-# The first group of options keeps Syncthing on the loopback. The rest follows its guide "Configuration Tuning".
+# The first group of options keeps Syncthing on the loopback. The rest follows its guide "Configuration Tuning",
+# and shortens its delays. Each version ignores the settings that it does not know.
 SYNCTHING_CONFIG = """<configuration version="36">
   <gui enabled="false"/>
   <options>
@@ -103,7 +106,8 @@ SYNCTHING_CONFIG = """<configuration version="36">
     <maxConcurrentIncomingRequestKiB>1048576</maxConcurrentIncomingRequestKiB>
   </options>
   <folder id="compare" path={path} type="sendreceive" rescanIntervalS="3600"
-          fsWatcherEnabled="true" fsWatcherDelayS="1">
+          fsWatcherEnabled="true" fsWatcherDelayS="{watcher_delay}">
+    <pullerDelayS>0</pullerDelayS>
     <scanProgressIntervalS>-1</scanProgressIntervalS>
     <weakHashThresholdPct>101</weakHashThresholdPct>
     <caseSensitiveFS>true</caseSensitiveFS>
@@ -113,28 +117,51 @@ SYNCTHING_CONFIG = """<configuration version="36">
 </configuration>
 """
 SYNCTHING_DEVICE = '<device id="{}" compression="never"><address>{}</address></device>'
+SYNCTHING_DEVICE_ID = re.compile(r"[A-Z2-7]{7}(-[A-Z2-7]{7}){7}")
 
 
-def syncthing(processes: Processes, directories: Sequence[Path]) -> None:
+@dataclass(frozen=True)
+class SyncthingVersion:
+    """What differs between the major versions."""
+
+    watcher_delay_seconds: float  # the least that it accepts
+    generate_options: Sequence[str]
+    other_delays: str = ""
+
+    @property
+    def settings(self) -> str:
+        return f"fsWatcherDelayS {self.watcher_delay_seconds}{self.other_delays}, with fsync, tuned by its guide"
+
+
+SYNCTHING_1 = SyncthingVersion(1, ["--no-default-folder", "--skip-port-probing"])
+SYNCTHING_2 = SyncthingVersion(0.01, ["--no-port-probing"], ", pullerDelayS 0")
+
+
+def syncthing(version: SyncthingVersion, processes: Processes, directories: Sequence[Path]) -> None:
     addresses = free_addresses(NODES)
     homes = [processes.directory / f"home{node + 1}" for node in range(NODES)]
-    ids = [_new_syncthing_device(processes, home) for home in homes]
+    ids = [_new_syncthing_device(version, processes, home) for home in homes]
     members = "".join(f'<device id="{each}"/>' for each in ids)
     for node, home in enumerate(homes):
         # Only the later node of a pair dials. If both did at once, they could drop both connections and pause.
         dialled = [f"tcp://{address}" if peer < node else "dynamic" for peer, address in enumerate(addresses)]
         devices = "".join(map(SYNCTHING_DEVICE.format, ids, dialled))
-        path = quoteattr(str(directories[node]))
-        config = SYNCTHING_CONFIG.format(address=addresses[node], path=path, members=members, devices=devices)
+        config = SYNCTHING_CONFIG.format(
+            address=addresses[node],
+            path=quoteattr(str(directories[node])),
+            watcher_delay=version.watcher_delay_seconds,
+            members=members,
+            devices=devices,
+        )
         (home / "config.xml").write_text(config)
         processes.start(["syncthing", "serve", "--home", home, "--no-browser", "--no-restart", "--no-upgrade"])
 
 
-def _new_syncthing_device(processes: Processes, home: Path) -> str:
+def _new_syncthing_device(version: SyncthingVersion, processes: Processes, home: Path) -> str:
     """Makes a key in `home`, and returns its device id."""
-    command = ["syncthing", "generate", f"--home={home}", "--no-default-folder", "--skip-port-probing"]
+    command = ["syncthing", "generate", f"--home={home}", *version.generate_options]
     said = subprocess.run(command, env=processes.environment(), capture_output=True, text=True)
-    _, found, rest = (said.stdout + said.stderr).partition("Device ID: ")
+    found = SYNCTHING_DEVICE_ID.search(said.stdout + said.stderr)
     if said.returncode != 0 or not found:
         raise Failure(f"syncthing generate ended with status {said.returncode}, and printed no device id")
-    return rest.split()[0]
+    return found[0]

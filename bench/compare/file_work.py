@@ -19,7 +19,9 @@ from results import Measure, Sample, percentile
 SLOWEST_BYTES_PER_SECOND = 2 << 20  # a large file gets more patience
 MAX_FILES_A_TURN = 2000
 TRIM_PAUSE_SECONDS = 0.5  # a node drops a spare only after its peers have reported the file
-PAUSE_SECONDS = 0.1  # rsync lingers after a copy, and lsyncd starts no other meanwhile
+# Each file must meet idle nodes. Syncthing rests for 0.25 s after it has announced a change. rsync lingers after a
+# copy, and lsyncd starts no other meanwhile.
+PAUSE_SECONDS = 0.3
 
 
 def blocks(size: int) -> Iterator[bytes]:

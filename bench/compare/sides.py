@@ -82,13 +82,13 @@ def find(options: Options, directory: Path, results: Results) -> Sides:
         else:
             results.notes.append(f"{peer}: version {installed_version(packages[0])}")
             try:
-                _add(peer, sides, directory)
+                _add(peer, sides, directory, results)
             except Failure as failure:
                 results.notes.append(f"{peer}: left out: {failure}")
     return sides
 
 
-def _add(peer: str, sides: Sides, directory: Path) -> None:
+def _add(peer: str, sides: Sides, directory: Path, results: Results) -> None:
     match peer:
         case "libraft":
             node = commit_sides.build_libraft_node(directory)
@@ -101,4 +101,7 @@ def _add(peer: str, sides: Sides, directory: Path) -> None:
             sides.files[CP] = partial(file_sides.lsyncd, file_sides.LSYNCD_CP)
             sides.files[RSYNC] = partial(file_sides.lsyncd, file_sides.LSYNCD_RSYNC)
         case "syncthing":
-            sides.files[SYNCTHING] = file_sides.syncthing
+            is_first = str(installed_version("syncthing")).startswith("1.")
+            version = file_sides.SYNCTHING_1 if is_first else file_sides.SYNCTHING_2
+            sides.files[SYNCTHING] = partial(file_sides.syncthing, version)
+            results.notes.append(f"syncthing: {version.settings}")

@@ -2,6 +2,8 @@
 
     smoke_test.py LOCKSTEP DIRECTORY            Lockstep's files, and the judging itself
     smoke_test.py LOCKSTEP DIRECTORY LATENCY    all rows with all peers
+
+The peers must be on the PATH. Syncthing 2 may also be in build/syncthing, where .ci/run installs it.
 """
 
 import json
@@ -30,10 +32,12 @@ from commit_sides import Commits
 from file_work import directories_of, summary
 from processes import Failure, Processes
 from results import ALL_SPARES, BASELINE, CLUSTER, FLOOR, GATHERER, KEYS, LOCKSTEP, NO_SPARES, TREE_FLOOR, TUNED
-from results import Measure, Results, Sample
+from results import SYNCTHING, Measure, Results, Sample
 
 PROGRAM, PARENT, *LATENCY = sys.argv[1:]
 SKIPPED = 77
+SOURCE = Path(__file__).resolve().parents[2]
+WITH_SYNCTHING_2 = {"PATH": f"{SOURCE / 'build/syncthing/bin'}:{os.environ['PATH']}"}
 TINY = "--turns=1 --seconds=0.1 --patience=120 --large=300K --base=400K --appended=4K --copies=2 --saves=3".split()
 TREE = f"--tree={Path(__file__).parents[1] / 'many_files'}"
 
@@ -263,6 +267,14 @@ class Peers(InDirectory):
         self.assertEqual(len(medians), 7 + 2 * 8 + 2 * 2 + 8 * 5 + 4 * 2 + 2 + 2 * 5 + 4 + 3)
         self.assertNotIn("none arrived", medians)
 
+    def test_syncthing_2_runs_with_its_least_delays(self) -> None:
+        with mock.patch.dict(os.environ, WITH_SYNCTHING_2):
+            done = self.compare("--rows=small,tree", "--peers=syncthing")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertRegex(done.stdout, r"version 2\..*\n- syncthing: fsWatcherDelayS 0.01, pullerDelayS 0,")
+        lost = [row[-1].split()[0] for row in cells(done.stdout) if row[1] == SYNCTHING]
+        self.assertEqual(lost, ["0"] * 4)
+
 
 def skip(reason: str) -> None:
     print(f"skipped: {reason}")
@@ -274,4 +286,7 @@ if options.file_system_of(Path(PARENT)) == "tmpfs":
 missing = [name for each in sides.PACKAGES.values() for name in each if not sides.installed_version(name)]
 if LATENCY and missing:
     skip("packages are missing: " + " ".join(missing))
+with mock.patch.dict(os.environ, WITH_SYNCTHING_2):
+    if LATENCY and not str(sides.installed_version("syncthing")).startswith("2."):
+        skip("Syncthing 2 is missing; bench/README.md says how to install it")
 unittest.main(argv=sys.argv[:1], defaultTest=["Peers"] if LATENCY else ["Program", "Judging"])
