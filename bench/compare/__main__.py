@@ -13,7 +13,7 @@ import plot
 import sides
 import table
 import turns
-from options import TREE_ROWS, Options, file_system_of, parse, size_text
+from options import TREE_ROWS, Options, parse, size_text
 from processes import Failure
 from results import HEADLINES, OWN_SIDES, P99_SAMPLES_MIN, Measure, Results
 
@@ -21,8 +21,6 @@ from results import HEADLINES, OWN_SIDES, P99_SAMPLES_MIN, Measure, Results
 def measure(options: Options) -> Results:
     sizes = {name: size_text(getattr(options, name)) for name in ("small", "large", "base", "appended")}
     results = Results({each: each.value.format(**sizes, copies=options.copies) for each in Measure})
-    machine = f"{len(os.sched_getaffinity(0))} cores, {file_system_of(options.directory)}, Linux {platform.release()}"
-    results.notes.append(f"{machine}; turns of each side: {options.turns}")
     if set(options.rows) & set(TREE_ROWS):
         results.notes.append(f"the tree: {options.tree}")
     if set(options.rows) & {"small", "saves", "beside"}:
@@ -31,6 +29,8 @@ def measure(options: Options) -> Results:
         take_all_turns(options, results)
     except KeyboardInterrupt:
         results.failures.append("the run was interrupted")
+    except Failure as failure:
+        results.failures.append(str(failure))
     return results
 
 
@@ -40,14 +40,20 @@ def take_all_turns(options: Options, results: Results) -> None:
         def new_directory(parent: Path) -> Path:
             return Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="compare-", dir=parent)))
 
+        measured, disk = options.directory, disks.describe(options.directory)
+        if options.ext4 is not None:
+            measured = stack.enter_context(disks.ext4_with_journal(new_directory(options.directory), options.ext4))
+            disk = f"{disks.describe(measured)} (its image is on {disk})"
+        machine = f"{len(os.sched_getaffinity(0))} cores, {disk}, Linux {platform.release()}"
+        results.notes.insert(0, f"{machine}; turns of each side: {options.turns}")
         found = sides.find(options, new_directory(options.directory), results)
         for row in options.rows:
-            parent = options.tmpfs if row in ("tmpfs", "cpu") else options.directory
             if row not in turns.MOUNTED_ROWS:
+                parent = options.tmpfs if row in ("tmpfs", "cpu") else measured
                 turns.take(row, found, options, new_directory(parent), results)
                 continue
             try:
-                with disks.mounted(row, new_directory(parent), 16 * options.large) as top:
+                with disks.mounted(row, new_directory(options.directory), 16 * options.large) as top:
                     turns.take(row, found, options, top, results)
             except Failure as failure:
                 results.notes.append(f"{row}: left out, because {failure}")

@@ -19,6 +19,7 @@ ROWS = (*LIBRARY_ROWS, "small", "saves", "large", "tmpfs", "append", "cpu", "byt
 PEERS = ("libraft", "etcd", "lsyncd", "syncthing")
 UNITS = {"G": 1 << 30, "M": 1 << 20, "K": 1 << 10, "": 1}
 MAX_BYTES, MAX_COUNT, MAX_SAVES, MAX_SECONDS = 64 << 30, 100, 100_000, 3600
+MIN_EXT4_BYTES = 512 << 20  # a smaller one would get blocks of 1 KiB
 BUILD = Path(__file__).resolve().parents[2] / "build/default"
 
 
@@ -37,6 +38,7 @@ class Options:
     tree: Path
     copies: int
     directory: Path
+    ext4: int | None
     tmpfs: Path
     lockstep: Path
     latency: Path
@@ -128,6 +130,7 @@ def _parser() -> _Parser:
     add("--tree", _path, "/usr/include/boost", "the source tree that is copied")
     add("--copies", _count, 10, "how many copies of the tree the row trees makes")
     add("--directory", _path, tempfile.gettempdir(), "a directory on the disk to be measured")
+    add("--ext4", _size, None, "measure on a new ext4 of this size with a journal, in a loop device; needs root")
     add("--tmpfs", _path, "/dev/shm", "a directory on a tmpfs")
     add("--lockstep", _path, BUILD / "lockstep", "the program, for files")
     add("--latency", _path, BUILD / "bench/replication_latency", "the benchmark with Lockstep's nodes for commits")
@@ -153,6 +156,8 @@ def parse(arguments: Sequence[str]) -> Options:
         _refuse(f"--directory {options.directory}: want a writable directory")
     if file_system_of(options.directory) == "tmpfs" and rows - {"tmpfs", "cpu"}:
         _refuse(f"--directory {options.directory}: nothing is durable on a tmpfs; name a directory on a disk")
+    if options.ext4 is not None and options.ext4 < MIN_EXT4_BYTES:
+        _refuse(f"--ext4: want at least {size_text(MIN_EXT4_BYTES)}")
     if rows & set(TREE_ROWS):
         if not os.path.isdir(options.tree) or options.directory.resolve().is_relative_to(options.tree.resolve()):
             _refuse(f"--tree {options.tree}: want a directory that does not contain --directory")

@@ -1,7 +1,7 @@
 """Checks that the comparison runs and judges rightly. It asserts no speed.
 
     smoke_test.py LOCKSTEP DIRECTORY            Lockstep's files, and the judging itself
-    smoke_test.py LOCKSTEP DIRECTORY LATENCY    all rows with all peers
+    smoke_test.py LOCKSTEP DIRECTORY LATENCY    all rows with all peers, and a loop device, which needs root
 
 The peers must be on the PATH. Syncthing 2 may also be in build/syncthing, where .ci/run installs it.
 """
@@ -122,10 +122,18 @@ class Program(InDirectory):
         for side in (LOCKSTEP, KEYS):
             self.assertIn(f"- failed: {side}, small, turn 1: a process ended with status 1", done.stdout)
 
+    def test_an_ext4_that_cannot_be_made_fails_the_run(self) -> None:
+        with tempfile.TemporaryDirectory() as programs, mock.patch.dict(os.environ, {"PATH": programs}):
+            Path(programs, "findmnt").symlink_to(str(shutil.which("findmnt", path=os.defpath)))
+            done = self.compare("--rows=small", "--peers=none", "--ext4=512M")
+        self.assertEqual((done.returncode, done.stderr), (1, "compare: dd is not installed\n"))
+        self.assertEqual(cells(done.stdout), [])
+
     def test_a_bad_option_gets_one_line(self) -> None:
         wrong = (
             "--rows=x --large=0 --turns=0 --seconds=nan --lockstep=/ --svg=/none/x --directory=/dev/shm --tmpfs=/proc"
         )
+        wrong += " --ext4=1M"
         for option in (*wrong.split(), "--copies=0", "--saves=0", "--tree=/none", f"--tree={self.directory}"):
             with self.subTest(option):
                 done = self.compare("--rows=small,cpu,tree", option)
@@ -267,6 +275,13 @@ class Peers(InDirectory):
         self.assertEqual(len(medians), 7 + 2 * 8 + 2 * 2 + 8 * 5 + 4 * 2 + 2 + 2 * 5 + 4 + 3)
         self.assertNotIn("none arrived", medians)
 
+    def test_it_measures_on_ext4_with_a_journal_and_leaves_no_loop_device(self) -> None:
+        done = self.compare("--rows=commit,small", "--peers=none", f"--latency={LATENCY[0]}", "--ext4=512M")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertIn(" cores, ext4 with a journal, on a loop device (its image is on ", done.stdout)
+        self.assertEqual(len(cells(done.stdout)), 4 + 2 * 2)
+        self.assertNotIn(self.directory.name, subprocess.check_output(["losetup", "--list"], text=True))
+
     def test_syncthing_2_runs_with_its_least_delays(self) -> None:
         with mock.patch.dict(os.environ, WITH_SYNCTHING_2):
             done = self.compare("--rows=small,tree", "--peers=syncthing")
@@ -286,6 +301,8 @@ if options.file_system_of(Path(PARENT)) == "tmpfs":
 missing = [name for each in sides.PACKAGES.values() for name in each if not sides.installed_version(name)]
 if LATENCY and missing:
     skip("packages are missing: " + " ".join(missing))
+if LATENCY and not os.access("/dev/loop-control", os.W_OK):
+    skip("this user cannot make a loop device")
 with mock.patch.dict(os.environ, WITH_SYNCTHING_2):
     if LATENCY and not str(sides.installed_version("syncthing")).startswith("2."):
         skip("Syncthing 2 is missing; bench/README.md says how to install it")
