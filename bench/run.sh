@@ -64,7 +64,7 @@ install_peers() {
 compare() {
     say "Comparing with the peers. This takes about half an hour, with the default options."
     python3 -B "$here/compare" --lockstep "$build_dir/lockstep" --latency "$output/replication_latency" \
-        --directory "$directory" --rows commit,load,reads,small,saves,large,beside,tree \
+        --directory "$directory" --rows commit,load,reads,failover,frozen,small,saves,large,beside,tree \
         --headline-svg "$output/peers.svg" "${compare_options[@]}"
     say "The plot of the comparison is in $output/peers.svg"
 }
@@ -103,7 +103,7 @@ while [ $# -gt 0 ]; do
             ;;
         --only=*) only=${option#*=} ;;
         --peers) with_peers=true ;;
-        --quick) options+=("$option") compare_options=(--turns 1 --seconds 0.5 --large 4M --saves 5 --tree "$here") ;;
+        --quick) options+=("$option") compare_options=(--turns 1 --failovers 1 --seconds 0.5 --large 4M --saves 5 --tree "$here") ;;
         --json | --benchmark_format=*) options+=("$option") compare_fd=2 ;;
         --benchmark_list_tests | --benchmark_list_tests=true) options+=("$option") default_cases=commits,files lists_only=true ;;
         --benchmark_filter=*) options+=("$option") default_cases=commits,files ;;

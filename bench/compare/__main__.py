@@ -9,11 +9,12 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import disks
+import failover
 import plot
 import sides
 import table
 import turns
-from options import TREE_ROWS, Options, parse, size_text
+from options import FAILOVER_ROWS, TREE_ROWS, Options, parse, size_text
 from processes import Failure
 from results import HEADLINES, OWN_SIDES, P99_SAMPLES_MIN, Measure, Results
 
@@ -25,6 +26,8 @@ def measure(options: Options) -> Results:
         results.notes.append(f"the tree: {options.tree}")
     if set(options.rows) & {"small", "saves", "beside"}:
         results.notes.append(f"a p99 needs {P99_SAMPLES_MIN} samples")
+    if set(options.rows) & set(FAILOVER_ROWS):
+        results.notes.append(f"failovers of each side: {options.failovers}; all sides have {failover.TIMEOUTS}")
     try:
         take_all_turns(options, results)
     except KeyboardInterrupt:

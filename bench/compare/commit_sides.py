@@ -1,10 +1,11 @@
-"""The work on commits. Each function starts three nodes, and keeps entries of 256 bytes in flight on the leader."""
+"""The work on commits. Each side starts three nodes, and keeps entries of 256 bytes in flight on the leader."""
 
 import json
 import subprocess
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -25,11 +26,17 @@ class Commits:
 
 
 CommitSide = Callable[[Processes, int, float], Commits]
+# Takes a node, the entries in flight and the seconds. Returns None if that node is not the leader, or does not stay it.
+Load = Callable[[int, int, float], Commits | None]
 
 
 def embedded(
     program: Sequence[str | Path], processes: Processes, in_flight: int, seconds: float, verb: str = "run"
 ) -> Commits:
+    return on_leader(processes, start_embedded(program, processes, verb), in_flight, seconds)[1]
+
+
+def start_embedded(program: Sequence[str | Path], processes: Processes, verb: str = "run") -> Load:
     """For nodes that are their own client, and take orders as ../replication_latency/commit_node.cpp does."""
     addresses = free_addresses(NODES)
     for node in range(NODES):
@@ -37,7 +44,7 @@ def embedded(
         directory.mkdir()
         peers = [f"{peer + 1}={address}" for peer, address in enumerate(addresses) if peer != node]
         processes.start([*program, str(node + 1), directory, addresses[node], *peers], takes_orders=True)
-    return _order_load(processes, verb, in_flight, seconds)
+    return partial(_order_load, processes, verb)
 
 
 def embedded_with_keys(program: Sequence[str | Path], processes: Processes, in_flight: int, seconds: float) -> Commits:
@@ -53,7 +60,7 @@ def embedded_with_keys(program: Sequence[str | Path], processes: Processes, in_f
         directory = processes.directory / f"node{node + 1}"
         processes.start([*program, "0", directory, address, *invitation], takes_orders=True)
     ask_founder("voters")
-    return _order_load(processes, "run", in_flight, seconds)
+    return on_leader(processes, partial(_order_load, processes, "run"), in_flight, seconds)[1]
 
 
 def _ask(processes: Processes, node: int, order: str, seconds: float) -> dict[str, Any] | None:
@@ -63,16 +70,11 @@ def _ask(processes: Processes, node: int, order: str, seconds: float) -> dict[st
     return dict(json.loads(said.removeprefix("result "))) if said.startswith("result ") else None
 
 
-def _order_load(processes: Processes, verb: str, in_flight: int, seconds: float) -> Commits:
-    def run_on(node: int) -> Commits | None:
-        result = _ask(processes, node, f"{verb} {in_flight} {max(round(seconds * 1000), 1)}", seconds)
-        if result is None:
-            return None
-        return Commits(
-            result["p50_us"] / 1e6, result["p99_us"] / 1e6, result["per_second"], result.get("batches", False)
-        )
-
-    return _on_leader(processes, run_on)
+def _order_load(processes: Processes, verb: str, node: int, in_flight: int, seconds: float) -> Commits | None:
+    result = _ask(processes, node, f"{verb} {in_flight} {max(round(seconds * 1000), 1)}", seconds)
+    if result is None:
+        return None
+    return Commits(result["p50_us"] / 1e6, result["p99_us"] / 1e6, result["per_second"], result.get("batches", False))
 
 
 def build_libraft_node(directory: Path) -> Path:
@@ -85,13 +87,13 @@ def build_libraft_node(directory: Path) -> Path:
     return program
 
 
-def start_etcd(processes: Processes) -> list[str]:
+def start_etcd(processes: Processes, more: Sequence[str] = ()) -> list[str]:
     """Returns the addresses for clients."""
     addresses = free_addresses(2 * NODES)
     for_clients, for_peers = addresses[:NODES], addresses[NODES:]
     members = ",".join(f"node{node + 1}=http://{address}" for node, address in enumerate(for_peers))
     for node in range(NODES):
-        command = ["etcd", "--logger=zap", "--log-level=error"]
+        command = ["etcd", "--logger=zap", "--log-level=error", *more]
         command += [f"--name=node{node + 1}", f"--initial-cluster={members}"]
         command += [f"--{option}-client-urls=http://{for_clients[node]}" for option in ("listen", "advertise")]
         command += [f"--{option}-peer-urls=http://{for_peers[node]}" for option in ("listen", "initial-advertise")]
@@ -100,9 +102,13 @@ def start_etcd(processes: Processes) -> list[str]:
 
 
 def etcd(processes: Processes, in_flight: int, seconds: float, reads: bool = False) -> Commits:
-    for_clients = start_etcd(processes)
+    return on_leader(processes, start_etcd_with_client(processes, reads=reads), in_flight, seconds)[1]
 
-    def run_on(node: int) -> Commits | None:
+
+def start_etcd_with_client(processes: Processes, more: Sequence[str] = (), reads: bool = False) -> Load:
+    for_clients = start_etcd(processes, more)
+
+    def load(node: int, in_flight: int, seconds: float) -> Commits | None:
         if not is_leader(for_clients[node]):
             return None
         with EtcdClient(for_clients[node], processes.patience_seconds) as client:
@@ -114,7 +120,7 @@ def etcd(processes: Processes, in_flight: int, seconds: float, reads: bool = Fal
         with EtcdClient(for_clients[node], processes.patience_seconds, b"Range") as reader:
             return _keep_in_flight(reader, lambda: reader.get(key), in_flight, seconds)
 
-    return _on_leader(processes, run_on)
+    return load
 
 
 def _keep_in_flight(client: EtcdClient, send: Callable[[], int], in_flight: int, seconds: float) -> Commits:
@@ -133,13 +139,20 @@ def _keep_in_flight(client: EtcdClient, send: Callable[[], int], in_flight: int,
     return Commits(percentile(times, 50), percentile(times, 99), len(times) / (now - counts_from))
 
 
-def _on_leader(processes: Processes, run_on: Callable[[int], Commits | None]) -> Commits:
-    """Tries the nodes in turn. `run_on` returns None if its node is not the leader, or does not stay it."""
+def on_leader(
+    processes: Processes,
+    load: Load,
+    in_flight: int,
+    seconds: float,
+    nodes: Sequence[int] = range(NODES),
+    pause_seconds: float = 0.05,
+) -> tuple[int, Commits]:
+    """Tries the nodes in turn. Returns the one that took the load, and its figures."""
     deadline = time.monotonic() + processes.patience_seconds
     while time.monotonic() < deadline:
-        for node in range(NODES):
+        for node in nodes:
             processes.check()
-            if commits := run_on(node):
-                return commits
-        time.sleep(0.05)
+            if commits := load(node, in_flight, seconds):
+                return node, commits
+        time.sleep(pause_seconds)
     raise Failure("no node stayed leader for a whole turn")

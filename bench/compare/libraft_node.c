@@ -1,9 +1,10 @@
 // A node of libraft that is its own client. It takes the orders of ../replication_latency/commit_node.cpp.
 //
-//     libraft_node plain|tuned ID DIRECTORY LISTEN ID=ADDRESS...
+//     libraft_node plain|tuned|failover ID DIRECTORY LISTEN ID=ADDRESS...
 //
 // A plain node calls raft_apply() for each entry. A tuned node passes all entries of one turn of the event loop in one
 // call, and sets TCP_NODELAY on its connections. Its result says whether the calls had batches.
+// A node for a failover is a tuned one with the time-outs of failover.py.
 #include <raft.h>
 #include <raft/uv.h>
 
@@ -152,8 +153,8 @@ int main(int argc, char** argv) {
     static struct raft_io io;
     static struct raft_fsm machine = {.version = 1, .apply = apply};
     static uv_poll_t input;
-    check(argc < 5, "usage: libraft_node plain|tuned ID DIRECTORY LISTEN ID=ADDRESS...");
-    is_tuned = strcmp(argv[1], "tuned") == 0;
+    check(argc < 5, "usage: libraft_node plain|tuned|failover ID DIRECTORY LISTEN ID=ADDRESS...");
+    is_tuned = strcmp(argv[1], "plain") != 0;
     const raft_id self = strtoull(argv[2], NULL, 10);
     setlinebuf(stdout);
     signal(SIGPIPE, SIG_IGN);
@@ -166,6 +167,11 @@ int main(int argc, char** argv) {
     check(raft_init(&node, &io, &machine, self, argv[4]), "raft_init");
     bootstrap(self, argv[4], argv + 5, (raft_id)argc - 4);
     raft_set_snapshot_threshold(&node, UINT_MAX);  // Lockstep's node takes no snapshots either
+    if (strcmp(argv[1], "failover") == 0) {
+        raft_set_heartbeat_timeout(&node, 100);
+        raft_set_election_timeout(&node, 500);
+        raft_set_pre_vote(&node, true);  // without it, the two followers often split their votes
+    }
     check(raft_start(&node), "raft_start");
 
     check(uv_idle_init(loop, &proposer), "uv_idle_init");

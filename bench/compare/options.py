@@ -13,7 +13,8 @@ from typing import NoReturn
 
 from results import P99_SAMPLES_MIN
 
-LIBRARY_ROWS = ("commit", "load", "read", "reads")
+FAILOVER_ROWS = ("failover", "frozen")
+LIBRARY_ROWS = ("commit", "load", "read", "reads", *FAILOVER_ROWS)
 TREE_ROWS = ("tree", "beside", "trees")
 ROWS = (*LIBRARY_ROWS, "small", "saves", "large", "tmpfs", "append", "cpu", "bytes", "xfs", "btrfs", *TREE_ROWS)
 PEERS = ("libraft", "etcd", "lsyncd", "syncthing")
@@ -28,6 +29,7 @@ class Options:
     rows: list[str]
     peers: list[str]
     turns: int
+    failovers: int
     seconds: float
     saves: int
     patience: float
@@ -120,6 +122,7 @@ def _parser() -> _Parser:
     )
     add("--peers", _some_of(PEERS, may_be_none=True), ",".join(PEERS), "the peers to run, or none")
     add("--turns", _count, 3, "how often each side does each work")
+    add("--failovers", _count, 9, "the turns of each side in the rows failover and frozen, instead of --turns")
     add("--seconds", _seconds, 2, "the length of a turn with commits or small files")
     add("--saves", lambda text: _count(text, MAX_SAVES), P99_SAMPLES_MIN, "the fewest saves of a side, over all turns")
     add("--patience", _seconds, 30, "the seconds after which an edit counts as lost; large files get more")

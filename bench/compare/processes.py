@@ -37,6 +37,7 @@ class Processes:
         self.directory = directory
         self.patience_seconds = patience_seconds
         self._started: list[subprocess.Popen[bytes]] = []
+        self._failed: set[int] = set()
 
     def start(self, command: Sequence[str | Path], takes_orders: bool = False) -> int:
         """Returns the id of the process."""
@@ -67,11 +68,17 @@ class Processes:
             with process:
                 process.wait()
         self._started.clear()
+        self._failed.clear()
+
+    def fail(self, number: int, fault: signal.Signals) -> None:
+        """Kills or freezes a process on purpose, so `check` no longer looks at it."""
+        self._failed.add(number)
+        self._started[number].send_signal(fault)
 
     def check(self) -> None:
         """Raises Failure if a process has ended."""
         for number, process in enumerate(self._started):
-            if process.poll() is not None:
+            if number not in self._failed and process.poll() is not None:
                 lines = self._log(number).read_text(errors="replace").strip().splitlines()
                 raise Failure(f"a process ended with status {process.returncode}: {lines[-1] if lines else ''}")
 

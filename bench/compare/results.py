@@ -38,6 +38,8 @@ class Measure(Enum):
     BATCH_TAIL = "256 commits in flight, batches, p99"
     READ = "one client's linearizable read, p50"
     READ_RATE = "256 linearizable reads in flight, a second"
+    KILLED = "a command's longest wait, leader killed"
+    FROZEN = "a command's longest wait, leader frozen"
     SMALL = "a new file of {small}, p50"
     OVERWRITE = "a quick overwrite of {small}, p50"
     SAVE = "saves of {small} at rest, p50"
@@ -67,10 +69,11 @@ class Measure(Enum):
 
 
 COMMITS = (Measure.COMMIT, Measure.RATE, Measure.TAIL, Measure.BATCH_RATE, Measure.BATCH_TAIL)
+FAILOVERS = (Measure.KILLED, Measure.FROZEN)
 SAVES = (Measure.SAVE, Measure.BESIDE)
 SMALL_FILES = (Measure.SMALL, Measure.OVERWRITE, *SAVES)
 # The two tables of peers in docs/performance.md, and the sides that users run. No measure has two of these sides.
-HEADLINES = ((*COMMITS, Measure.READ_RATE), (Measure.SMALL, *SAVES, Measure.LARGE, Measure.TREE))
+HEADLINES = ((*COMMITS, Measure.READ_RATE, *FAILOVERS), (Measure.SMALL, *SAVES, Measure.LARGE, Measure.TREE))
 HEADLINE_SIDES = (CLUSTER, GATHERER, KEYS)
 
 

@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 
 import commit_sides
+import failover
 import file_sides
 from options import TREE_ROWS, Options
 from processes import Failure
@@ -30,6 +31,7 @@ class Sides:
     commits: dict[str, commit_sides.CommitSide] = field(default_factory=dict)
     files: dict[str, file_sides.FileSide] = field(default_factory=dict)
     reads: dict[str, commit_sides.CommitSide] = field(default_factory=dict)
+    failovers: dict[str, failover.FailoverSide] = field(default_factory=dict)
     has_rsync: bool = False
 
 
@@ -62,6 +64,7 @@ def find(options: Options, directory: Path, results: Results) -> Sides:
     sides.commits[TLS] = partial(commit_sides.embedded_with_keys, [options.latency, "--node", "cluster-tls"])
     sides.commits[GATHERER] = partial(commit_sides.embedded, [options.latency, "--node", "gatherer"])
     sides.reads[CLUSTER] = partial(commit_sides.embedded, [options.latency, "--node", "cluster"], verb="read")
+    sides.failovers[CLUSTER] = partial(commit_sides.start_embedded, [options.latency, "--node", "cluster"])
     sides.files[LOCKSTEP] = partial(file_sides.lockstep, options.lockstep)
     if file_sides.lacks_option(options.lockstep, "--join"):
         results.notes.append(f"{KEYS}: left out, because this build of lockstep has no --join")
@@ -94,9 +97,11 @@ def _add(peer: str, sides: Sides, directory: Path, results: Results) -> None:
             node = commit_sides.build_libraft_node(directory)
             sides.commits[LIBRAFT] = partial(commit_sides.embedded, [node, "plain"])
             sides.commits[TUNED] = partial(commit_sides.embedded, [node, "tuned"])
+            sides.failovers[LIBRAFT] = partial(commit_sides.start_embedded, [node, "failover"])
         case "etcd":
             sides.commits["etcd"] = commit_sides.etcd
             sides.reads["etcd"] = partial(commit_sides.etcd, reads=True)
+            sides.failovers["etcd"] = partial(commit_sides.start_etcd_with_client, more=failover.ETCD_OPTIONS)
         case "lsyncd":
             sides.files[CP] = partial(file_sides.lsyncd, file_sides.LSYNCD_CP)
             sides.files[RSYNC] = partial(file_sides.lsyncd, file_sides.LSYNCD_RSYNC)

@@ -9,6 +9,7 @@ The peers must be on the PATH. Syncthing 2 may also be in build/syncthing, where
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -20,6 +21,7 @@ from pathlib import Path
 from unittest import mock
 from xml.etree import ElementTree
 
+import failover
 import file_sides
 import options
 import save_work
@@ -39,6 +41,7 @@ SKIPPED = 77
 SOURCE = Path(__file__).resolve().parents[2]
 WITH_SYNCTHING_2 = {"PATH": f"{SOURCE / 'build/syncthing/bin'}:{os.environ['PATH']}"}
 TINY = "--turns=1 --seconds=0.1 --patience=120 --large=300K --base=400K --appended=4K --copies=2 --saves=3".split()
+TINY.append("--failovers=1")
 TREE = f"--tree={Path(__file__).parents[1] / 'many_files'}"
 
 
@@ -133,7 +136,7 @@ class Program(InDirectory):
         wrong = (
             "--rows=x --large=0 --turns=0 --seconds=nan --lockstep=/ --svg=/none/x --directory=/dev/shm --tmpfs=/proc"
         )
-        wrong += " --ext4=1M"
+        wrong += " --ext4=1M --failovers=0"
         for option in (*wrong.split(), "--copies=0", "--saves=0", "--tree=/none", f"--tree={self.directory}"):
             with self.subTest(option):
                 done = self.compare("--rows=small,cpu,tree", option)
@@ -248,6 +251,37 @@ class Judging(InDirectory):
         rows = cells(table.to_text(results), 1)
         self.assertEqual(rows[:2], [["COMMIT", "2.00 s", "4.00 s"], ["RATE", "20.0", "7.50"]])
 
+    def test_a_failover_hits_the_leader_and_counts_the_longest_wait(self) -> None:
+        for row, fault in (("failover", signal.SIGKILL), ("frozen", signal.SIGSTOP)):
+            processes, answer = mock.Mock(patience_seconds=120), Commits(1, 1, 1)
+            # The second node leads at first. Then the third answers at once, and stalls at its next command.
+            load = mock.Mock(side_effect=[None, answer, None, answer, None, answer])
+            with mock.patch("failover.time") as clock:
+                clock.monotonic.side_effect = [0, 1, 1, 1, 1, 8, 8]
+                samples = failover.turn(row, mock.Mock(return_value=load), processes, 2)
+            processes.fail.assert_called_once_with(1, fault)
+            self.assertEqual([call.args[0] for call in load.call_args_list], [0, 1, 0, 2, 0, 2])
+            self.assertEqual([each.value for each in samples], [7])
+
+    def test_failovers_have_their_own_turns_and_show_the_worst(self) -> None:
+        given = options.parse([f"--latency={PROGRAM}", f"--directory={self.directory}", "--rows=failover"])
+        results = Results({each: each.name for each in Measure})
+        waits = [[Sample(Measure.KILLED, seconds)] for seconds in (9, *range(1, 9))]
+        with mock.patch("failover.turn", side_effect=waits):
+            turns.take("failover", sides.Sides(failovers={CLUSTER: mock.Mock()}), given, self.directory, results)
+        text = table.to_text(results)
+        self.assertEqual(cells(text)[0][2:4], ["5.00 s", "1.00 s to 9.00 s"])
+        self.assertEqual(cells(text, 1), [["KILLED", "5.00 s"], ["… the worst", "9.00 s"]])
+
+    def test_all_sides_have_the_stated_time_outs(self) -> None:
+        heartbeat, election = failover.HEARTBEAT_MS, failover.ELECTION_MS
+        own = (SOURCE / "include/lockstep/raft/options.hpp").read_text()
+        for name, value in (("interval", heartbeat), ("timeout_min", election), ("timeout_max", 2 * election)):
+            self.assertIn(f"_{name} = std::chrono::milliseconds({value});", own)
+        libraft = Path(__file__).with_name("libraft_node.c").read_text()
+        for name, value in (("heartbeat", heartbeat), ("election", election)):
+            self.assertIn(f"raft_set_{name}_timeout(&node, {value});", libraft)
+
     def test_a_missing_peer_is_named(self) -> None:
         given = options.parse([f"--lockstep={PROGRAM}", f"--directory={self.directory}", "--rows=small"])
         results = Results({})
@@ -271,8 +305,8 @@ class Peers(InDirectory):
         done = self.compare(f"--latency={LATENCY[0]}", "--seconds=0.5", "--rows=" + ",".join(timed))
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         medians = [row[2] for row in cells(done.stdout)]
-        # Commits, reads, files, budgets, floors, the tree, and saves at rest and beside it.
-        self.assertEqual(len(medians), 7 + 2 * 8 + 2 * 2 + 8 * 5 + 4 * 2 + 2 + 2 * 5 + 4 + 3)
+        # Commits, reads, failovers, files, budgets, floors, the tree, and saves at rest and beside it.
+        self.assertEqual(len(medians), 7 + 2 * 8 + 2 * 2 + 2 * 3 + 8 * 5 + 4 * 2 + 2 + 2 * 5 + 4 + 3)
         self.assertNotIn("none arrived", medians)
 
     def test_it_measures_on_ext4_with_a_journal_and_leaves_no_loop_device(self) -> None:

@@ -4,13 +4,13 @@ from collections.abc import Iterator, Sequence
 
 import goals
 from results import CLUSTER, COMMITS, FLOOR, GATHERER, HEADLINES, KEYS, LOCKSTEP, P99_SAMPLES_MIN, SAVES, SMALL_FILES
-from results import Measure, Results, Sample, percentile, ratio, rounded, with_unit
+from results import FAILOVERS, Measure, Results, Sample, percentile, ratio, rounded, with_unit
 
 TAIL_COLUMNS = ("p50", "p99", "max", "samples")
 
 
 def durability(measure: Measure, samples: Sequence[Sample]) -> str:
-    if measure in COMMITS:
+    if measure in (*COMMITS, *FAILOVERS):
         return "by design"
     if measure in (Measure.READ, Measure.READ_RATE, Measure.TMPFS, Measure.CPU) or measure.counts_bytes:
         return ""
@@ -74,6 +74,9 @@ def _side_by_side(results: Results) -> str:
         if measure in SAVES:
             tails = [tail(results, measure, side) if side in by_side else {} for side in sides]
             rows += [[f"… {column}", *(each.get(column, "") for each in tails)] for column in TAIL_COLUMNS[1:]]
+        if measure in FAILOVERS:
+            waits = (results.values(measure, side) for side in sides)
+            rows.append(["… the worst", *(with_unit(measure, max(each)) if each else "" for each in waits)])
     return _markdown(["work", *sides], rows)
 
 

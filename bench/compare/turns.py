@@ -7,12 +7,13 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from pathlib import Path
 
+import failover
 import file_work
 import save_work
 import tree_work
 from commit_sides import CommitSide
 from file_sides import FileSide
-from options import TREE_ROWS, Options
+from options import FAILOVER_ROWS, TREE_ROWS, Options
 from processes import Failure, Processes
 from results import ALL_SPARES, BASELINE, CP, FLOOR, GATHERER, KEYS, LOCKSTEP, NO_SPARES, TREE_FLOOR
 from results import Measure, Results, Sample
@@ -42,11 +43,12 @@ def take(row: str, sides: Sides, options: Options, directory: Path, results: Res
     if row in ("saves", "beside") and KEYS in turns and BASELINE not in turns:
         del turns[LOCKSTEP]  # these rows are long, and only a baseline needs an open cluster beside it
     names = list(turns)
-    for number in range(options.turns):
+    count = options.failovers if row in FAILOVER_ROWS else options.turns
+    for number in range(count):
         first = number % len(names)  # no side always follows the same work
         for name in names[first:] + names[:first]:
             if sys.stderr.isatty():
-                print(f"{row}, turn {number + 1} of {options.turns}: {name}", file=sys.stderr)
+                print(f"{row}, turn {number + 1} of {count}: {name}", file=sys.stderr)
             processes = Processes(Path(tempfile.mkdtemp(prefix=row, dir=directory)), options.patience)
             try:
                 os.sync()
@@ -73,6 +75,9 @@ def _turns_of(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
             return [Sample(Measure.READ, side(processes, 1, options.seconds).p50_seconds)]
         return [Sample(Measure.READ_RATE, side(processes, 256, options.seconds).per_second)]
 
+    def fail_leader(side: failover.FailoverSide, processes: Processes) -> list[Sample]:
+        return failover.turn(row, side, processes, options.seconds)
+
     def files(side: FileSide, processes: Processes) -> list[Sample]:
         with file_work.started(side, processes) as folders:
             return FILE_WORK[row](folders, options)
@@ -82,6 +87,8 @@ def _turns_of(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
 
     if row in TREE_ROWS:
         return _tree_turns(row, sides, options)
+    if row in FAILOVER_ROWS:
+        return {name: partial(fail_leader, side) for name, side in sides.failovers.items()}
     if row in ("read", "reads"):
         return {name: partial(reads, side) for name, side in sides.reads.items()}
     if row not in FILE_WORK:
