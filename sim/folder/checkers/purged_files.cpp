@@ -23,6 +23,7 @@ void list_files(const disk_inode& inode, const std::string& path, files_by_path&
 
 /// Whether the answer to a purge calls the disk of this file absent. The disk may be back by the time of the answer.
 bool names_disk_of(std::string_view answer, std::string_view file) {
+    if (has_text(file, "/.lockstep/") && has_text(answer, "it waits for its directory")) return true;
     const std::string_view below_root = file.substr(file.find('/', 1) + 1);
     for (auto end = below_root.find('/'); end != below_root.npos; end = below_root.find('/', end + 1))
         if (has_text(answer, "the disk of " + std::string(below_root.substr(0, end)) + " is absent")) return true;
