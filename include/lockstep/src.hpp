@@ -60,6 +60,7 @@
 #include <lockstep/raft/impl/configuration.ipp>
 #include <lockstep/raft/impl/core.ipp>
 #include <lockstep/raft/impl/election.ipp>
+#include <lockstep/raft/impl/failover.ipp>
 #include <lockstep/raft/impl/log_view.ipp>
 #include <lockstep/raft/impl/members.ipp>
 #include <lockstep/raft/impl/output.ipp>

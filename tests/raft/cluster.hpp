@@ -293,6 +293,7 @@ public:
             }
             auto& m = nodes_.at(node_id(random_.between(1, ids_.size())));
             if (random_.one_in(8)) input(m, input::peer_unreachable{n.id});
+            if (random_.one_in(8)) input(m, input::peer_gone{n.id});
             if (random_.one_in(5)) read(m);
             for (std::uint64_t i = random_.below(4); i != 0; --i)
                 propose(m, std::to_string(++next_command_) + std::string(random_.below(60), 'x'));

@@ -112,6 +112,9 @@ public:
     LOCKSTEP_DECL std::uint64_t fingerprint() const;
 
 private:
+    /// From input::peer_gone until a leader, a new term, a better candidate or the election time-out.
+    enum class failover : std::uint8_t { none, waits_for_disk, has_asked };
+
     struct leadership_transfer {
         node_id to;
         time_point deadline;
@@ -161,6 +164,12 @@ private:
     LOCKSTEP_DECL void rearm_election();
     LOCKSTEP_DECL void on(const input::round_trip& r);
     LOCKSTEP_DECL void on(const input::arriving& a);
+
+    // failover.ipp
+    LOCKSTEP_DECL void on(const input::peer_gone& p);
+    LOCKSTEP_DECL void ask_in_failover();
+    LOCKSTEP_DECL bool goes_before(node_id rival, const vote_request& request) const;
+    LOCKSTEP_DECL void give_way();
 
     // members.ipp
     LOCKSTEP_DECL static configuration_at first_configuration(const initial_state& initial);
@@ -252,6 +261,7 @@ private:
     duration round_trip_{};
     time_point election_deadline_;
     bool own_vote_counts_ = false;  // set once this node's own vote is durable; immediately for a pre-vote
+    failover failover_ = failover::none;
 
     log_view log_;
     write_tracker writes_;
@@ -302,6 +312,7 @@ private:
 #ifndef LOCKSTEP_SEPARATE_COMPILATION
 #include <lockstep/raft/impl/core.ipp>
 #include <lockstep/raft/impl/election.ipp>
+#include <lockstep/raft/impl/failover.ipp>
 #include <lockstep/raft/impl/members.ipp>
 #include <lockstep/raft/impl/output.ipp>
 #include <lockstep/raft/impl/reads.ipp>

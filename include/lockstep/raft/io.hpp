@@ -82,6 +82,11 @@ struct fetched {
 struct peer_unreachable {
     node_id peer;
 };
+/// The peer's process has probably ended. If it was the leader, this node asks for pre-votes at once, and grants them.
+/// A false report is harmless: an election needs a majority that has lost the leader. Ignored with leases.
+struct peer_gone {
+    node_id peer;
+};
 /// Decides whether the peer counts in quorums. A peer that does not count still receives entries. `another_disk` means
 /// that the peer has a new state directory, so its earlier acknowledgements are void.
 ///
@@ -140,11 +145,11 @@ struct rely_on_witness {
 struct wake {};
 }  // namespace input
 
-using input_value =
-    std::variant<message, input::propose, input::read_barrier, input::persisted, input::applied, input::fetched,
-                 input::peer_unreachable, input::peer_standing, input::snapshot_saved, input::snapshot_installed,
-                 input::install_failed, input::yield_leadership, input::wake, input::change_configuration,
-                 input::transfer_leadership, input::round_trip, input::arriving, input::rely_on_witness>;
+using input_value = std::variant<message, input::propose, input::read_barrier, input::persisted, input::applied,
+                                 input::fetched, input::peer_unreachable, input::peer_standing, input::snapshot_saved,
+                                 input::snapshot_installed, input::install_failed, input::yield_leadership, input::wake,
+                                 input::change_configuration, input::transfer_leadership, input::round_trip,
+                                 input::arriving, input::rely_on_witness, input::peer_gone>;
 
 /// One atomic durable write of hard state and entries. `entries` replace all entries from entries.front().index on. If
 /// `begin_anew` is set, the whole log is cleared first and then starts after that position. Clearing the log and

@@ -70,6 +70,14 @@ public:
         set_timer(hub_->runtime.now(), [](dialled_link& l) { l.dial(); });
     }
 
+    /// Call when the last connection with the peer has ended. A refusal of the next attempts is reported as `gone`.
+    void look_for_peer() {
+        is_missed_ = true;
+        // A peer that drops each connection right after its handshake must not be dialled in a loop.
+        const time_point now = hub_->runtime.now();
+        if (now >= std::exchange(look_again_at_, now + hub_->options.back_off_min)) dial_now();
+    }
+
     /// Call when a rest has ended, during which the next attempt may have been put off.
     void end_rest() {
         if (!is_spare_) dial_now();
@@ -167,6 +175,13 @@ private:
                  error == errc::host_not_found || error == errc::too_many_open_files)
             hub_->problem("cannot reach node " + std::to_string(peer_.node.value) + " at " + peer_.address + ": " +
                           error.message());
+        else if (error == errc::connection_refused) refused();
+    }
+
+    /// A peer that has dialled this node meanwhile is alive. Only the way to it is blocked.
+    void refused() {
+        if (std::exchange(is_missed_, false) && !hub_->is_served(peer_.node, channel_))
+            hub_->callbacks.gone(peer_.node);
     }
 
     /// The hello reveals this node's ids, so only the listed key or host may read it.
@@ -303,6 +318,7 @@ private:
 
     void up(const hello& from) {
         state_ = state::up;
+        is_missed_ = false;
         addresses_.answered_at(address());
         back_off_ = hub_->options.back_off_min;
         timer_.stop();
@@ -368,6 +384,8 @@ private:
     bool wanted_ = false;
     bool is_spare_ = false;  ///< see share()
     bool is_explained_ = false;
+    bool is_missed_ = false;  ///< see look_for_peer()
+    time_point look_again_at_ = time_point::min();
     std::size_t handshakes_failed_ = 0;
     std::uint64_t attempt_ = 0;  ///< callbacks of earlier attempts are ignored
     std::shared_ptr<framed_stream<stream>> connection_;

@@ -18,6 +18,7 @@ struct link_event {
     enum class kind : std::uint8_t {
         connected,
         disconnected,
+        gone,
         drained,
         interrupted,
         another_cluster,
@@ -37,6 +38,7 @@ struct link_event {
         switch (what) {
             case kind::connected: return call(c.connected, peer);
             case kind::disconnected: return call(c.disconnected, peer.node);
+            case kind::gone: return call(c.gone, peer.node);
             case kind::drained: return call(c.drained, peer.node);
             case kind::interrupted: return call(c.interrupted, peer.node);
             case kind::another_cluster: return call(c.another_cluster, peer.node);

@@ -28,6 +28,7 @@ namespace detail {
 enum class host_link_change : std::uint8_t {
     found,        ///< the host is connected, perhaps again
     lost,         ///< the links to the host have ended
+    gone,         ///< the process of the lost host has probably ended
     interrupted,  ///< bulk or urgent frames may be lost
 };
 
@@ -216,6 +217,7 @@ private:
         c.frame = [this](node_id host, channel on, const shared_bytes& bytes) { received(host, on, bytes); };
         c.connected = [this](const hello& host) { connected(host); };
         c.disconnected = [this](node_id host) { lose(host); };
+        c.gone = [this](node_id host) { tell_groups(host, change::gone); };
         c.interrupted = [this](node_id host) { tell_groups(host, change::interrupted); };
         c.drained = [this](node_id host) { flush(host); };
         c.problem = [this](const std::string& text) { report("between hosts: " + detail::worded_for_hosts(text)); };

@@ -178,6 +178,7 @@ private:
         for (auto& [peer, link] : outgoing_) {
             if (what == change::found && link.leads_to(host)) link.greet_now();
             if (what == change::lost && link.leads_to(host)) link.reopen();
+            if (what == change::gone && link.leads_to(host)) state_.note(event_kind::gone, peer);
             if (what == change::interrupted && (link.is_open_to(host) || incoming_.member_on(host) == peer))
                 state_.note(event_kind::interrupted, peer);
         }

@@ -281,7 +281,10 @@ private:
 
     void broke(const framing::link_ends& ends) {
         // At rest, the peer's other connections would take half a minute to notice that it is gone.
-        for (conversation* const talk : conversations_with(ends.peer.node)) talk->doubt();
+        const std::vector<conversation*> others = conversations_with(ends.peer.node);
+        for (conversation* const talk : others) talk->doubt();
+        const auto control = links_.find({ends.peer.node, channel::control});
+        if (others.empty() && hub_->callbacks.gone && control != links_.end()) control->second->look_for_peer();
         const bool was_route = ends.is_dialled || (ends.is_two_way && links_.contains({ends.peer.node, ends.on}) &&
                                                    !find(ends.peer.node, ends.on, /*is_dialled=*/true));
         if (was_route || ends.on != channel::control) tell_lost(ends.peer.node, ends.on);

@@ -364,6 +364,11 @@ private:
             step(raft::input::peer_unreachable{peer});
             tell_change();
         });
+        callbacks.gone = alive_.guard([this](node_id peer) {
+            links_.gone(peer);
+            step(raft::input::peer_gone{peer});
+            turn_soon();  // a barrier may wait only for this peer
+        });
         callbacks.drained = alive_.guard([this](node_id peer) {
             if (callbacks_.peer_drained) callbacks_.peer_drained(peer);
         });

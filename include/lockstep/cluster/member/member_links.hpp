@@ -105,6 +105,7 @@ public:
         }
         for (const node_id peer : gone) {
             heard_.erase(peer);
+            gone_.erase(peer);
             unconnected_since_.erase(peer);
             rests_.forget(peer);
         }
@@ -150,10 +151,16 @@ public:
     void begin_silence() { started_at_ = rt_.now(); }
     void heard(node_id peer, const envelope_body& message) {
         const time_point now = heard_[peer] = rt_.now();
+        gone_.erase(peer);
         if (!rests_.is_enabled()) return;
         if (!is_routine(message)) wake(peer);
         else if (rest_note_in(message) == rest_note::offer) rests_.take_offer(peer, now);
         rests_.heard(peer, now);
+    }
+
+    /// Call when the transport reports that the peer's process has ended.
+    void gone(node_id peer) {
+        if (linked_.contains(peer)) gone_.insert(peer);
     }
 
     // --- rest: see link_rests.hpp ---
@@ -212,11 +219,13 @@ public:
         return all;
     }
 
-    /// This node, and the peers that it has heard, and could send to, within the last election time-out.
+    /// This node, and the peers that it has heard, and could send to, within the last election time-out. Leaves
+    /// out those whose process has ended since.
     std::set<node_id> reachable() const {
         std::set<node_id> nodes{options_.id};
         for (const auto& [node, at] : heard_)
-            if (std::max(silence_of(node), unconnected_for(node)) <= timeout_for(node)) nodes.insert(node);
+            if (!gone_.contains(node) && std::max(silence_of(node), unconnected_for(node)) <= timeout_for(node))
+                nodes.insert(node);
         return nodes;
     }
     /// Empty if the peer is reachable and connected. `beats`: one of the two nodes leads. Without heartbeats, nodes
@@ -304,6 +313,7 @@ private:
     time_point listen_at_ = never;
     std::set<node_id> linked_;             ///< the peers, as the transport has them
     std::map<node_id, time_point> heard_;  ///< time of the last valid message from each peer
+    std::set<node_id> gone_;               ///< until they are heard again
     std::map<node_id, time_point> unconnected_since_;
     std::map<node_id, hello> guests_;
     time_point started_at_{};

@@ -110,6 +110,7 @@ LOCKSTEP_DECL bool core::follow_sender(const message& m) {
     if (role_ == role::leader || (leader_ != no_node && leader_ != m.from)) return false;
     if (role_ != role::follower || leader_ != m.from) become_follower(m.term, m.from);
     leader_heard_ = leader_noticed_ = now_;
+    failover_ = failover::none;
     rearm_election();
     return true;
 }
@@ -135,6 +136,7 @@ LOCKSTEP_DECL void core::on(const input::persisted& p) {
         count_ballots();
     }
     if (role_ == role::leader) count_replicas();
+    if (failover_ == failover::waits_for_disk) ask_in_failover();
 }
 
 /// Frees the entries that neither this node nor its followers wait for. New entries then reuse their memory, which
@@ -198,6 +200,7 @@ LOCKSTEP_DECL void core::on(const input::wake&) {
     }
     if (now_ < election_deadline_) return;
     rearm_election();
+    failover_ = failover::none;
     set_leader(no_node);
     fail_reads();
     sometimes(probe::candidate_timed_out, role_ == role::candidate);

@@ -19,7 +19,7 @@ void core::fingerprint_into(Sink& sink) const {
     sink.node(leader_);
     sink.number((votes_ ? 1u : 0u) | (own_vote_counts_ ? 2u : 0u) | (owes_ack_ ? 4u : 0u) |
                 (leader_is_alive() ? 8u : 0u) | (now_ < fetch_retry_ ? 16u : 0u) | (lease_given_up_ ? 32u : 0u) |
-                (relies_on_witness() ? 64u : 0u));
+                (relies_on_witness() ? 64u : 0u) | static_cast<unsigned>(failover_) << 7);
     log_.fingerprint_into(sink);
     writes_.fingerprint_into(sink);
     for (const log_index i : {commit_, verified_, acked_, handed_out_, applied_}) sink.number(i.value);

@@ -49,6 +49,7 @@ LOCKSTEP_DECL void core::become_follower(lockstep::term t, node_id leader) {
     if (t > hard_.term) {
         sometimes(probe::leader_deposed, role_ == role::leader);
         hard_ = {t, no_node};
+        failover_ = failover::none;
         // Votes and acknowledgements of an older term are useless. After a truncation they would be wrong.
         held_until_durable_.clear();
         owes_ack_ = false;
@@ -81,6 +82,7 @@ LOCKSTEP_DECL void core::become_candidate(bool transfer) {
     owes_ack_ = false;
     verified_ = acked_ = log_index{};
     hard_ = {hard_.term + 1, self_};
+    failover_ = failover::none;
     set_role(role::candidate);
     own_vote_counts_ = false;
     rearm_election();
@@ -157,9 +159,13 @@ LOCKSTEP_DECL void core::handle(const message& m, const vote_request& v) {
         const bool term_is_open = m.term > hard_.term || (m.term == hard_.term && free_to_vote);
         const bool well = leader_is_alive();
         sometimes(probe::pre_vote_refused_leader_is_well, well);
-        const bool granted = may_vote() && term_is_open && log_is_current && !well;
+        const bool goes_first = goes_before(m.from, v);
+        const bool granted = may_vote() && term_is_open && log_is_current && !well && !goes_first;
         if (granted) out_.send.push_back({self_, m.from, m.term, vote_reply{.pre = true, .granted = true}});
         else reply(m, vote_reply{.pre = true, .granted = false});
+        // The sender may have refused this node earlier, when it did not know yet that the leader is gone.
+        if (goes_first) ask_in_failover();
+        if (granted) give_way();
         return;
     }
     sometimes(probe::vote_refused_given_to_another, !free_to_vote);
