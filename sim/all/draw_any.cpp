@@ -49,6 +49,17 @@ public:
         begin({.workload = workload_kind::consensus, .faulty = 10s, .swarm = random_.one_in(2)});
         vary_faults({part::consensus});
     }
+    /// The leader's process is killed again and again, and nothing else goes wrong.
+    void killed_leaders() {
+        begin_quiet_folder(random_.one_in(2) ? 3 : 5);
+        s_.faulty = 20s;
+        s_.tuned.policies.reports_gone = has_all_faults_ = true;
+        s_.tuned.failover_within = s_.tuned.node.raft.election_timeout_min / 5;
+        s_.tuned.barrier_pause_max = 1s;
+        add_edits(draw(random_, 100ms, 1s));
+        for (duration at = 3s; at < s_.faulty; at += draw(random_, 3s, 4s))
+            add_fault(s_, at, fault_kind::crash, no_node, draw(random_, 200ms, 1s)).who.leader = true;
+    }
     void machine() { begin_machine(8s); }
     void machine_on_disk() {
         if (random_.one_in(2)) begin_checkpoints();
@@ -390,6 +401,7 @@ public:
 
     scenario take() && {
         prefer_leader();
+        report_gone_peers();
         report_closes_early();
         add_detours();
         interrupt_work();
@@ -472,7 +484,8 @@ private:
 
     bool is_timed() const {
         const tunables& t = s_.tuned;
-        return is_only_slow(s_) || t.lock_work != 0s || t.commit_within != 0s || t.arrive_within != 0s;
+        return is_only_slow(s_) || t.lock_work != 0s || t.commit_within != 0s || t.arrive_within != 0s ||
+               t.failover_within != 0s;
     }
 
     void interrupt_work() {
@@ -498,6 +511,14 @@ private:
         if (!can_prefer_leader(s_) || is_timed() || t.machine_flaw != 0 || !random.one_in(10)) return;
         t.preferred_leader = random.between(1, s_.nodes);
         if (random.one_in(4)) t.rival_leader = t.preferred_leader % s_.nodes + 1;
+    }
+
+    /// Without these reports, a run stands for nodes behind a proxy, or for a transport that cannot tell.
+    void report_gone_peers() {
+        random_generator random = world_.fork("gone reports");
+        if (random.one_in(4)) return;
+        s_.tuned.policies.reports_gone = true;
+        if (!is_timed() && random.one_in(2)) s_.tuned.policies.false_gone_one_in = random.between(1, 4);
     }
 
     /// Leaves out the users of locks, who would release a lock before their close has returned.
@@ -658,6 +679,7 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 36 == 30) return &themed_run::migration;
     if (seed % 48 == 43) return &themed_run::partial_reader;
     if (seed % 120 == 117) return &themed_run::flawed_machine;
+    if (seed % 120 == 57) return &themed_run::killed_leaders;
     if (seed % 20 == 5) return &themed_run::offline_work;
     if (seed % 12 == 10) return &themed_run::history_work;
     if (seed % 24 == 12) return &themed_run::servers;

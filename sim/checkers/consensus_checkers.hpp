@@ -151,7 +151,8 @@ private:
                 [this](node_id from, node_id to, const shared_bytes& frame) { seen_.heard(from, to, frame); },
                 [this](node_id node, node_id peer, duration told) { seen_.told_round_trip(node, peer, told); },
                 [this](node_id node, node_id peer, time_point told) { seen_.told_arrival(node, peer, told); },
-                [this](node_id node, node_id peer, disk_id disk) { seen_.connected(node, peer, disk); }};
+                [this](node_id node, node_id peer, disk_id disk) { seen_.connected(node, peer, disk); },
+                [this](node_id node, node_id peer) { seen_.told_gone(node, peer); }};
     }
 
     observations seen_;

@@ -1,6 +1,7 @@
 // Checks that a message from the current leader resets the election timer, however slow the disk is.
 // After a heartbeat, append or snapshot offer that it answered, a node must not campaign for the minimum
-// election timeout on its own clock. That timeout includes twice the round trip to the leader.
+// election timeout on its own clock. That timeout includes twice the round trip to the leader. Without leases, a report
+// that the leader is gone lets the node campaign at once.
 //
 // Replies show which messages the node has processed. A rejection proves this for the rejected append. An
 // acknowledgement above both the snapshot and the term's earlier acknowledgements proves it for the first message that
@@ -38,6 +39,10 @@ public:
         round_trips_.add(node, peer, told, clock_(node));
     }
 
+    void told_gone(node_id node, node_id peer) override {
+        if (options_.lease_drift_ppm == 0) nodes_[node].gone_at[peer] = clock_(node);
+    }
+
     void heard(const seen_message& m) override {
         seen& node = nodes_[m.what.to];
         const auto* reply = m.get<raft::vote_reply>();
@@ -71,7 +76,7 @@ public:
                 node.refuses(reply->rejected_prev);  // without a hint, it may be a reply to a former leader
         }
         const auto* request = m.get<raft::vote_request>();
-        if (!request || !request->pre || !node.answered) return;
+        if (!request || !request->pre || !node.answered || node.has_lost_leader()) return;
         world_.judged(checker_id::election_timer);
         const duration since = clock_(m.what.from) - *node.answered;
         if (since < raft::timeout_min(options_, least_round_trip(m.what.from, node)))
@@ -90,7 +95,9 @@ private:
         lockstep::term term;
         std::optional<time_point> heard;     ///< arrival of the last heartbeat
         std::optional<time_point> answered;  ///< arrival of the last message that was answered
-        lockstep::term led;                  ///< the term to which the fields below apply
+        node_id answered_to;                 ///< its sender
+        std::map<node_id, time_point> gone_at;
+        lockstep::term led;  ///< the term to which the fields below apply
         node_id leader;
         std::vector<reach> reaching;  ///< messages not yet acknowledged or rejected, in arrival order
         log_index acknowledged;
@@ -101,7 +108,11 @@ private:
             reaching.clear();
             acknowledged = {};
         }
-        void answers(time_point at) { answered = std::max(answered.value_or(at), at); }
+        void answers(time_point at) {
+            answered = std::max(answered.value_or(at), at);
+            answered_to = leader;
+        }
+        bool has_lost_leader() const { return gone_at.contains(answered_to) && gone_at.at(answered_to) >= answered; }
         void told(log_index end, time_point at) {
             const bool first = std::ranges::none_of(reaching, [&](const reach& r) { return r.end >= end; });
             if (first && end > acknowledged) reaching.push_back({std::nullopt, end, at});

@@ -71,6 +71,10 @@ public:
         for (onlooker* w : onlookers_) w->told_arrival(node, peer, at);
     }
 
+    void told_gone(node_id node, node_id peer) {
+        for (onlooker* w : onlookers_) w->told_gone(node, peer);
+    }
+
     /// The number of frames of any kind that nodes have sent.
     std::uint64_t frames() const noexcept { return frames_; }
 

@@ -68,6 +68,8 @@ public:
     virtual void told_round_trip(node_id, node_id /*peer*/, duration) {}
     /// The transport told the node when a part of a frame last arrived from a peer, by the node's clock.
     virtual void told_arrival(node_id, node_id /*peer*/, time_point) {}
+    /// The transport told the node that the process of a peer has ended. That may be false.
+    virtual void told_gone(node_id, node_id /*peer*/) {}
     /// A log write has just become durable.
     virtual void persisted(const seen_write&) {}
     /// The node has permanently lost all its stored state.

@@ -73,6 +73,7 @@ std::string command_of(const request& r) {
     if (r.within.inflight != defaults.inflight) text += " --inflight " + std::to_string(r.within.inflight);
     if (r.within.unordered) text += " --unordered";
     if (r.within.witness) text += " --witness";
+    if (r.within.alarms) text += " --alarms";
     if (r.within.change) text += " --change " + text_of(*r.within.change);
     return text;
 }
@@ -87,6 +88,7 @@ void print_bounds(const bounds& b) {
     std::printf("\nbuilt from %s: %zu nodes", version().c_str(), b.nodes);
     for (const named_bound& one : named_bounds) std::printf(", %s %" PRIu64, one.option + 2, b.*one.number);
     if (b.witness) std::printf(", with a witness");
+    if (b.alarms) std::printf(", with alarms");
     if (b.change) std::printf(", change %s", text_of(*b.change).c_str());
     std::printf(", timeouts %" PRIu64 "; timers wait while a link holds %zu; messages %s\n", b.timeouts, b.inflight,
                 b.unordered ? "in any order" : "in order on each link");
@@ -190,6 +192,7 @@ int explore(int argc, char** argv) {
     app.add_option("--change", r.change_text, "one change of members: the voters before and after it, such as 12:23");
     app.add_flag("--witness", r.within.witness, "the last node is a witness")->excludes("--change");
     app.add_flag("--unordered", r.within.unordered, "allow unlimited reordering, and merge equal messages in flight");
+    app.add_flag("--alarms", r.within.alarms, "each of the --lapses may be a report that the leader is gone");
     app.add_flag("--no-symmetry", r.all_names, "do not merge states that differ only in node ids");
     app.add_flag("--keep-dead", r.keep_dead, "keep messages that can no longer have an effect");
     app.add_flag("--every-step", r.every_step, "run the core for every transition, without caching results");

@@ -1,6 +1,7 @@
 // The policies of a simulated node: the shipped log, transport and watcher on top of simulated system models.
 #pragma once
 
+#include <sim/computer/gone_reports.hpp>
 #include <sim/computer/machine.hpp>
 
 #include <lockstep/concepts/policies.hpp>
@@ -28,7 +29,7 @@ class chosen_transport {
     }
 
 public:
-    chosen_transport(sim_runtime& rt, sim_streams& streams) : streams_(streams) {
+    chosen_transport(sim_runtime& rt, sim_streams& streams) : runtime_(rt), streams_(streams) {
         if (streams.messages()) which_.emplace<sim_transport>(rt, streams);
         else which_.emplace<stream_transport<sim_runtime, sim_streams>>(rt, streams, streams.transport_options());
     }
@@ -50,6 +51,11 @@ public:
             awaits_room_.erase(peer);
             if (tell) tell(peer);
         };
+        callbacks.gone = [this, tell = std::move(callbacks.gone)](node_id peer) mutable {
+            if (const auto* taps = live_taps(); taps && taps->gone) taps->gone(self_, peer);
+            if (tell) tell(peer);
+        };
+        arrange_gone_reports(callbacks, runtime_);
         return visit([&](auto& t) { return t.start(self, listen, std::move(peers), std::move(callbacks)); });
     }
     void set_peers(peer_list list) {
@@ -122,6 +128,7 @@ public:
 private:
     const sim_streams::frame_taps* live_taps() const { return streams_.who()->alive ? streams_.taps() : nullptr; }
 
+    sim_runtime& runtime_;
     sim_streams& streams_;
     node_id self_;
     std::set<node_id> awaits_room_;  ///< the peers with a refused bulk frame, until `drained`

@@ -83,6 +83,7 @@ namespace lockstep::sim {
     X(pre_vote)                                                                                                        \
     X(probe_economy)                                                                                                   \
     X(prompt_arrival)                                                                                                  \
+    X(prompt_failover)                                                                                                 \
     X(provenance)                                                                                                      \
     X(pull_window)                                                                                                     \
     X(purged_files)                                                                                                    \

@@ -10,6 +10,7 @@
 #include <sim/checkers/idle_cluster.hpp>
 #include <sim/checkers/leaders_settle.hpp>
 #include <sim/checkers/node_invariants.hpp>
+#include <sim/checkers/prompt_failover.hpp>
 #include <sim/checkers/sound_majority.hpp>
 #include <sim/checkers/steady_leader.hpp>
 #include <sim/computer/machine.hpp>
@@ -75,6 +76,7 @@ public:
         consensus_.seen().add(idle_);
         if (what_.tuned.preferred_leader != 0) consensus_.seen().add(settling_);
         else if (is_only_slow(what_)) consensus_.seen().add(steady_);
+        if (what_.tuned.failover_within != duration::zero()) consensus_.seen().add(failover_);
         faults_->disks().set_founded([this] { return consensus_.record().committed().index != log_index{}; });
         faults_->disks().set_voters([this] { return census_.voters(); });
         w_.add_checker(in_force_);
@@ -528,6 +530,7 @@ private:
                             }};
     idle_cluster idle_;
     steady_leader steady_{w_, consensus_.record(), founders_of(what_).size()};
+    prompt_failover failover_{w_, consensus_.record(), what_.tuned.failover_within};
     leaders_settle settling_{w_, [this](node_id id) { return machines_[id.value - 1]->clock().now(); }};
     std::set<node_id> left_out_;
     probe_counter probes_;

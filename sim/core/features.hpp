@@ -79,6 +79,8 @@ void for_each_feature(const tunables& t, F f) {
     f("rests", on(t.node.rest_after != duration::zero()));
     f("upload-limit", t.node.upload_limit);
     f("rewinds", on(t.rewinds));
+    f("gone-reports", on(t.policies.reports_gone));
+    f("false-gone-reports", t.policies.false_gone_one_in);
     f("certificates", on(has_certificates(t)));
     f("upgrades", on(t.upgraded_max != duration::zero()));
 }

@@ -90,8 +90,9 @@ struct tunables {
     std::uint64_t spare_max = 10'000;
     std::uint64_t disks_without_clones = 0;  ///< the first N machines have no reflinks
     std::uint64_t many_files = disk_options{}.many_files;
-    bool state_disk = false;   ///< with `state_apart`: the state has a file system of its own
-    duration commit_within{};  ///< the limit of folder/checkers/timely_edits.hpp; 0: none
+    bool state_disk = false;     ///< with `state_apart`: the state has a file system of its own
+    duration failover_within{};  ///< the limit of checkers/prompt_failover.hpp; 0: none
+    duration commit_within{};    ///< the limit of folder/checkers/timely_edits.hpp; 0: none
     /// For folders, machines and groups: the node that all prefer as their leader; 0: none.
     std::uint64_t preferred_leader = 0;
     std::uint64_t rival_leader = 0;     ///< unless it is 0, the preferred node itself prefers this one
@@ -389,6 +390,9 @@ void for_each_tunable(T& t, F f) {
     time("rest-after", t.node.rest_after, seconds(1), seconds(10));
     number("upload-limit", t.node.upload_limit, 500'000, 10'000'000);
     flag("certificates", t.certificates);
+    flag("gone-reports", t.policies.reports_gone);
+    number("false-gone-one-in", t.policies.false_gone_one_in, 0, 1000);
+    time("failover-within", t.failover_within, duration::zero(), seconds(10));
 }
 
 /// Disables random faults.

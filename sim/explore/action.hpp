@@ -26,11 +26,12 @@ enum class action_kind : std::uint8_t {
     crash_written,  ///< a crash and restart; the pending write is durable but was never acknowledged
     change,         ///< a leader begins the change of members
     rely,           ///< a leader begins or ceases to rely on the witness
+    alarm,          ///< a follower is told that its leader is gone
 };
 
 inline constexpr std::string_view action_names[] = {"timeout",       "lapse",   "beat",   "written", "propose",
                                                     "read",          "deliver", "repeat", "drop",    "crash",
-                                                    "crash-written", "change",  "rely"};
+                                                    "crash-written", "change",  "rely",   "alarm"};
 
 struct action {
     action_kind kind = action_kind::time_out;

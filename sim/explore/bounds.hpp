@@ -26,11 +26,13 @@ struct bounds {
     /// Each leader that still has the founding configuration may begin this change. Without it, members are fixed.
     std::optional<member_change> change;
     bool witness = false;  ///< the last node is a witness; not with `change`
+    /// A lapse may also be a report that the leader is gone, be it true or false. The follower then campaigns at once.
+    bool alarms = false;
     /// A node with this many messages on an outgoing link fires no timer and takes no proposal or read.
     std::size_t inflight = 2;
     bool unordered = false;   ///< allow unlimited reordering, and merge equal messages in flight
     bool forget_dead = true;  ///< discard messages that can no longer have an effect
-    bool symmetry = true;     ///< merge states that differ only in node ids; ignored with `change` or `witness`
+    bool symmetry = true;  ///< merge states that differ only in node ids; ignored with `change`, `witness` or `alarms`
     /// When two paths give a node the same fingerprint, check that both copies behave the same in their next step.
     bool compare_twins = false;
     bool memory_of_steps = true;  ///< cache the core's result for each state and input

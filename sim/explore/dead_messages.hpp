@@ -59,6 +59,8 @@ inline bool is_dead(const message_facts& m, const member_facts& receiver, const 
         case message_kind::vote_reply:
         case message_kind::pre_vote_grant:
         case message_kind::pre_vote_refusal: return is_dead_vote(m, receiver);
+        // In a failover, the request makes its receiver ask again, or give way.
+        case message_kind::pre_vote_request: return !b.alarms && is_dead_question(m, receiver, sender, b.terms);
         case message_kind::other: return false;
         default: return is_dead_question(m, receiver, sender, b.terms);
     }

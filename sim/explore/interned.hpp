@@ -117,7 +117,7 @@ template <class Driver = faithful_driver>
 class interned {
 public:
     explicit interned(const bounds& b)
-        : bounds_(b), renamings_(renamings(b.nodes, b.symmetry && !b.change && !b.witness)) {
+        : bounds_(b), renamings_(renamings(b.nodes, b.symmetry && !b.change && !b.witness && !b.alarms)) {
         for (std::size_t i = 1; i <= b.nodes; ++i) first_.push_back(intern(member<Driver>(node_id(i), b)));
     }
 

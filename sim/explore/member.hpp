@@ -44,7 +44,8 @@ enum class happening : std::uint8_t {
     propose,
     read,
     change,
-    rely
+    rely,
+    alarm
 };
 
 /// A node's outputs in one step.
@@ -109,6 +110,7 @@ public:
             case happening::time_out: pass(long_time), input(raft::input::wake{}); break;
             // Advance the core's time with an empty input, without firing its timers.
             case happening::lapse: pass(long_time), input(raft::input::applied{}); break;
+            case happening::alarm: input(raft::input::peer_gone{core_.leader()}); break;
             case happening::beat: pass(explored_options().heartbeat_interval), input(raft::input::wake{}); break;
             case happening::receive: receive(*received); break;
             case happening::written: finish_write(done); break;

@@ -59,6 +59,7 @@ public:
         switch (a.kind) {
             case action_kind::time_out: h = happening::time_out, --to.left.timeouts; break;
             case action_kind::lapse: h = happening::lapse, --to.left.lapses; break;
+            case action_kind::alarm: h = happening::alarm, --to.left.lapses; break;
             case action_kind::beat: h = happening::beat, --to.left.heartbeats; break;
             case action_kind::written: h = happening::written; break;
             case action_kind::crash: h = happening::crash, --to.left.crashes; break;
@@ -155,6 +156,7 @@ private:
         const bool leads = m.role == raft::role::leader;
         if (s.left.lapses != 0 && !leads && m.leader != 0 && may_act(s, node)) can(action_kind::lapse);
         if (!may_act(s, node) || has_full_link(s, node)) return;
+        if (bounds_.alarms && s.left.lapses != 0 && !leads && m.leader != 0) can(action_kind::alarm);
         if (s.left.timeouts != 0) can(action_kind::time_out);
         if (s.left.heartbeats != 0 && leads) can(action_kind::beat);
         if (s.proposed < bounds_.entries && leads) can(action_kind::propose);

@@ -50,6 +50,7 @@ std::optional<std::string> difference_of_twins(const member<Driver>& a, const me
         if (a.write() && differs(h, 0, nullptr)) return "the end of a write";
     if (a.may_change() && differs(happening::change, 0, nullptr)) return "the change of members";
     if (!leads && differs(happening::lapse, 0, nullptr)) return "the expiry of leader contact";
+    if (!leads && differs(happening::alarm, 0, nullptr)) return "the report that the leader is gone";
     std::size_t tried = 0;
     for (auto m = messages.rbegin(); m != messages.rend() && tried < messages_max; ++m) {
         if (m->to != a.core().self()) continue;

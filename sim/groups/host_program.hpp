@@ -19,7 +19,16 @@ namespace lockstep::sim {
 /// The shipped transport, with the options of its machine. Its frames are bundles, which no checker reads.
 struct bundle_transport : stream_transport<sim_runtime, sim_streams> {
     bundle_transport(sim_runtime& rt, sim_streams& streams)
-        : stream_transport(rt, streams, streams.transport_options()) {}
+        : stream_transport(rt, streams, streams.transport_options()), runtime_(rt) {}
+
+    result<> start(const hello& self, const std::string& listen, std::vector<peer_address> peers,
+                   transport_callbacks callbacks) {
+        arrange_gone_reports(callbacks, runtime_);
+        return stream_transport::start(self, listen, std::move(peers), std::move(callbacks));
+    }
+
+private:
+    sim_runtime& runtime_;
 };
 
 /// The shipped log. Asserts that no copy follows the erasure of its group: few recoveries would reveal that.

@@ -66,6 +66,10 @@ public:
             watch_.group.tell([&](observations& seen) { seen.connected(self_, peer.node, peer.disk); });
             tell(peer);
         };
+        callbacks.gone = [this, tell = std::move(callbacks.gone)](node_id peer) {
+            watch_.group.tell([&](observations& seen) { seen.told_gone(self_, peer); });
+            tell(peer);
+        };
         callbacks.drained = [this, tell = std::move(callbacks.drained)](node_id peer) {
             room_.drained(peer);
             tell(peer);

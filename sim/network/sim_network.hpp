@@ -266,6 +266,8 @@ public:
         std::function<void(node_id node, node_id peer, time_point)> arriving = {};
         /// The transport has told its node of a peer's connection. May be empty.
         std::function<void(node_id node, node_id peer, disk_id)> connected = {};
+        /// The transport has told its node that a peer's process has ended. May be empty.
+        std::function<void(node_id node, node_id peer)> gone = {};
     };
     void set_taps(const frame_taps* taps) noexcept { taps_ = taps; }
     const frame_taps* taps() const noexcept { return taps_; }

@@ -132,6 +132,17 @@ TEST_CASE("nodes with the same fingerprint do the same, whatever happens to them
     CHECK(e.twins > 100);
 }
 
+TEST_CASE("reports that the leader is gone break no property, be they true or false") {
+    bounds b = quiet(2, 0);
+    b.timeouts = 1;
+    b.lapses = 2;
+    const exploration without = explorer<>(b).run();
+    b.alarms = b.compare_twins = true;
+    const exploration e = explorer<>(b).run();
+    CHECK(e.wrong.empty());
+    CHECK(e.states > 6 * without.states);  // more than the lost symmetry of three nodes explains
+}
+
 TEST_CASE("votes that are spoken before they are durable are found in the fewest steps") {
     // The timer fires, a pre-vote is asked for and granted, and the candidate asks for votes.
     CHECK(found<hasty_driver>(quiet(1, 0), 3).find("a vote is sent before it is durable") == 0);

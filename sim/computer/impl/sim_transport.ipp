@@ -79,8 +79,10 @@ LOCKSTEP_DECL void sim_transport::dial() {
     for (auto& [to, p] : peers_) {
         if (p.address.empty()) continue;
         const bool open = is_open(to);
+        const bool is_refused = p.control.there && !p.control.there->alive && open && !network_.links_.is_down(to);
         if (p.control.there && (p.control.is_gone() || (!open && network_.random_.one_in(16)))) disconnect(to, p);
         else if (!p.control.there && open) connect(to, p);
+        if (is_refused && callbacks_->gone) call([callbacks = callbacks_, node = to] { callbacks->gone(node); });
         if (p.bulk.wanted) dial_bulk(to, p, open);
         well = well && open && p.control.there && (!p.bulk.wanted || p.bulk.there);
     }

@@ -156,6 +156,9 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "upgraded-from",
                                           "behind-firewall",
                                           "certificates",
+                                          "gone-reports",
+                                          "false-gone-one-in",
+                                          "failover-within",
                                           "round-trip"};
     return name.starts_with("host-") || std::ranges::find(apart, name) != std::end(apart);
 }

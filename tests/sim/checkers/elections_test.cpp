@@ -6,6 +6,7 @@
 #include <sim/checkers/leader_completeness.hpp>
 #include <sim/checkers/leaders_settle.hpp>
 #include <sim/checkers/pre_vote.hpp>
+#include <sim/checkers/prompt_failover.hpp>
 #include <sim/checkers/quorum_contact.hpp>
 #include <sim/checkers/steady_leader.hpp>
 #include <sim/checkers/term_order.hpp>
@@ -372,6 +373,36 @@ TEST_CASE("on slow links a new term is detected once all have followed one leade
     CHECK(b.verdict() == expected);
     if (expected.empty()) return;
     CHECK(b.failed_checker() == "steady_leader");
+}
+
+TEST_CASE("a report that the leader is gone excuses an early campaign, unless there are leases") {
+    raft::options o;
+    o.lease_drift_ppm = GENERATE(0U, 1000U);
+    const node_id gone = GENERATE(node_id(n1), node_id(n3));
+    consensus_bench<election_timer> b(o, [](node_id) { return time_point{}; });
+    b.elect(n1, 1);
+    b.hear(n1, n2, 1, raft::heartbeat{{}, 1});
+    b.say(n2, n1, 1, raft::heartbeat_reply{1});
+    b.seen.told_gone(n2, gone);
+    b.say(n2, n3, 2, raft::vote_request{.pre = true, .last_index = {}, .last_term = {}});
+    CHECK(b.verdict().empty() == (gone == n1 && o.lease_drift_ppm == 0));
+}
+
+TEST_CASE("a late successor of a leader whose process has ended is detected") {
+    consensus_bench<prompt_failover> b(100ms);
+    b.elect(n1, 1);
+    b.say(n2, n1, 1, raft::heartbeat_reply{1});
+    b.seen.ended(n1);
+    const duration took = GENERATE(duration(90ms), duration(110ms));
+    b.w.after(took, trace_kind::world, nullptr, 0, [&b] {
+        b.elect(n3, 2);
+        b.say(n2, n3, 2, raft::heartbeat_reply{1});
+    });
+    b.w.run_until([] { return false; }, b.w.now() + 1s);
+    CHECK(b.verdict() ==
+          (took < 100ms ? "" : "node 3 leads only 110 ms after the process of the former leader has ended"));
+    if (took < 100ms) return;
+    CHECK(b.failed_checker() == "prompt_failover");
 }
 
 TEST_CASE("a preferred voter that never takes over is detected") {
