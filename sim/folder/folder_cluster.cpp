@@ -255,7 +255,7 @@ private:
             const bool may_collide = what_.tuned.disks_without_case != 0 && asked.path.empty();
             done(r.ok || (may_collide && r.why == barrier_failure::unwritable));
         };
-        p->node.barrier(timeout, std::move(ended), barrier_scope::reachable_nodes, path);
+        p->node.barrier(timeout, std::move(ended), barrier_scope::reachable_nodes, {path});
     }
     void barrier_passed(machine& m, const barrier_promise::question& asked) {
         const node_id id = m.id();

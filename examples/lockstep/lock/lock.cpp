@@ -65,7 +65,8 @@ public:
         return status;
     }
 
-    bool is_released() const noexcept { return is_released_; }
+    /// Set if the lock was released.
+    const std::optional<lock_edits>& edits() const noexcept { return edits_; }
     /// A shell ends its script only if the command dies of the terminal's SIGINT.
     bool is_ended_by_ctrl_c() const noexcept { return has_ctrl_c_ && ended_by_ == SIGINT; }
 
@@ -136,7 +137,7 @@ private:
             case note::stopped: program_stopped(got->value); break;
             case note::interrupted: interrupted_by_ = got->value; break;
             case note::ended_by: ended_by_ = got->value; break;
-            case note::released: is_released_ = true; break;
+            case note::released: edits_ = got->edits; break;
             case note::signal: break;
         }
     }
@@ -198,14 +199,19 @@ private:
     int interrupted_by_ = 0;
     int ended_by_ = 0;
     bool has_ctrl_c_ = false;
-    bool is_released_ = false;
+    std::optional<lock_edits> edits_;
 };
 
-/// The next holder does not depend on this barrier. So its failure is only a message.
-void spread_edits(const local_node& node, const std::string& path) {
+/// Waits until the other nodes have the program's edits. The next holder does not depend on this barrier, so its failure
+/// is only a message. The release has just searched for changes without an event, and the barrier need not repeat that.
+void spread_edits(const local_node& node, const std::string& locked_path, const lock_edits& edits) {
+    if (edits.kind == lock_edits::what::none) return;
+    const bool is_known = edits.kind == lock_edits::what::within_path;
     const node_target target{std::nullopt, node.directory, std::nullopt, /*is_for_users=*/true};
-    const answer got =
-        post(target, with_query("/barrier", {{"timeout_ms", "30000"}, {"path", path}}), std::chrono::seconds(31));
+    const std::string route = with_query("/barrier", {{"timeout_ms", "30000"},
+                                                      {"path", is_known ? edits.path.data() : locked_path},
+                                                      {"search", is_known ? "false" : ""}});
+    const answer got = post(target, route, std::chrono::seconds(31));
     if (got.status == 200) return;
     const char* const key = got.body.contains("missing") ? "missing" : "error";
     complain(
@@ -226,7 +232,7 @@ int lock_command(const command_line& line, const node_target& node) {
     wanted.path = *path;
     lock_front front({*found, std::move(wanted), *line.history.program});
     const int status = front.run();
-    if (front.is_released()) spread_edits(*found, *path);
+    if (front.edits()) spread_edits(*found, *path, *front.edits());
     if (front.is_ended_by_ctrl_c()) ::raise(SIGINT);
     return status;
 }

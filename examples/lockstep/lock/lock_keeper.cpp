@@ -255,7 +255,7 @@ private:
                 break;
             case event::renewed: lease_.renewed(now()); break;
             case event::released:
-                keeper_note{note::released}.send(channel_);
+                keeper_note{note::released, 0, link_.edits()}.send(channel_);
                 end(message_.empty() ? group_.status().value_or(lock_not_kept) : lock_not_kept, message_);
                 break;
             case event::spoiled: end(lock_not_kept, news.text); break;

@@ -8,6 +8,7 @@
 #include "../client/local_node.hpp"
 #include "job_terminal.hpp"
 #include "key_relay.hpp"
+#include "lock_link.hpp"
 
 #include <lockstep/folder/node/locks/lock_service.hpp>
 
@@ -41,10 +42,11 @@ struct keeper_note {
         stopped,      ///< the signal `value` has suspended the program
         interrupted,  ///< the signal `value` has ended the wait for the lock
         ended_by,     ///< the signal `value` has ended the program, or the wait for its release
-        released,     ///< the program's edits are committed
+        released,     ///< the program's `edits` are committed
     };
     what kind = what::awake;
     int value = 0;
+    lock_edits edits{};
 
     void send(int channel) const { ::send(channel, this, sizeof *this, MSG_NOSIGNAL | MSG_DONTWAIT); }
     /// Returns nothing if the other process has ended, and all its notes are read.

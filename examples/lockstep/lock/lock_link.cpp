@@ -10,6 +10,7 @@
 
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 
 namespace program {
@@ -29,7 +30,8 @@ lock_link::lock_link(const local_node& node, const lockstep::lock_options& wante
                                                     {"ttl_ms", in_ms(wanted.ttl)},
                                                     {"timeout_ms", in_ms(wanted.timeout)},
                                                     {"path", wanted.path}});
-    write("POST " + target + " HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: lockstep-lock\r\n\r\n");
+    write("POST " + target + " HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: lockstep-lock\r\n" +
+          std::string(lockstep::detail::edits_header) + ": 1\r\n\r\n");
 }
 
 void lock_link::send(std::string_view line) {
@@ -50,11 +52,23 @@ std::vector<lockstep::lock_event> lock_link::receive() {
     if (!is_accepted_) read_header();
     std::vector<lockstep::lock_event> events;
     for (auto at = unread_.find('\n'); is_accepted_ && at != unread_.npos; at = unread_.find('\n')) {
-        if (auto event = lockstep::detail::read_lock_line({unread_.data(), at})) events.push_back(std::move(*event));
+        const std::string_view line(unread_.data(), at);
+        if (auto event = lockstep::detail::read_lock_line(line)) events.push_back(std::move(*event));
+        else read_edits(line);
         unread_.erase(0, at + 1);
     }
     if (unread_.size() > unread_bytes_max) end("the answer of the node is too long");
     return events;
+}
+
+void lock_link::read_edits(std::string_view line) {
+    constexpr std::string_view edited = "edited /";
+    if (line == "unedited") edits_.kind = lock_edits::what::none;
+    if (!line.starts_with(edited)) return;
+    const std::string path = lockstep::detail::percent_decoded(line.substr(edited.size())).value_or("");
+    if (path.size() >= edits_.path.size()) return;
+    edits_.kind = lock_edits::what::within_path;
+    std::ranges::copy(path, edits_.path.begin());
 }
 
 void lock_link::read_header() {

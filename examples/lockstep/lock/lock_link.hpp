@@ -4,13 +4,22 @@
 #include "../client/local_node.hpp"
 
 #include <lockstep/folder/node/locks/lock_service.hpp>
+#include <lockstep/folder/tree/path.hpp>
 #include <lockstep/os/descriptor.hpp>
 
+#include <array>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace program {
+
+/// What the node has committed under a lock. It is plain data, because it is sent to another process.
+struct lock_edits {
+    enum class what : int { unknown, none, within_path };
+    what kind = what::unknown;                                      ///< nodes of earlier releases do not tell
+    std::array<char, lockstep::folder::path_bytes_max + 1> path{};  ///< ended by a NUL
+};
 
 class lock_link {
 public:
@@ -25,6 +34,9 @@ public:
     /// Whether the node has taken the request.
     bool is_accepted() const noexcept { return is_accepted_; }
 
+    /// Known once the lock is released.
+    const lock_edits& edits() const noexcept { return edits_; }
+
     /// Does nothing unless is_accepted().
     void send(std::string_view line);
     std::vector<lockstep::lock_event> receive();
@@ -34,11 +46,13 @@ private:
 
     void write(const std::string& text);
     void read_header();
+    void read_edits(std::string_view line);
     void end(std::string problem);
 
     lockstep::os::descriptor socket_;
     std::string unread_;
     std::string problem_;
+    lock_edits edits_;
     bool is_accepted_ = false;
 };
 

@@ -32,9 +32,10 @@ public:
     std::uint64_t take(lockstep::lock_options wanted, listener tell) override {
         const auto number = std::make_shared<std::uint64_t>();
         const lockstep::duration ttl = wanted.ttl;
-        auto hear = [this, number, tell = std::move(tell)](const lockstep::lock_event& event) {
+        auto hear = [this, number, path = wanted.path, tell = std::move(tell)](lockstep::lock_event event) {
+            if (event.edited) event.edited = path;  // the edits may be those of another user
             if (event.kind >= lockstep::lock_event::what::released) calls_.erase(*number);
-            tell(without_paths(event));
+            tell(without_paths(std::move(event)));
         };
         *number = node_.take(std::move(wanted), alive_.guard(std::move(hear)));
         calls_[*number] = {ttl};

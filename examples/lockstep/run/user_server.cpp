@@ -41,11 +41,13 @@ barrier_result without_paths(barrier_result result) {
 
 /// Has only what POST /barrier and POST /lock need.
 lockstep::admin_hooks hooks_for_user(lockstep::any_folder_node& node, user_locks& locks) {
-    const auto barrier_at = [&node](const std::string& path, lockstep::duration timeout, lockstep::barrier_scope scope,
+    const auto barrier_at = [&node](const lockstep::covered_edits& edits, lockstep::duration timeout,
+                                    lockstep::barrier_scope scope,
                                     lockstep::unique_function<void(barrier_result)> done) {
         auto ended = [tell = std::move(done)](barrier_result result) { tell(without_paths(std::move(result))); };
-        return
-            [&node, number = node.barrier_at(path, timeout, std::move(ended), scope)] { node.give_up_barrier(number); };
+        return [&node, number = node.barrier_at(edits, timeout, std::move(ended), scope)] {
+            node.give_up_barrier(number);
+        };
     };
     lockstep::admin_hooks hooks;
     hooks.kind = [&node] { return node.kind(); };

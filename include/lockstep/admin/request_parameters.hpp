@@ -23,6 +23,7 @@ struct request_parameters {
     bool all = false;
     bool readers = false;
     bool force = false;
+    bool search = true;
 
     /// Accepts "timeout_ms=N&all=true" and {"timeout_ms": N, "all": true}. Each parameter may be left out. Returns false
     /// for any other text, and for a parameter that is not `allowed`.
@@ -52,6 +53,7 @@ private:
         if (name == "readers") return parse(value, readers);
         if (name == "role") return parse(value, role);
         if (name == "force") return parse(value, force);
+        if (name == "search") return parse(value, search);
         if (name == "address") return parse(value, address);
         if (name == "path") return parse(value, path);
         if (name == "replace") return parse(value, replace);

@@ -20,7 +20,7 @@ struct fake_host;
 using fake_barriers = barriers<fake_host, fake_host, fake_host>;
 
 struct fake_mirror {
-    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until, const std::string&) {
+    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until, const covered_edits&) {
         flushes.push_back(std::move(done));
         ends.push_back(std::move(until));
     }

@@ -34,9 +34,9 @@ public:
     std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done, barrier_scope scope) override {
         return node_.barrier(timeout, std::move(done), scope);
     }
-    std::uint64_t barrier_at(const std::string& path, duration timeout, unique_function<void(barrier_result)> done,
+    std::uint64_t barrier_at(const covered_edits& edits, duration timeout, unique_function<void(barrier_result)> done,
                              barrier_scope scope) override {
-        return node_.barrier(timeout, std::move(done), scope, path);
+        return node_.barrier(timeout, std::move(done), scope, edits);
     }
     void give_up_barrier(std::uint64_t number) override { node_.give_up_barrier(number); }
     std::uint64_t changes(std::uint64_t cursor, unique_function<void(folder_changes)> done) override {

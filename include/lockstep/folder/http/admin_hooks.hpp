@@ -37,8 +37,8 @@ struct admin_hooks {
     /// Without it, POST /verify is refused.
     unique_function<result<std::shared_ptr<verification>>(const std::string& path)> verify{};
     unique_function<result<>(const std::string& path)> untrack{};  ///< without it, POST /untrack is refused
-    /// Like `open_scoped_barrier`, for a barrier with a path. Without it, such a barrier waits for the whole directory.
-    unique_function<unique_function<void()>(const std::string& path, duration, barrier_scope,
+    /// Like `open_scoped_barrier`, for a barrier that covers fewer edits. Without it, such a barrier covers all.
+    unique_function<unique_function<void()>(const covered_edits&, duration, barrier_scope,
                                             unique_function<void(barrier_result)>)>
         open_barrier_at{};
     /// Without it, POST /announce-rights is refused.
@@ -67,9 +67,9 @@ inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory)
         const std::uint64_t number = node.barrier(timeout, std::move(done), scope);
         return [&node, number] { node.give_up_barrier(number); };
     };
-    hooks.open_barrier_at = [&node](const std::string& path, duration timeout, barrier_scope scope,
+    hooks.open_barrier_at = [&node](const covered_edits& edits, duration timeout, barrier_scope scope,
                                     unique_function<void(barrier_result)> done) {
-        const std::uint64_t number = node.barrier_at(path, timeout, std::move(done), scope);
+        const std::uint64_t number = node.barrier_at(edits, timeout, std::move(done), scope);
         return [&node, number] { node.give_up_barrier(number); };
     };
     hooks.removals = [&node](const std::string& path, removal_choice choice) {

@@ -198,7 +198,7 @@ private:
     reaction barrier(const std::string& parameters, const std::string& body) {
         request_parameters given;
         const auto read = [&](const std::string& text) {
-            return given.read(text, {"timeout_ms", "all", "readers", "path"});
+            return given.read(text, {"timeout_ms", "all", "readers", "path", "search"});
         };
         // Beside a query the body is ignored, unless that would lose `all` or `readers`.
         const bool reads_body =
@@ -220,8 +220,8 @@ private:
                 send(admin_answer{ended.ok ? http_status::ok : http_status::gateway_timeout, to_json(ended, index)});
             };
             const duration timeout = std::chrono::milliseconds(given.timeout_ms);
-            if (!given.path.empty() && hooks_.open_barrier_at)
-                return hooks_.open_barrier_at(given.path, timeout, scope, std::move(done));
+            if ((!given.path.empty() || !given.search) && hooks_.open_barrier_at)
+                return hooks_.open_barrier_at({given.path, given.search}, timeout, scope, std::move(done));
             if (hooks_.open_scoped_barrier) return hooks_.open_scoped_barrier(timeout, scope, std::move(done));
             if (hooks_.open_barrier) return hooks_.open_barrier(timeout, std::move(done));
             hooks_.barrier(timeout, std::move(done));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/admin/escapes.hpp>
+#include <lockstep/admin/url_text.hpp>
 #include <lockstep/folder/http/query.hpp>
 #include <lockstep/folder/node/locks/lock_service.hpp>
 
@@ -17,6 +18,15 @@ namespace lockstep::detail {
 inline constexpr std::array<std::string_view, 7> lock_words{"granted", "renewed", "released", "spoiled",
                                                             "lost",    "failed",  "barred"};
 inline constexpr std::size_t lock_text_bytes_max = 8192;
+
+/// A client that sends this header gets the line `edited PATH` or `unedited` ahead of `released`. Nodes that do not know
+/// the header ignore it, whereas they would refuse a parameter.
+inline constexpr std::string_view edits_header = "Lockstep-Edits";
+
+/// Without the newline.
+inline std::string edits_line(const std::optional<std::string>& edited) {
+    return edited ? "edited /" + percent_encoded(*edited) : "unedited";
+}
 
 /// Without the newline.
 inline std::string lock_line(const lock_event& event) {

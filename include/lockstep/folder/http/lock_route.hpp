@@ -18,7 +18,8 @@ namespace lockstep::detail {
 /// Kept alive by its pending read. It has no time limit, and the node's limit of requests bounds the number.
 class lock_connection : public std::enable_shared_from_this<lock_connection> {
 public:
-    lock_connection(admin_stream socket, lock_service& locks) : socket_(std::move(socket)), locks_(locks) {}
+    lock_connection(admin_stream socket, lock_service& locks, bool tells_edits)
+        : socket_(std::move(socket)), locks_(locks), tells_edits_(tells_edits) {}
 
     void begin(lock_options wanted) {
         call_ = locks_.take(std::move(wanted), [connection = weak_from_this()](const lock_event& event) {
@@ -40,6 +41,7 @@ private:
     static constexpr std::size_t line_bytes_max = 16;
 
     void tell(const lock_event& event) {
+        if (tells_edits_ && event.kind == lock_event::what::released) send(edits_line(event.edited) + "\n");
         send(lock_line(event) + "\n");
         if (event.kind >= lock_event::what::released) close();
     }
@@ -79,6 +81,7 @@ private:
 
     admin_stream socket_;
     lock_service& locks_;
+    bool tells_edits_;
     std::uint64_t call_ = 0;
     std::array<char, line_bytes_max> received_{};
     std::string line_;
@@ -94,7 +97,9 @@ public:
                 http_verb::post,
                 admin_route::access::socket,
                 {"name", "ttl_ms", "timeout_ms", "path"},
-                [this, locks](const query& given, const http_request&) { return answer(given, locks); }};
+                [this, locks](const query& given, const http_request& request) {
+                    return answer(given, locks, /*tells_edits=*/request.count(std::string(edits_header)) != 0);
+                }};
     }
 
     void stop() {
@@ -110,7 +115,7 @@ private:
         return true;
     }
 
-    admin_answer answer(const query& given, lock_service* locks) {
+    admin_answer answer(const query& given, lock_service* locks, bool tells_edits) {
         if (!locks) return admin_answer::failure(http_status::not_implemented, "this server has no locks");
         lock_options wanted{given.text("name")};
         wanted.path = given.path();
@@ -121,8 +126,8 @@ private:
             return admin_answer::failure(http_status::bad_request, "ttl_ms must be a number from 2000 to 3600000");
         if (!read_time(given.text("timeout_ms"), wanted.timeout))
             return admin_answer::failure(http_status::bad_request, "timeout_ms must be a number of milliseconds");
-        return {.takes_over = [this, locks, wanted](admin_stream socket) {
-            const auto connection = std::make_shared<lock_connection>(std::move(socket), *locks);
+        return {.takes_over = [this, locks, wanted, tells_edits](admin_stream socket) {
+            const auto connection = std::make_shared<lock_connection>(std::move(socket), *locks, tells_edits);
             open_.remove_if([](const auto& former) { return former.expired(); });
             open_.push_back(connection);
             connection->begin(wanted);

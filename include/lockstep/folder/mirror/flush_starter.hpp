@@ -1,15 +1,18 @@
-// Begins the flushes of barriers and locks: collects the watcher's pending events, and requests the scans that
-// barrier/edit_flushes.hpp then waits for.
+// Runs the flushes of barriers and locks: collects the watcher's pending events, requests the scans that
+// barrier/edit_flushes.hpp then waits for, and tells it what the parts of the mirror are still working on.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/folder/mirror/barrier/fleeting_names.hpp>
 #include <lockstep/folder/mirror/displaced/displaced_edits.hpp>
+#include <lockstep/folder/mirror/local/status.hpp>
 #include <lockstep/folder/mirror/scan/folder_reader.hpp>
 #include <lockstep/folder/mirror/scan/ignore_keeper.hpp>
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -27,17 +30,31 @@ public:
     void hinted(const hint& h) { fleeting_.hinted(h); }
 
     /// See folder_mirror::flush().
-    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until, const std::string& path = {}) {
-        auto scan = [this, path, until = std::move(until), done = std::move(done)]() mutable {
+    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until, const covered_edits& edits = {}) {
+        auto scan = [this, path = edits.path, until = std::move(until), done = std::move(done)]() mutable {
             begin(std::move(done), std::move(until), path);
         };
-        auto look = [this, path, then = std::move(scan)]() mutable {
+        auto look = [this, edits, then = std::move(scan)]() mutable {
             const bool small = context_.tracker.local().size() <= context_.options.barrier_files_max;
-            if (!small || context_.watcher.counters().polling) then();
-            else reader_.find_unseen_changes(path, std::move(then));
+            if (!edits.searches || !small || context_.watcher.counters().polling) then();
+            else reader_.find_unseen_changes(edits.path, std::move(then));
         };
         context_.watcher.flush(alive_.guard(
             [this, then = std::move(look)](error_code) mutable { fleeting_.make_durable(std::move(then)); }));
+    }
+
+    /// Ends the flushes that have nothing left to wait for. Like `large_reader`, each of `others` may still find an edit.
+    void finish(const large_file_reader<Context>& large_reader, const auto&... others) {
+        const auto queued = [this](const std::string& path) { return context_.scans.oldest_generation(path); };
+        context_.flushes.finish(context_.now(), context_.tracker, queued, [&](const std::string& path) {
+            std::optional<std::uint64_t> oldest = context_.tracker.oldest_generation();
+            if (!context_.scanned_once) oldest = 0;
+            for (const auto& of_part :
+                 {displaced_.oldest_generation(), large_reader.oldest_generation(path), reader_.oldest_generation(),
+                  ignore_.rules().oldest_generation(), others.oldest_generation()...})
+                oldest = older_generation(oldest, of_part);
+            return oldest;
+        });
     }
 
 private:

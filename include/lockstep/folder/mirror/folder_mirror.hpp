@@ -207,12 +207,12 @@ public:
     bool has_seen_disk() const { return context_.scanned_once && !paused_for_; }
 
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
-    /// is never called. `*until` may move to an earlier time; null means no deadline. With a `path`, edits outside it
+    /// is never called. `*until` may move to an earlier time; null means no deadline. With a path, edits outside it
     /// may be left behind: those of large files, of files that never stop changing, and those that caused no event.
     void flush(unique_function<void()> done, std::shared_ptr<const time_point> until = {},
-               const std::string& path = {}) {
+               const covered_edits& edits = {}) {
         if (is_taking()) taking_.postpone(std::move(done), std::move(until));
-        else flusher_.flush(std::move(done), std::move(until), path);
+        else flusher_.flush(std::move(done), std::move(until), edits);
     }
 
     /// Whether saves of some file wait, because it is saved all the time. flush() sends them.
@@ -230,10 +230,11 @@ public:
     std::optional<log_index> first_behind() const {
         return awaits_first_scan_ || is_taking() ? log_index{1} : displaced_.first_behind(writer_.first_behind());
     }
-    /// Whether this disk has all changes up to `index` at, above and below `path`. Precondition: `index` is applied.
-    bool has_written(log_index index, const std::string& path) const {
+    /// Whether this disk has the `edits` up to `index` at, above and below `path`. Precondition: `index` is applied.
+    bool has_written(log_index index, const std::string& path, const sync::awaited_edits& edits = {}) const {
         const auto aside = displaced_.first_behind(std::nullopt);
-        return !awaits_first_scan_ && !is_taking() && (!aside || *aside > index) && !obstacles().lacks(index, path);
+        if (awaits_first_scan_ || is_taking() || (aside && *aside <= index)) return false;
+        return !obstacles().lacks(index, path, edits);
     }
     /// Like first_behind(), but passes over the entries that wait for a person, and adds those to `passed`.
     std::optional<log_index> first_awaited(std::set<entry_id>& passed) const {
@@ -555,19 +556,7 @@ private:
         names_.changed(id, committed_.find(id), tracker_.session().node, context_.now());
     }
 
-    void finish_flushes() {
-        const auto queued = [this](const std::string& path) { return context_.scans.oldest_generation(path); };
-        context_.flushes.finish(context_.now(), tracker_, queued, [this](const std::string& path) {
-            std::optional<std::uint64_t> oldest = tracker_.oldest_generation();
-            const auto take = [&](std::optional<std::uint64_t> g) { oldest = detail::older_generation(oldest, g); };
-            if (!context_.scanned_once) take(0);
-            for (const auto& of_part :
-                 {displaced_.oldest_generation(), large_reader_.oldest_generation(path), reader_.oldest_generation(),
-                  ignore_.rules().oldest_generation(), untracks_.oldest_generation(), accounts_.oldest_generation()})
-                take(of_part);
-            return oldest;
-        });
-    }
+    void finish_flushes() { flusher_.finish(large_reader_, untracks_, accounts_); }
 
     // --- reading ----------------------------------------------------------------------------------------------------
 

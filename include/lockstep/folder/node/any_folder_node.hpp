@@ -40,7 +40,7 @@ public:
     virtual std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done,
                                   barrier_scope scope) = 0;
     /// By default it waits for the whole directory, which covers `path`.
-    virtual std::uint64_t barrier_at(const std::string& /*path*/, duration timeout,
+    virtual std::uint64_t barrier_at(const covered_edits& /*edits*/, duration timeout,
                                      unique_function<void(barrier_result)> done, barrier_scope scope) {
         return barrier(timeout, std::move(done), scope);
     }

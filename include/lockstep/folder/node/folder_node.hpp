@@ -114,11 +114,11 @@ public:
     /// Calls `done` once this node's edits are committed and on the disk of every reachable node. This covers all files
     /// that were closed before the call. If `timeout` expires first, the result says what the barrier still waited for.
     /// With `all_members` it also waits for unreachable nodes. Returns a number for give_up_barrier().
-    /// With a `path`, only edits and troubles at, above or below it count. Precondition: folder::is_tree_path(path).
+    /// With a path, only edits and troubles at, above or below it count. Precondition: folder::is_tree_path(edits.path).
     std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done,
-                          barrier_scope scope = barrier_scope::reachable_nodes, std::string path = {}) {
+                          barrier_scope scope = barrier_scope::reachable_nodes, covered_edits edits = {}) {
         guard_.check_now();
-        return barriers_.add(deadline_after(rt_.now(), timeout), std::move(done), scope, std::move(path));
+        return barriers_.add(deadline_after(rt_.now(), timeout), std::move(done), scope, std::move(edits));
     }
     /// Cancels a barrier. `done` is not called, unless the barrier has just ended.
     void give_up_barrier(std::uint64_t number) { barriers_.give_up(number); }
@@ -306,6 +306,7 @@ private:
             sometimes(probe::election_while_change_undecided, has_mirror() && !mirror_->tracker().proposals().empty());
             reporter_.leader_elected();
             session_.leader_elected();
+            barriers_.leader_elected();
             member_.turn_soon();
         };
         callbacks.proposals_lost = [this] { session_.lost(); };
@@ -512,6 +513,7 @@ private:
         recovery_.after(command, outcome, committed());
         if (feed_ && !changed.empty()) feed_->applied(index, command.session.node, changed);
         reporter_.applied(index, command, outcome, changed);
+        locks_.applied(index, command);
         if (replicates() && !outcome.touched.empty()) {
             mirror_->stale(changed, index, command.session.node);  // also without any: the ignore rules may be new
             if (command.type == folder::entry_type::symlink && !command.content.empty())
@@ -536,7 +538,7 @@ private:
     void installed(const std::vector<entry_id>& changed, log_position at) {
         reporter_.installed();
         if (feed_) feed_->queue().add_gap();
-        locks_.installed();
+        locks_.installed(at.index);
         if (on_installed) on_installed(at, committed());
         observe(report::level::info, "installed snapshot at index " + std::to_string(at.index.value));
         const auto newest = committed().session(options_.id).value_or(folder::session_state{});

@@ -77,14 +77,15 @@ public:
     void number_from(std::uint64_t number) { last_ = number; }
 
     /// Starts a barrier, and returns a number with which give_up() can cancel it. Unless cancelled, the barrier calls
-    /// `done` exactly once. It times out in the first turn() after `deadline`. An empty `path` is the whole directory.
+    /// `done` exactly once. It times out in the first turn() after `deadline`.
     std::uint64_t add(time_point deadline, unique_function<void(barrier_result)> done,
-                      barrier_scope scope = barrier_scope::reachable_nodes, std::string path = {}) {
+                      barrier_scope scope = barrier_scope::reachable_nodes, covered_edits edits = {}) {
         const std::uint64_t id = ++last_;
         open_barrier& open = open_[id];
         open.number = id;
         open.scope = scope;
-        open.path = std::move(path);
+        open.path = std::move(edits.path);
+        open.searches = edits.searches;
         open.done = std::move(done);
         open.asked_at = rt_.now();
         open.deadline = std::make_shared<time_point>(deadline);
@@ -106,6 +107,12 @@ public:
     /// Starts the barriers that were requested during start-up. Call once the node has begun to replicate.
     void begin_all() {
         for (auto& [id, open] : open_) begin(id);
+    }
+
+    /// Lets the next turn() repeat the requests that a former leader has not answered.
+    void leader_elected() {
+        for (auto& [id, open] : open_)
+            if (open.ask_at != time_point{}) open.ask_at = rt_.now();
     }
 
     void handle(node_id from, const synced_query& q) {
@@ -187,6 +194,7 @@ private:
         time_point ask_at{};
         barrier_scope scope = barrier_scope::reachable_nodes;
         std::string path;
+        bool searches = true;
         std::optional<final_answer> answer;
     };
     using open_map = std::map<std::uint64_t, open_barrier>;
@@ -254,7 +262,8 @@ private:
             at->second.left = std::move(left);
             confirm(id);
         };
-        disk_.mirror()->flush(std::move(flushed), open_.at(id).deadline, open_.at(id).path);
+        const open_barrier& open = open_.at(id);
+        disk_.mirror()->flush(std::move(flushed), open.deadline, {open.path, open.searches});
     }
 
     void confirm(std::uint64_t id) {

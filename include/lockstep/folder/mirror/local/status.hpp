@@ -125,6 +125,12 @@ enum class removal_choice : std::uint8_t {
     restore,  ///< write them to that node's disk again
 };
 
+/// The edits on this disk that a barrier or a flush waits for.
+struct covered_edits {
+    std::string path{};    ///< those at, above and below it; empty for the whole directory
+    bool searches = true;  ///< also those that caused no event, which costs a stat of each file
+};
+
 /// The nodes that a barrier waits for.
 enum class barrier_scope : std::uint8_t {
     reachable_nodes,  ///< those that the leader has heard from within the last election timeout

@@ -6,6 +6,7 @@
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/folder/mirror/local/flow_queues.hpp>
+#include <lockstep/folder/mirror/write/awaited_edits.hpp>
 #include <lockstep/folder/mirror/write/write_flow.hpp>
 
 #include <algorithm>
@@ -142,6 +143,13 @@ public:
     std::optional<log_index> since(entry_id id) const {
         const auto at = entries_.find(id);
         return at == entries_.end() ? std::nullopt : std::optional(at->second.since);
+    }
+
+    /// Whether the unwritten changes of the entry may be among `edits`. Precondition: it is in the backlog.
+    bool may_lack(entry_id id, const awaited_edits& edits) const {
+        const waiting& entry = entries_.at(id);
+        const auto is_awaited = [&](const write_flow& flow) { return edits.include(flow.author, entry.since); };
+        return entry.flows.empty() || std::ranges::any_of(entry.flows, is_awaited);
     }
 
     /// Whether f(id) is true for any entry whose first unwritten change is at `index` or earlier.

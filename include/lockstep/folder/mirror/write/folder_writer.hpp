@@ -30,6 +30,7 @@
 #include <lockstep/folder/mirror/write/unwritable.hpp>
 #include <lockstep/folder/mirror/write/write_job.hpp>
 #include <lockstep/folder/mirror/write/write_obstacles.hpp>
+#include <lockstep/folder/mirror/write/write_retries.hpp>
 #include <lockstep/folder/mirror/write/write_turns.hpp>
 #include <lockstep/folder/tree/planner.hpp>
 
@@ -172,22 +173,11 @@ public:
     void retry_now() {
         // Barriers wait until retry_ends_at_. If each new barrier extended it, frequent barriers would never end.
         if (!is_retrying()) retry_ends_at_ = context_.now() + 3 * options_.retry_after;
-        write_again_at_ = context_.now();
-        wake(write_again_at_);
+        retries_.end_back_off();
     }
 
-    time_point next_due() const { return std::min(retry_at_, write_again_at_); }
-    void wake(time_point now) {
-        if (retry_at_ <= now) {
-            retry_at_ = never;
-            backlog_.ready_all();
-        }
-        if (write_again_at_ <= now) {
-            write_again_at_ = never;
-            names_.free_unknown([this](entry_id id) { plan_again(id); });
-            for (const auto& [id, trouble] : unwritable_.items()) plan_again(id);
-        }
-    }
+    time_point next_due() const { return retries_.next_due(); }
+    void wake(time_point now) { retries_.wake(now); }
 
     /// The first committed log index whose changes are not all on this disk yet, if any.
     std::optional<log_index> first_behind() const { return obstacles_.first_behind(); }
@@ -272,7 +262,7 @@ private:
     /// See departures.hpp.
     bool awaits_successor() {
         if (context_.now() < departures_.pause_ends_at()) {
-            retry_at_ = std::min(retry_at_, departures_.pause_ends_at());
+            retries_.retry_by(departures_.pause_ends_at());
             return true;
         }
         if (const auto first = departures_.take()) publications_.date_back(*first);
@@ -351,7 +341,7 @@ private:
         if (options_.is_taking) keep_directories_closed(actions);
         keep_one_volume(actions);
         record_volume_first(actions);
-        if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, context_.now() + options_.retry_after);
+        if (backlog_.has_deferred()) retries_.retry_by(context_.now() + options_.retry_after);
         if (actions.empty()) {
             // A disk error also ends without a write, if the cluster has removed the last unwritable file.
             if (auto over = unwritable_.batch_ended()) context_.node.observe(std::move(*over));
@@ -544,7 +534,7 @@ private:
             if (outcome.what == status::done) step_done(actions[i], outcome);
             else if (outcome.what == status::not_tried) defer(actions[i]);
             else if (outcome.what == status::retry) scan_and_retry(actions[i], outcome.lost);
-            else if (outcome.error != errc::name_taken || !rename_for_now(actions[i], outcome))
+            else if (outcome.error != errc::name_taken || !retries_.rename_for_now(actions[i], outcome))
                 trouble(actions[i], outcome.error, outcome.account);
         }
         if (auto over = unwritable_.batch_ended()) context_.node.observe(std::move(*over));
@@ -619,41 +609,12 @@ private:
         cannot_write(action.entry, action.to_path.empty() ? action.path : action.to_path, why, account);
     }
 
-    /// Gives the entry a temporary name, because this file system equates its name with another file's (`A` and `a`).
-    /// Returns false if the cluster has removed the entry, or if too many temporary names were taken as well.
-    bool rename_for_now(const sync::disk_action& action, const sync::disk_outcome& outcome) {
-        const folder::entry* const wanted = committed_.find(action.entry);
-        if (!wanted) return false;
-        const sync::local_tree& local = tracker_.local();
-        const auto other = outcome.taken_by ? local.find_inode(*outcome.taken_by, wanted->where.parent) : std::nullopt;
-        const bool is_known = other && !other->parked && other->where.parent == wanted->where.parent &&
-                              sync::may_be_one_name(other->where.name, wanted->where.name);
-        const bool is_new = !names_.contains(wanted->id);
-        if (!names_.add(*wanted, is_known ? other->where.name : std::string{})) return false;
-        if (is_new && names_.size() <= unwritable_paths::named_max)
-            context_.node.observe({report::level::error, committed_.path_of(wanted->id).value_or("") +
-                                                             ": cannot be written: " + outcome.error.message()});
-        if (!is_known && write_again_at_ == never)
-            write_again_at_ = context_.now() + unwritable_paths::pause_max * options_.retry_after;
-        context_.unconfirmed.add_again(action);
-        plan_again(wanted->id);
-        return true;
-    }
-
     void cannot_write(entry_id entry, const std::string& path, error_code why, const std::string& account = {}) {
-        if (auto said = unwritable_.add(entry, path, why, sync::volume_of(tracker_.local(), path).empty(), account))
-            context_.node.observe(std::move(*said));
+        retries_.cannot_write(entry, path, why, account);
         if (why == errc::no_space) displaced_.aside().refused(entry);
-        backlog_.suspend(entry);
-        if (write_again_at_ == never)
-            write_again_at_ = context_.now() + unwritable_.next_pause() * options_.retry_after;
     }
 
-    void defer(const sync::disk_action& action) {
-        context_.unconfirmed.add_again(action);
-        backlog_.defer(action.entry);
-        retry_at_ = std::min(retry_at_, context_.now() + options_.retry_after);
-    }
+    void defer(const sync::disk_action& action) { retries_.defer(action); }
 
     Context& context_;
     const mirror_options& options_ = context_.options;
@@ -682,6 +643,7 @@ private:
     unwritable_paths unwritable_;
     detail::batch_contents<Context> contents_{context_, large_reader_, builder_, backlog_, unwritable_};
     taken_names names_;
+    detail::write_retries<Context> retries_{context_, backlog_, unwritable_, names_};
     write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};
     detail::shown_releases<Context> releases_{context_, backlog_, publications_, obstacles_, builder_};
     cross_volume_steps volumes_{tracker_, options_.batch_actions_max};
@@ -690,8 +652,6 @@ private:
     time_point progress_at_{};    // when a step last succeeded, or the backlog was last empty
     time_point retry_ends_at_{};  // until then, barriers wait for the result of retry_now()
     bool has_overtaken_ = false;  // the latest batch
-    time_point retry_at_ = never;
-    time_point write_again_at_ = never;
     std::uint64_t nonce_;
     lifetime alive_;
 };

@@ -148,11 +148,12 @@ public:
         return tracker_.local().contains(id) && folder::overlaps(tracker_.local().last_path_of(id).value_or(""), path);
     }
 
-    /// Whether this disk lacks a change up to `index` that concerns `path`. Ignores what first_behind() ignores.
+    /// Whether this disk lacks one of `edits` up to `index` that concerns `path`. Ignores what first_behind() ignores.
     /// Complexity: linear in the backlog, except while the entry that the last call has found is still missing.
-    bool lacks(log_index index, const std::string& path) const {
+    bool lacks(log_index index, const std::string& path, const sync::awaited_edits& edits = {}) const {
         const auto is_lacking = [&](entry_id id) {
-            if (!concerns(id, index, path) || (!tracker_.skipped().empty() && is_left_over(id))) return false;
+            if (!backlog_.may_lack(id, edits) || !concerns(id, index, path)) return false;
+            if (!tracker_.skipped().empty() && is_left_over(id)) return false;
             last_lacking_ = id;
             return true;
         };

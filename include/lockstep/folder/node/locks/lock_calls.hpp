@@ -13,6 +13,7 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/folder/mirror/barrier/left_out.hpp>
 #include <lockstep/folder/node/locks/absent_requesters.hpp>
+#include <lockstep/folder/node/locks/earlier_holders.hpp>
 #include <lockstep/folder/node/locks/edit_window.hpp>
 #include <lockstep/folder/node/locks/fetch_stall.hpp>
 #include <lockstep/folder/node/locks/lock_expiry.hpp>
@@ -132,20 +133,29 @@ public:
         return true;
     }
 
+    /// Call for each command of any node.
+    void applied(log_index index, const folder::command& command) {
+        if (command.what == operation::unlock) holders_.released(command.path, command.entry.session.node, index);
+    }
+
     /// Call when a command of this session was decided.
     void decided(const folder::command& command, folder::outcome_kind outcome) {
         using enum folder::outcome_kind;
         window_.decided(command.content.size());
-        if (folder::is_about_lock(command.what) || outcome == applied || outcome == merged || outcome == no_op) return;
-        const std::string path = command.path.empty() ? committed_.path_of(command.entry).value_or("") : command.path;
+        if (folder::is_about_lock(command.what) || calls_.empty()) return;
+        const std::optional<std::string> now = committed_.path_of(command.entry);
+        note_edit(now.value_or(command.path));
+        if (outcome == folder::outcome_kind::applied || outcome == merged || outcome == no_op) return;
+        const std::string path = command.path.empty() ? now.value_or("") : command.path;
         const std::string flaw = "the edit of " + path + (outcome == invalid ? " was refused" : " met a conflict");
         spoil(flaw, path);
         // A refused move concerns both of its places.
-        if (const auto now = committed_.path_of(command.entry)) spoil(flaw, *now);
+        if (now) spoil(flaw, *now);
     }
 
     /// Call when a snapshot has replaced the committed tree, before the mirror hears of it.
-    void installed() {
+    void installed(log_index index) {
+        holders_.unknown_up_to(index);
         sometimes(probe::lock_requests_installed, !committed_.locks().empty());
         if (!disk_.mirror()) return;
         const auto& edits = disk_.mirror()->tracker().proposals();
@@ -158,6 +168,7 @@ public:
         const time_point now = rt_.now();
         expiry_.look(committed_.locks(), now);
         window_.turn(shortest_ttl(), now);
+        if (!holders_.empty()) holders_.written_up_to(disk_.synced_index());
         if (disk_.mirror()) absent_.turn(committed_.locks(), now);
         if (member_.is_leader()) send_renewal_notes();
         if (disk_.mirror() && has_format())
@@ -185,7 +196,7 @@ private:
         flushing,     ///< until the edits from before the call are committed
         asking,       ///< until `lock` is applied
         queued,       ///< until the request is first
-        catching_up,  ///< until this disk has reached `needed`
+        catching_up,  ///< until this disk has the edits of the earlier holders
         held,         ///< until release()
         releasing,    ///< until the holder's edits are committed
         unlocking,    ///< until `unlock` is applied
@@ -207,9 +218,10 @@ private:
         log_index needed;
         time_point rewrite_until = never;
         std::shared_ptr<time_point> flush_until = std::make_shared<time_point>(never);
-        std::optional<left_out> flushed;  ///< set when the last flush has ended, to the edits that it left out
-        left_out left_before;             ///< the edits that were left out when the lock was granted
-        std::string flaw;                 ///< why the holder's edits are not all committed under their names
+        std::optional<left_out> flushed;    ///< set when the last flush has ended, to the edits that it left out
+        left_out left_before;               ///< the edits that were left out when the lock was granted
+        std::string flaw;                   ///< why the holder's edits are not all committed under their names
+        std::optional<std::string> edited;  ///< as in lock_event
     };
 
     call* find(std::uint64_t number) {
@@ -238,7 +250,7 @@ private:
         if (c.at == stage::releasing && c.flushed && !absent_.awaits_successor(queue_of(c), now)) unlock(c);
         if (c.at == stage::catching_up || c.at == stage::releasing) keep_alive(c, now);
         if (c.at == stage::unlocking && (is_decided(c.sequence) || is_unlock_late(c, now)))
-            end(c, c.flaw.empty() ? lock_event{event::released}
+            end(c, c.flaw.empty() ? lock_event{.kind = event::released, .edited = c.edited}
                                   : lock_event{event::spoiled, 0, errc::needs_person, c.flaw});
     }
 
@@ -267,7 +279,9 @@ private:
             if (call* const waiting = find(number)) waiting->flushed = left_out_of(*waiting);
             member_.turn_soon();
         };
-        disk_.mirror()->flush(alive_.guard(done), c.flush_until, c.wanted.path);
+        // One search is enough: the one that lets the next holder see all edits.
+        disk_.mirror()->flush(alive_.guard(done), c.flush_until,
+                              {c.wanted.path, /*searches=*/next == stage::releasing});
     }
 
     void ask(call& c) {
@@ -292,9 +306,19 @@ private:
         c.left_before = left_out_of(c);
         if (const left_out missing = c.left_before.missing_paths(); !missing.empty())
             return fail(c, errc::needs_person, "this disk lacks " + missing.text());
-        if (!disk_.has_written(c.needed, c.wanted.path)) return fail_if_unwritable(c, now);
+        if (!has_caught_up(c)) return fail_if_unwritable(c, now);
         c.at = stage::held;
         tell(c, {event::granted, queue_of(c).front().fence.value});
+    }
+
+    /// A path that this node cannot write fails the lock, whoever has edited it.
+    bool has_caught_up(const call& c) const {
+        if (disk_.has_written(c.needed, c.wanted.path)) return true;
+        if (member_.log().applied_index() < c.needed || !disk_.unwritable_at(c.needed, c.wanted.path).empty())
+            return false;
+        sync::awaited_edits edits = holders_.edits_before(c.wanted.name);
+        edits.of_nodes[member_.id()] = c.needed;  // an edit from before the call may have lost a conflict
+        return disk_.mirror()->has_written(c.needed, c.wanted.path, edits);
     }
 
     void fail_if_unwritable(call& c, time_point now) {
@@ -333,6 +357,14 @@ private:
     bool is_unlock_late(const call& c, time_point now) const {
         const duration patience = std::max(c.wanted.ttl, lock_lease::release_patience);
         return now - c.proposed_at >= patience / 3 && c.stalled_since == never;
+    }
+
+    void note_edit(const std::string& path) {
+        for (auto& [number, c] : calls_) {
+            if (!folder::overlaps(path, c.wanted.path)) continue;
+            const std::string& inside = folder::is_within(path, c.wanted.path) ? path : c.wanted.path;
+            c.edited = std::string(folder::common_path(inside, c.edited.value_or(inside)));
+        }
     }
 
     void spoil(const std::string& flaw, const std::string& path = {}) {
@@ -480,6 +512,7 @@ private:
     Session& session_;
     const folder::tree& committed_;
     lock_expiry expiry_;
+    detail::earlier_holders holders_;
     absent_requesters<Member> absent_{member_};
     edit_window window_;
     fetch_stall fetches_;

@@ -6,6 +6,7 @@
 #include <lockstep/base/unique_function.hpp>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace lockstep {
@@ -25,7 +26,7 @@ struct lock_options {
 
 struct lock_event {
     enum class what : std::uint8_t {
-        granted,  ///< the request is first, and this disk has everything up to the entry that made it so
+        granted,  ///< the request is first, and this disk has the edits of the earlier holders
         renewed,
         // Each of the following ends the call.
         released,  ///< all edits of this node were committed under their names while it had the lock
@@ -38,6 +39,8 @@ struct lock_event {
     std::uint64_t fence = 0;  ///< with `granted`
     error_code error{};       ///< of the last four
     std::string text{};       ///< the error as a sentence
+    /// With `released`: the path within which this node has committed edits during the call, if it has.
+    std::optional<std::string> edited{};
 };
 
 /// Runs on the node's event loop. An event may be late, so only a lock_lease tells whether a client may work.
