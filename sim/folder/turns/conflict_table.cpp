@@ -96,7 +96,8 @@ private:
         }
         if (later.what.bytes != old.what.bytes) both.what.bytes = later.what.bytes;
         take_changed_rights(both.what, old.what, later.what);
-        if (later.what.mtime_ns != old.what.mtime_ns) both.what.mtime_ns = later.what.mtime_ns;
+        const bool is_touched = later.what.mtime_ns != old.what.mtime_ns || later.what.bytes != old.what.bytes;
+        if (is_touched) both.what.mtime_ns = later.what.mtime_ns;
     }
 
     void revive(std::uint64_t directory) {
