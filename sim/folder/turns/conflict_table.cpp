@@ -80,7 +80,7 @@ public:
 private:
     bool beats_removal(const placed_item& one) const {
         const placed_item& old = base_.at(one.what.id);
-        // docs/limits.md: a later rename does not bring a directory back.
+        // A later rename does not bring a directory back.
         if (one.what.type == item_type::directory && !first_.contains(one.what.id)) return false;
         return one.where != old.where || one.what.bytes != old.what.bytes;
     }
@@ -136,6 +136,15 @@ private:
 };
 
 }  // namespace
+
+bool moves_removed_directory(const plain_tree& base, const plain_tree& first, const plain_tree& second) {
+    const items_by_id before = by_id(base), kept = by_id(first);
+    return std::ranges::any_of(by_id(second), [&](const auto& entry) {
+        const auto& [id, one] = entry;
+        const bool is_removed = before.contains(id) && !kept.contains(id);
+        return one.what.type == item_type::directory && is_removed && one.where != before.at(id).where;
+    });
+}
 
 std::optional<plain_tree> merged(const plain_tree& base, const plain_tree& first, const plain_tree& second,
                                  const std::string& copy_mark, bool hides_copy) {

@@ -13,4 +13,7 @@ namespace lockstep::sim::turns {
 std::optional<plain_tree> merged(const plain_tree& base, const plain_tree& first, const plain_tree& second,
                                  const std::string& copy_mark, bool hides_copy = false);
 
+/// Whether `second` moves a directory that `first` has removed.
+bool moves_removed_directory(const plain_tree& base, const plain_tree& first, const plain_tree& second);
+
 }  // namespace lockstep::sim::turns

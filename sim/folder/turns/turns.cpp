@@ -165,6 +165,8 @@ private:
             if (second) rivals.emplace_back(order, *second);
         }
         if (w_.failed() || !first || !second || !merged(base, *first, *second, ".copy")) return start(step.rival);
+        // Two results are right. A rival that restarts may learn of the removal first, and then sends a new directory.
+        if (step.restarts && moves_removed_directory(base, *first, *second)) return start(step.rival);
         cut_off(step.rival, true);
         disk(step.node).carry_out(step.edit, *first);
         for (const auto& [order, after] : rivals) disk(step.rival).carry_out(order, after);
