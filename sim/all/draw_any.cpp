@@ -342,6 +342,18 @@ public:
         add_faults({part::locks, part::snapshots});
     }
 
+    /// Disks lag behind the log, so a holder gets its turn before its node has written the last holder's edit.
+    void locks_beside_copies() {
+        begin_quiet_folder(3);
+        s_.faulty = 12s;
+        has_all_faults_ = true;
+        s_.tuned.lock_users = random_.between(3, 6);
+        s_.tuned.runtime.slow_lane = static_cast<std::uint64_t>(lane::files) + 1;
+        s_.tuned.node.batch_actions_max = random_.between(2, 8);
+        for (duration at = 2s; at < s_.faulty; at += draw(random_, 1s, 3s))
+            add_copy(at, any_node(), random_.between(20, 80), 100);
+    }
+
     /// Long jobs under a lock. No fault touches the leader or the majority, so each job must keep its lock.
     void lock_jobs() {
         begin_quiet_folder(5);
@@ -679,7 +691,8 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 36 == 30) return &themed_run::migration;
     if (seed % 48 == 43) return &themed_run::partial_reader;
     if (seed % 120 == 117) return &themed_run::flawed_machine;
-    if (seed % 120 == 57) return &themed_run::killed_leaders;
+    if (seed % 60 == 57 || seed % 60 == 21) return &themed_run::killed_leaders;
+    if (seed % 60 == 37) return &themed_run::locks_beside_copies;
     if (seed % 20 == 5) return &themed_run::offline_work;
     if (seed % 12 == 10) return &themed_run::history_work;
     if (seed % 24 == 12) return &themed_run::servers;
