@@ -88,8 +88,7 @@ struct asked {
     explicit asked(barrier_scope scope = barrier_scope::reachable_nodes, node_id leader = node_id(1),
                    const std::string& path = {}) {
         host.leads = leader;
-        id = barriers_.add(
-            host.at + 30s, [this](barrier_result r) { results.push_back(std::move(r)); }, scope, path);
+        id = barriers_.add(host.at + 30s, [this](barrier_result r) { results.push_back(std::move(r)); }, scope, {path});
         flushed();
     }
     void flushed() {
@@ -467,8 +466,8 @@ TEST_CASE("a barrier with a path fails only for unreadable paths at, above or be
         host.unreadable = {unreadable};
         fake_barriers own = host.make_barriers();
         std::optional<bool> ok;
-        own.add(
-            host.at + 30s, [&](const barrier_result& r) { ok = r.ok; }, barrier_scope::reachable_nodes, "site/logs");
+        own.add(host.at + 30s, [&](const barrier_result& r) { ok = r.ok; }, barrier_scope::reachable_nodes,
+                {"site/logs"});
         host.flushes.at(0)();
         own.turn();
         return ok.value();
