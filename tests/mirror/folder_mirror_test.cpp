@@ -868,10 +868,9 @@ TEST_CASE("a large file is replicated in chunks") {
             w.deliver(1);
         }
         REQUIRE(flushed);
-        w.deliver(2);
-        w.runtime().advance(std::chrono::seconds(1));
-        CHECK(w.read(2, "d/large") == "newest" + text);
+        CHECK(w[1].committed.find(*w[1].committed.resolve("d/large"))->hash == sha256(as_bytes("newest" + text)));
         w.settle();
+        CHECK(w.read(2, "d/large") == "newest" + text);
     }
     SECTION("it becomes small and then large again") {
         w.write(2, "d/large", "small");
