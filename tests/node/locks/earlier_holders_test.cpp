@@ -44,6 +44,14 @@ TEST_CASE("a lock waits for a file that a holder has edited after another node")
     CHECK(unwritten.may_lack(file, holders.edits_before("job")));
 }
 
+TEST_CASE("a lock waits for the edit of any node that could not be written, also during a retry") {
+    sync::backlog unwritten;
+    unwritten.add(file, log_index(5), sync::write_flow{other});
+    unwritten.failed(file);
+    unwritten.add(file, log_index(9));
+    CHECK(unwritten.may_lack(file, detail::earlier_holders().edits_before("job")));
+}
+
 TEST_CASE("releases that are hidden in a snapshot, or too many to remember, may be those of any node") {
     detail::earlier_holders holders;
     if (GENERATE(true, false)) holders.unknown_up_to(log_index(10));

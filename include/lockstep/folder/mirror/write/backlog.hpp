@@ -145,11 +145,16 @@ public:
         return at == entries_.end() ? std::nullopt : std::optional(at->second.since);
     }
 
-    /// Whether the unwritten changes of the entry may be among `edits`. Precondition: it is in the backlog.
+    /// Call when an attempt to write the entry has failed.
+    void failed(entry_id id) {
+        if (const auto at = entries_.find(id); at != entries_.end()) at->second.has_failed = true;
+    }
+    /// Whether the unwritten changes of the entry may be among `edits`. An entry that has failed always counts, so that
+    /// its trouble is reported. Precondition: it is in the backlog.
     bool may_lack(entry_id id, const awaited_edits& edits) const {
         const waiting& entry = entries_.at(id);
         const auto is_awaited = [&](const write_flow& flow) { return edits.include(flow.author, entry.since); };
-        return entry.flows.empty() || std::ranges::any_of(entry.flows, is_awaited);
+        return entry.has_failed || entry.flows.empty() || std::ranges::any_of(entry.flows, is_awaited);
     }
 
     /// Whether f(id) is true for any entry whose first unwritten change is at `index` or earlier.
@@ -188,6 +193,7 @@ private:
         log_index place;                ///< in the order of planning; at least `since`
         std::vector<write_flow> flows;  ///< of its unwritten changes
         std::uint64_t bytes = 0;
+        bool has_failed = false;
     };
 
     key key_of(entry_id id) const { return {entries_.at(id).place, id}; }

@@ -589,6 +589,7 @@ private:
     /// `lost`: the file or directory was neither at its path nor in staging (see forget_lost()).
     void scan_and_retry(const sync::disk_action& action, bool lost) {
         scans_.found_difference(action);
+        backlog_.failed(action.entry);
         defer(action);
         if (lost) lost_.push_back(action.entry);
     }

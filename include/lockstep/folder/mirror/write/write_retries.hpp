@@ -37,6 +37,7 @@ public:
     void cannot_write(entry_id entry, const std::string& path, error_code why, const std::string& account) {
         const bool is_on_root = sync::volume_of(context_.tracker.local(), path).empty();
         if (auto said = unwritable_.add(entry, path, why, is_on_root, account)) context_.node.observe(std::move(*said));
+        backlog_.failed(entry);
         backlog_.suspend(entry);
         if (write_again_at_ == never) write_again_at_ = context_.now() + unwritable_.next_pause() * retry_after();
     }
