@@ -187,8 +187,9 @@ TEST_CASE("drawn runs vary every tunable, up to production sizes") {
             if (name.starts_with("host-") && text(value) != usual[std::string(name)]) varied.emplace(name);
         });
     }
-    for (std::uint64_t seed = 0; seed < 300; ++seed) {
+    for (std::uint64_t seed = 0; seed < 2000; ++seed) {
         const tunables t = draw_any(seed).tuned;
+        if (t.failover_within != first.failover_within) varied.emplace("failover-within");
         if (t.lock_work != first.lock_work) varied.emplace("lock-work");
         if (t.lock_start != first.lock_start) varied.emplace("lock-start");
         if (t.lock_ttl != first.lock_ttl) varied.emplace("lock-ttl");
