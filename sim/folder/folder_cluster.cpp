@@ -133,6 +133,9 @@ public:
             return machines()[id.value - 1]->counts().last_failed_call != time_point{} ||
                    !mounts_.all_seen(id, time_point(duration(1)));
         };
+        provenance_.may_hide_unrecorded = [this](node_id id, const std::string& path) {
+            return machines()[id.value - 1]->disk().power_losses() != 0 && mounts_.was_hidden(id, path);
+        };
         provenance_.returned_after_restart = [this](std::uint32_t mode) { history_.may_have_opened(mode); };
         admin_.holds_back = [this] { return are_some_left_out(); };
         faults_->set_copies(

@@ -399,6 +399,8 @@ void provenance::applied(log_index index, const folder::command& command, const 
     if (const std::string change = books.unfounded_change(); !change.empty()) {
         if (amends_copy(command, before, after) || follows_lost_removal(command, before)) return;
         if (command.what == folder::operation::create && nodes_.at(id)->moves_in_doubt.erase(command.path) != 0) return;
+        if (command.what == folder::operation::create && may_hide_unrecorded && may_hide_unrecorded(id, command.path))
+            return;
         if (!nodes_.at(id)->faults.overlap() || !books.is_harmless(is_new_path)) fail(change, command.path);
         return;
     }

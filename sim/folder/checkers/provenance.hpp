@@ -8,6 +8,8 @@
 // - A command that changes nothing needs a call too, but does not use it up.
 // - After two overlapping faults, a node may make a conflict copy, or repeat a command without effect. A directory or an
 //   uncommitted file may return.
+// - A power failure can take the records of the newest files. If a mount hides these from the next start, the node cannot
+//   tell them from new files when they appear again.
 // - A snapshot does not tell a node whether its move came before or after the file's removal. The file may then return.
 // - A removal is committed before the next barrier on its node passes, or never.
 // - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
@@ -64,6 +66,8 @@ public:
     void barrier_passed(node_id id, time_point asked);
     /// Optional. Whether a failed call or an unmount may have kept the node from syncing an edit.
     std::function<bool(node_id)> may_miss_syncs;
+    /// Optional. Whether the node has lost its power, and a mount has hidden the path.
+    std::function<bool(node_id, const std::string& path)> may_hide_unrecorded;
     /// Optional. Gets the mode of each directory that a restarted node brings back.
     std::function<void(std::uint32_t)> returned_after_restart;
     /// Call when a node has installed a snapshot, which replaces the entries after `applied` up to `last`.
