@@ -97,8 +97,13 @@ class Members(Host):
         for line, status in [("barrier shared", 3), *locks]:
             done = ann.tries(f"lockstep {line}")
             self.assertEqual(done.returncode, status, done)
-            self.assertIn("An admin sees more", done.stderr)
+            self.assertEqual("An admin sees more" in done.stderr, status != 0, done)
             self.assertNotIn("secret", done.stderr)
+        root.does("install -d -m 777 shared/open")
+        done = ann.tries("lockstep -C shared lock job -- touch shared/open/edit")
+        self.assertEqual(done.returncode, 0, done)
+        self.assertIn("An admin sees more", done.stderr)  # from the barrier that follows an edit
+        self.assertNotIn("secret", done.stderr)
         ann.does("lockstep lock --path other/mine job -- lockstep barrier --path other/mine")
 
     def test_one_member_cannot_use_up_the_node(self) -> None:
