@@ -379,6 +379,7 @@ private:
 
     enum class disk_work : std::uint8_t { scan, batch, check };
     static constexpr int kinds_of_work = 3;
+    static constexpr int awaited_scans_max = 8;
 
     bool is_running() const noexcept { return started_ && !stopped_; }
     bool is_scanned() const { return !paused_for_ && context_.scans.idle() && reader_.absent().idle(); }
@@ -401,7 +402,8 @@ private:
         if (moves && context_.room_for_proposals() != 0) propose_moves();
         if (!untracks_.empty() && !paused_for_ && context_.room_for_proposals() != 0) untrack_some();
         finish_flushes();
-        if (end_taking()) return;
+        if (end_taking() || begin_awaited_scan()) return;
+        awaited_scans_ = 0;
         // Try the kinds of work round-robin, so that constant edits cannot starve any of them.
         for (int tried = 0; tried < kinds_of_work; ++tried) {
             last_tried_ = static_cast<disk_work>((static_cast<int>(last_tried_) + 1) % kinds_of_work);
@@ -409,6 +411,15 @@ private:
         }
         // An attempt above may have queued a scan without starting any work itself.
         if (!begin(disk_work::scan)) rest();
+    }
+
+    /// Each file that this node writes is scanned afterwards, and these scans pile up during another node's large copy.
+    /// A flush has to wait for them, so they get several turns for each batch.
+    bool begin_awaited_scan() {
+        if (context_.flushes.empty() || is_taking() || awaited_scans_ == awaited_scans_max) return false;
+        if (!begin(disk_work::scan)) return false;
+        ++awaited_scans_;
+        return true;
     }
 
     /// Calls turn() in the next round of the event loop. By then, all log entries that were committed together are
@@ -679,6 +690,7 @@ private:
     bool busy_ = false;  ///< a piece of disk work is running
     bool turn_posted_ = false;
     disk_work last_tried_ = disk_work::check;
+    int awaited_scans_ = 0;  ///< in a row
     error_code paused_for_;  ///< why no disk work starts before `resume_at_`; empty if there is no pause
     time_point resume_at_ = never;
     timer_id timer_ = 0;
