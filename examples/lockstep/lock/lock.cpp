@@ -202,22 +202,22 @@ private:
     std::optional<lock_edits> edits_;
 };
 
-/// Waits until the other nodes have the program's edits. The next holder does not depend on this barrier, so its failure
-/// is only a message. The release has just searched for changes without an event, and the barrier need not repeat that.
+/// Waits until the other nodes have the program's edits. The next holder does not depend on this, so a failure is only
+/// a message. The release has just searched for changes without an event, and the barriers need not repeat that.
 void spread_edits(const local_node& node, const std::string& locked_path, const lock_edits& edits) {
-    if (edits.kind == lock_edits::what::none) return;
-    const bool is_known = edits.kind == lock_edits::what::within_path;
     const node_target target{std::nullopt, node.directory, std::nullopt, /*is_for_users=*/true};
-    const std::string route = with_query("/barrier", {{"timeout_ms", "30000"},
-                                                      {"path", is_known ? edits.path.data() : locked_path},
-                                                      {"search", is_known ? "false" : ""}});
-    const answer got = post(target, route, std::chrono::seconds(31));
-    if (got.status == 200) return;
-    const char* const key = got.body.contains("missing") ? "missing" : "error";
-    complain(
-        "the edits are committed, but the barrier failed: " +
-            (got.problem.empty() ? with_host_names(target, lockstep::wording::text_of(got.body, key)) : got.problem),
-        0);
+    for (const std::string& path : edits.is_known ? edits.paths() : std::vector{locked_path}) {
+        const std::string route = with_query(
+            "/barrier", {{"timeout_ms", "30000"}, {"path", path}, {"search", edits.is_known ? "false" : ""}});
+        const answer got = post(target, route, std::chrono::seconds(31));
+        if (got.status == 200) continue;
+        const char* const key = got.body.contains("missing") ? "missing" : "error";
+        complain("the edits are committed, but the barrier failed: " +
+                     (got.problem.empty() ? with_host_names(target, lockstep::wording::text_of(got.body, key))
+                                          : got.problem),
+                 0);
+        return;
+    }
 }
 
 }  // namespace

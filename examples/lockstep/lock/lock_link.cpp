@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <sstream>
 
 namespace program {
 
@@ -61,14 +62,19 @@ std::vector<lockstep::lock_event> lock_link::receive() {
     return events;
 }
 
+std::vector<std::string> lock_edits::paths() const {
+    std::vector<std::string> all;
+    std::istringstream line(words.data());
+    for (std::string word; line >> word;) all.push_back(lockstep::detail::percent_decoded(word.substr(1)).value_or(""));
+    return all;
+}
+
 void lock_link::read_edits(std::string_view line) {
-    constexpr std::string_view edited = "edited /";
-    if (line == "unedited") edits_.kind = lock_edits::what::none;
-    if (!line.starts_with(edited)) return;
-    const std::string path = lockstep::detail::percent_decoded(line.substr(edited.size())).value_or("");
-    if (path.size() >= edits_.path.size()) return;
-    edits_.kind = lock_edits::what::within_path;
-    std::ranges::copy(path, edits_.path.begin());
+    constexpr std::string_view edited = "edited";
+    if (line == "unedited") edits_.is_known = true;
+    if (!line.starts_with(edited) || line.size() >= edits_.words.size()) return;
+    edits_.is_known = true;
+    std::ranges::copy(line.substr(edited.size()), edits_.words.begin());
 }
 
 void lock_link::read_header() {

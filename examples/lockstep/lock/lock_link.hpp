@@ -16,9 +16,11 @@ namespace program {
 
 /// What the node has committed under a lock. It is plain data, because it is sent to another process.
 struct lock_edits {
-    enum class what : int { unknown, none, within_path };
-    what kind = what::unknown;                                      ///< nodes of earlier releases do not tell
-    std::array<char, lockstep::folder::path_bytes_max + 1> path{};  ///< ended by a NUL
+    bool is_known = false;  ///< nodes of earlier releases do not tell
+    /// The rest of the node's line `edited`, ended by a NUL: a space, a slash and a percent-encoded path for each.
+    std::array<char, lockstep::folder::path_bytes_max + 1> words{};
+
+    std::vector<std::string> paths() const;
 };
 
 class lock_link {

@@ -33,7 +33,7 @@ public:
         const auto number = std::make_shared<std::uint64_t>();
         const lockstep::duration ttl = wanted.ttl;
         auto hear = [this, number, path = wanted.path, tell = std::move(tell)](lockstep::lock_event event) {
-            if (event.edited) event.edited = path;  // the edits may be those of another user
+            if (!event.edited.empty()) event.edited = {path};  // the edits may be those of another user
             if (event.kind >= lockstep::lock_event::what::released) calls_.erase(*number);
             tell(without_paths(std::move(event)));
         };

@@ -27,8 +27,10 @@ def a_client_is_told_its_edits_only_if_it_asks(nodes: Cluster) -> None:
     asks = "Lockstep-Edits: 1\r\n"
     assert lines_of_a_lock(one, [], asks) == ["unedited", "released"]
     assert lines_of_a_lock(one, ["a b/c/1"], asks) == ["edited /a%20b/c/1", "released"]
-    assert lines_of_a_lock(one, ["a b/c/2", "a b/3"], asks) == ["edited /a%20b", "released"]
-    assert lines_of_a_lock(one, ["a b/4", "top"], asks) == ["edited /", "released"]
+    assert lines_of_a_lock(one, ["a b/2", "top"], asks) == ["edited /a%20b/2 /top", "released"]
+    many = [f"a b/c/{number}" for number in range(10, 20)]
+    assert lines_of_a_lock(one, ["done", *many], asks) == ["edited /a%20b/c /done", "released"]
+    assert lines_of_a_lock(one, list("vwxyz"), asks) == ["edited /", "released"]
     assert lines_of_a_lock(one, ["5"], "") == ["released"]
 
 

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -19,13 +20,15 @@ inline constexpr std::array<std::string_view, 7> lock_words{"granted", "renewed"
                                                             "lost",    "failed",  "barred"};
 inline constexpr std::size_t lock_text_bytes_max = 8192;
 
-/// A client that sends this header gets the line `edited PATH` or `unedited` ahead of `released`. Nodes that do not know
+/// A client that sends this header gets the line `edited PATH...` or `unedited` ahead of `released`. Nodes that do not know
 /// the header ignore it, whereas they would refuse a parameter.
 inline constexpr std::string_view edits_header = "Lockstep-Edits";
 
 /// Without the newline.
-inline std::string edits_line(const std::optional<std::string>& edited) {
-    return edited ? "edited /" + percent_encoded(*edited) : "unedited";
+inline std::string edits_line(const std::set<std::string>& edited) {
+    std::string line = edited.empty() ? "unedited" : "edited";
+    for (const std::string& path : edited) line += " /" + percent_encoded(path);
+    return line;
 }
 
 /// Without the newline.

@@ -52,12 +52,6 @@ inline bool is_within(std::string_view path, std::string_view top) noexcept {
 /// Whether one path is at, above or below the other.
 inline bool overlaps(std::string_view a, std::string_view b) noexcept { return is_within(a, b) || is_within(b, a); }
 
-/// The longest path within which both are. Empty for the root. The result refers to `a`.
-inline std::string_view common_path(std::string_view a, std::string_view b) noexcept {
-    while (!is_within(b, a)) a = split_last(a).first;
-    return a;
-}
-
 /// Number of names in a path.
 inline std::size_t depth_of(std::string_view path) noexcept {
     return path.empty() ? 0 : 1 + static_cast<std::size_t>(std::count(path.begin(), path.end(), '/'));

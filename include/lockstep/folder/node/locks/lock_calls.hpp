@@ -15,6 +15,7 @@
 #include <lockstep/folder/node/locks/absent_requesters.hpp>
 #include <lockstep/folder/node/locks/earlier_holders.hpp>
 #include <lockstep/folder/node/locks/edit_window.hpp>
+#include <lockstep/folder/node/locks/edited_paths.hpp>
 #include <lockstep/folder/node/locks/fetch_stall.hpp>
 #include <lockstep/folder/node/locks/lock_expiry.hpp>
 #include <lockstep/folder/node/locks/lock_lease.hpp>
@@ -27,6 +28,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -218,10 +220,10 @@ private:
         log_index needed;
         time_point rewrite_until = never;
         std::shared_ptr<time_point> flush_until = std::make_shared<time_point>(never);
-        std::optional<left_out> flushed;    ///< set when the last flush has ended, to the edits that it left out
-        left_out left_before;               ///< the edits that were left out when the lock was granted
-        std::string flaw;                   ///< why the holder's edits are not all committed under their names
-        std::optional<std::string> edited;  ///< as in lock_event
+        std::optional<left_out> flushed;  ///< set when the last flush has ended, to the edits that it left out
+        left_out left_before;             ///< the edits that were left out when the lock was granted
+        std::string flaw;                 ///< why the holder's edits are not all committed under their names
+        std::set<std::string> edited;     ///< as in lock_event
     };
 
     call* find(std::uint64_t number) {
@@ -362,8 +364,7 @@ private:
     void note_edit(const std::string& path) {
         for (auto& [number, c] : calls_) {
             if (!folder::overlaps(path, c.wanted.path)) continue;
-            const std::string& inside = folder::is_within(path, c.wanted.path) ? path : c.wanted.path;
-            c.edited = std::string(folder::common_path(inside, c.edited.value_or(inside)));
+            detail::add_edited_path(c.edited, folder::is_within(path, c.wanted.path) ? path : c.wanted.path);
         }
     }
 

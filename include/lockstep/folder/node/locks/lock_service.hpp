@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace lockstep {
@@ -39,8 +40,8 @@ struct lock_event {
     std::uint64_t fence = 0;  ///< with `granted`
     error_code error{};       ///< of the last four
     std::string text{};       ///< the error as a sentence
-    /// With `released`: the path within which this node has committed edits during the call, if it has.
-    std::optional<std::string> edited{};
+    /// With `released`: all edits that this node has committed during the call are within these few paths.
+    std::set<std::string> edited{};
 };
 
 /// Runs on the node's event loop. An event may be late, so only a lock_lease tells whether a client may work.
