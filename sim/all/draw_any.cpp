@@ -53,6 +53,11 @@ public:
         s_.tuned.policies.reports_gone = has_all_faults_ = true;
         s_.tuned.failover_within = s_.tuned.node.raft.election_timeout_min / 5;
         s_.tuned.barrier_pause_max = 1s;
+        if (s_.nodes == 3 && world_.fork("witness").one_in(2)) {
+            s_.keys = true;
+            s_.tuned.witnesses = 3;
+            for (const duration at : {300ms, 600ms}) add_fault(s_, at, fault_kind::invite);
+        }
         add_edits(draw(random_, 100ms, 1s));
         for (duration at = 3s; at < s_.faulty; at += draw(random_, 3s, 4s))
             add_fault(s_, at, fault_kind::crash, no_node, draw(random_, 200ms, 1s)).who.leader = true;

@@ -1,6 +1,7 @@
 """Real nodes notice at once that the process of another has ended. The election time-out is longer than any wait here."""
 import contextlib
 import json
+import signal
 import socket
 import sys
 import threading
@@ -46,6 +47,32 @@ def a_barrier_does_not_wait_for_a_follower_that_has_ended(nodes: Cluster) -> Non
         passes_barrier(two)
         three.start()
         one.ask("barrier", "--all")
+
+
+def a_witness_does_not_delay_the_failover(nodes: Cluster) -> None:
+    servers = [nodes.add(*SLOW), nodes.add(*SLOW)]
+    witness = nodes.add(*SLOW, role="--witness")
+    until("all vote", lambda: all("nodes 1, 2 and 3 vote" in node.process.said() for node in servers))
+    for turn in range(4):
+        leader = nodes.nodes[status(servers[0])["leader"] - 1]
+        survivor = next(node for node in servers if node is not leader)
+        time.sleep(2)  # the leader stops relying on the witness once the other server has caught up
+        witness.process.send_signal(signal.SIGSTOP)  # it reads the survivor's request before it finds the port closed
+        leader.kill()
+        time.sleep(0.3)
+        witness.process.send_signal(signal.SIGCONT)
+        survivor.save("note", str(turn))
+        passes_barrier(survivor)
+        leader.start()
+        survivor.ask("barrier", "--all")
+
+
+def a_barrier_does_not_wait_for_a_reader_that_has_stopped(nodes: Cluster) -> None:
+    server, reader = nodes.add(*SLOW), nodes.add(*SLOW, role="--reader")
+    server.ask("barrier", "--all", "--readers")
+    reader.stop()
+    server.save("note")
+    server.ask("barrier", "--readers", "--timeout", "15s")
 
 
 class Proxy:
@@ -98,5 +125,7 @@ def a_proxy_that_restarts_deposes_nobody(nodes: Cluster) -> None:
 run_cases([
     a_killed_leader_is_replaced_without_a_time_out,
     a_barrier_does_not_wait_for_a_follower_that_has_ended,
+    a_witness_does_not_delay_the_failover,
+    a_barrier_does_not_wait_for_a_reader_that_has_stopped,
     a_proxy_that_restarts_deposes_nobody,
 ], sys.argv[1:])

@@ -123,14 +123,15 @@ class Cluster:
         holder.bind(("127.0.0.1", 0))
         return f"127.0.0.1:{holder.getsockname()[1]}"
 
-    def add(self, *options: str, listen: str = "") -> Node:
+    def add(self, *options: str, listen: str = "", role: str = "") -> Node:
         """Starts a node with keys, and waits until it votes or learns."""
         node = Node(self.root, len(self.nodes) + 1, "--listen", listen or self.free_address(), *options)
         self.cleanup.callback(node.kill)
         if self.nodes:
-            node.options += ["--join", self.nodes[0].ask("invite").split()[-1]]
+            node.options += ["--join", self.nodes[0].ask("invite", *role.split()).split()[-1]]
         node.start()
-        node.barrier()
+        if role != "--witness":
+            node.barrier()
         self.nodes.append(node)
         until("the node has joined", lambda: '"joining":true' not in self.nodes[0].ask("status", "--json"))
         return node

@@ -128,3 +128,20 @@ TEST_CASE("a node that could not win a failover stops refusing its equals at the
         CHECK(b.take<vote_reply>().at(0).second.granted);
     }
 }
+
+TEST_CASE("a candidate of a failover tries again at once if only the lost leader could break the tie") {
+    initial_state state = bench::with_log({{log_index(1), term(1)}}, 2, 1);
+    const node_id fourth(4), fifth(5);
+    state.voters.insert({fourth, fifth});
+    bench b(state);
+    b.from(leader, 1, heartbeat{});
+    b.step(input::peer_gone{leader});
+    for (const node_id voter : {fourth, fifth}) b.from(voter, 2, vote_reply{.pre = true, .granted = true});
+    b.finish_writes();
+    b.from(fourth, 2, vote_reply{.pre = false, .granted = true});
+    b.from(rival, 2, vote_reply{.pre = false, .granted = false});
+    CHECK(b.raft.state_role() == role::candidate);
+    b.from(fifth, 2, vote_reply{.pre = false, .granted = false});
+    CHECK(b.raft.state_role() == role::pre_candidate);
+    CHECK(b.raft.current_term() == term(2));
+}

@@ -130,8 +130,8 @@ struct transport_callbacks {
     unique_function<void(node_id by)> already_running;
     /// In place of `problem`, if one node does not list the other. May be empty. A transport need not tell the two apart.
     unique_function<void(std::string)> unknown_peer;
-    /// All connections with the peer have ended, and its address has refused a new one. So its process has probably
-    /// ended. Called once for each such loss, after `disconnected`. May be empty. A transport need not detect this.
+    /// All connections with the peer have ended, and it has refused a new one or has no address. So its process has
+    /// probably ended. Called once for each such loss, after `disconnected`. May be empty. A transport need not detect it.
     unique_function<void(node_id)> gone;
 };
 

@@ -113,7 +113,7 @@ public:
 
 private:
     /// From input::peer_gone until a leader, a new term, a better candidate or the election time-out.
-    enum class failover : std::uint8_t { none, waits_for_disk, has_asked };
+    enum class failover : std::uint8_t { none, waits_for_disk, has_asked, stands };
 
     struct leadership_transfer {
         node_id to;
@@ -168,6 +168,7 @@ private:
     // failover.ipp
     LOCKSTEP_DECL void on(const input::peer_gone& p);
     LOCKSTEP_DECL void ask_in_failover();
+    LOCKSTEP_DECL void retry_if_split();
     LOCKSTEP_DECL bool goes_before(node_id rival, const vote_request& request) const;
     LOCKSTEP_DECL void give_way();
 

@@ -70,7 +70,8 @@ public:
         set_timer(hub_->runtime.now(), [](dialled_link& l) { l.dial(); });
     }
 
-    /// Call when the last connection with the peer has ended. A refusal of the next attempts is reported as `gone`.
+    /// Call when the last connection with the peer has ended. It is reported as `gone` if it refuses the next attempts,
+    /// or has no address.
     void look_for_peer() {
         is_missed_ = true;
         // A peer that drops each connection right after its handshake must not be dialled in a loop.
@@ -128,7 +129,7 @@ private:
         // reachable. Until then they wait, without a timer, for a call to dial_now().
         if (control_ && !control_->is_up()) return;
         peer_.address = control_ ? control_->address() : addresses_.next();
-        if (peer_.address.empty()) return;
+        if (peer_.address.empty()) return report_if_missed();
         if (is_spare_ && hub_->is_served(peer_.node, channel_)) return dial_later();
         state_ = state::connecting;
         ++attempt_;
@@ -175,11 +176,11 @@ private:
                  error == errc::host_not_found || error == errc::too_many_open_files)
             hub_->problem("cannot reach node " + std::to_string(peer_.node.value) + " at " + peer_.address + ": " +
                           error.message());
-        else if (error == errc::connection_refused) refused();
+        else if (error == errc::connection_refused) report_if_missed();
     }
 
     /// A peer that has dialled this node meanwhile is alive. Only the way to it is blocked.
-    void refused() {
+    void report_if_missed() {
         if (std::exchange(is_missed_, false) && !hub_->is_served(peer_.node, channel_))
             hub_->callbacks.gone(peer_.node);
     }

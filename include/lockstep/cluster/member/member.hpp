@@ -367,6 +367,7 @@ private:
         callbacks.gone = alive_.guard([this](node_id peer) {
             links_.gone(peer);
             step(raft::input::peer_gone{peer});
+            if (auto early = std::exchange(last_pre_vote_, {})) step(std::move(*early));
             turn_soon();  // a barrier may wait only for this peer
         });
         callbacks.drained = alive_.guard([this](node_id peer) {
@@ -550,6 +551,8 @@ private:
         if (!records_.is_configured() && raft::carries_configuration(m) && !may_store_configurations())
             return;  // it is sent again
         if (!divergence_.admits(m)) return;
+        const auto* const request = std::get_if<raft::vote_request>(&m.body);
+        if (request && request->pre && kind() == member_kind::witness) last_pre_vote_ = m;
         if (callbacks_.intercept) callbacks_.intercept(std::move(m));
         else step(std::move(m));
     }
@@ -649,6 +652,9 @@ private:
     member_condition<member> condition_{*this};
     hanging_disk disk_{options_.disk_lanes};
     witness_reliance reliance_;
+    /// A witness answers it again when the leader is gone. It may have refused just before, and unlike other voters, it
+    /// sends no request of its own that would make the sender ask again.
+    std::optional<raft::message> last_pre_vote_;
 
     member_records<runtime_type> records_;
     member_recovery<member, runtime_type, typename P::log_storage> recovery_;

@@ -82,7 +82,7 @@ LOCKSTEP_DECL void core::become_candidate(bool transfer) {
     owes_ack_ = false;
     verified_ = acked_ = log_index{};
     hard_ = {hard_.term + 1, self_};
-    failover_ = failover::none;
+    failover_ = failover_ == failover::has_asked ? failover::stands : failover::none;
     set_role(role::candidate);
     own_vote_counts_ = false;
     rearm_election();
@@ -108,7 +108,8 @@ LOCKSTEP_DECL void core::count_ballots() {
         const progress* const p = find_peer(id);
         return p->counts ? p->ballot : std::nullopt;
     });
-    if (result == vote_result::pending) return;
+    if (result == vote_result::pending) return retry_if_split();
+    if (role_ == role::candidate) failover_ = failover::none;
     sometimes(probe::election_lost, result == vote_result::lost);
     if (result == vote_result::lost) become_follower(hard_.term, no_node);
     else if (role_ == role::pre_candidate) become_candidate(/*transfer=*/false);
