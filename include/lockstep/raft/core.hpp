@@ -112,7 +112,7 @@ public:
     LOCKSTEP_DECL std::uint64_t fingerprint() const;
 
 private:
-    /// From input::peer_gone until a leader, a new term, a better candidate or the election time-out.
+    /// From input::peer_gone until a leader, a decided vote, a better candidate, another node's term or the time-out.
     enum class failover : std::uint8_t { none, waits_for_disk, has_asked, stands };
 
     struct leadership_transfer {
