@@ -2,6 +2,7 @@
 import json
 import mmap
 import os
+import signal
 import subprocess
 import time
 from pathlib import Path
@@ -89,8 +90,34 @@ def work_under_a_slow_clock_is_no_rollback(nodes: Cluster) -> None:
     assert steady.texts() == {"edited": "new", "queue/kept": "old"}, steady.texts()
 
 
+def a_lost_note_of_the_boot_undoes_no_edit(nodes: Cluster) -> None:
+    node, *others = (nodes.add("--election-timeout", "30s") for _ in range(3))
+    until("all vote", lambda: "nodes 1, 2 and 3 vote" in node.process.said())
+    state = node.directory.with_name("state")
+    note = state / "boot"
+    for lose in (lambda: note.write_bytes(note.read_bytes()[:-1] + b"x"), note.unlink):
+        node.ask("transfer", "1")
+        # The node ends before it learns that its save is committed.
+        for other in others:
+            other.process.send_signal(signal.SIGSTOP)
+        text = os.urandom(32).hex()
+        node.save("draft", text)
+        until("the save is in the log", lambda: any(text.encode() in log.read_bytes() for log in state.glob("wal/*")))
+        node.kill()
+        for other in others:
+            other.process.send_signal(signal.SIGCONT)
+        until("the save is committed", lambda: "draft" in others[0].texts())
+
+        (node.directory / "draft").unlink()
+        lose()
+        node.start()
+        node.ask("barrier", "--all")
+        assert others[0].texts() == {}, others[0].texts()
+
+
 run_with_own_mounts(
     barrier_passes_before_the_files_are_read,
     other_bytes_under_equal_timestamps_become_a_conflict_copy,
     work_under_a_slow_clock_is_no_rollback,
+    a_lost_note_of_the_boot_undoes_no_edit,
 )

@@ -490,9 +490,11 @@ private:
 
     std::string journal_path() const { return locks_.state_path() + "/" + std::string(journal_file_name); }
 
+    /// A missing or damaged note counts as a boot. It is no sign of an old version, since all versions write one.
     void read_note() {
-        if (const auto text = sync::detail::conclusive(storage::read_file(fs_, home(), boot_file_name)))
-            note_ = stored_note_ = detail::boot_note::parse(as_text(byte_view(*text)));
+        const auto text = sync::detail::conclusive(storage::read_file(fs_, home(), boot_file_name));
+        if (text) note_ = stored_note_ = detail::boot_note::parse(as_text(byte_view(*text)));
+        else note_.has_durable_proposals = true;
     }
 
     /// Tells `disk` how the last run has ended, and whether a power failure may have followed.
