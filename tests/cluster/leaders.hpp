@@ -10,7 +10,8 @@
 
 namespace cluster_test {
 
-/// Only node 1 calls elections. As the leader, it steps down if it hears no majority for that long.
+/// Only node 1 calls elections, unless the leader is destroyed: the others then elect one at once. As the leader, node 1
+/// steps down if it hears no majority for that long.
 inline cluster_options led_by_first(nodes& n, std::uint64_t id) {
     cluster_options o = n.options(id);
     o.raft.election_timeout_min = o.raft.election_timeout_max = id == 1 ? 3s : 1h;

@@ -56,7 +56,7 @@ def a_witness_does_not_delay_the_failover(nodes: Cluster) -> None:
     for turn in range(4):
         leader = nodes.nodes[status(servers[0])["leader"] - 1]
         survivor = next(node for node in servers if node is not leader)
-        time.sleep(2)  # the leader stops relying on the witness once the other server has caught up
+        until("the leader no longer relies on the witness", lambda: not status(leader)["on_one_disk"])
         witness.process.send_signal(signal.SIGSTOP)  # it reads the survivor's request before it finds the port closed
         leader.kill()
         time.sleep(0.3)
