@@ -24,7 +24,7 @@ enum class kept_kind : std::uint8_t {
     log,      ///< a segment: votes, terms, entries
     chunks,   ///< a pack, its index, or a content file
     journal,  ///< the records of the directory's known contents
-    record,   ///< the node's identity file or snapshot record
+    record,   ///< a small file, such as the identity file or the snapshot record
 };
 
 /// Bytes [from, to) of a file.
@@ -120,7 +120,7 @@ inline std::vector<kept_place> kept_places(const sim_disk& disk, std::string_vie
                 if (name != ".keep" && inode->links == 1)
                     places.push_back({inode, folder + "/" + name, kept_kind::chunks, 0, inode->content.size()});
     if (const inode_ptr journal = below("synced")) detail::add_journal(places, journal);
-    for (const char* name : {"identity", "snapshot", "committed", "checked"})
+    for (const char* name : {"identity", "snapshot", "committed", "checked", "boot"})
         if (const inode_ptr record = below(name))
             places.push_back({record, name, kept_kind::record, 0, record->content.size()});
     std::erase_if(places,
