@@ -96,7 +96,7 @@ TEST_CASE("the time stands still without a leader, and goes on from a snapshot w
     const cluster_time before = get(all[0]->async_apply(1500, use_future));
     get(all[0]->async_snapshot(use_future));
     for (const std::size_t at : {2U, 1U, 0U}) all.at(at).reset();  // the leader last, so that it gets no successor
-    all = start_alarms(n);  // the election takes 3 s
+    all = start_alarms(n);                                         // the election takes 3 s
     const cluster_time after = get(all[0]->async_apply(0, use_future));
     CHECK(after >= before);
     CHECK(after - before <= real_clock::now() - sent - 3s);

@@ -505,13 +505,16 @@ private:
         tracker_.makes({});
     }
 
+    /// Whether another attempt builds the action's large file anew. A draft is kept: it may be this node's only copy.
+    static bool is_built_anew(const sync::disk_action& action) {
+        return !action.built.empty() && !action.built.starts_with(sync::draft_prefix);
+    }
+
     batch_done materialised(const std::vector<sync::disk_action>& actions, const sync::disk_result& result) {
         if (result.root_error) {
             for (const auto& action : actions) {
                 context_.unconfirmed.add_again(action);
-                // The next attempt builds the file anew. A draft is kept, since it may be this node's only copy.
-                if (!action.built.empty() && !action.built.starts_with(sync::draft_prefix))
-                    context_.sweeper.add_failed(volume_, action.built);
+                if (is_built_anew(action)) context_.sweeper.add_failed(volume_, action.built);
             }
             return {.root_error = result.root_error};
         }
@@ -524,6 +527,8 @@ private:
         for (std::size_t i = 0; i < actions.size(); ++i) {
             const auto& outcome = result.outcomes[i];
             if (!actions[i].built.empty()) context_.staged(actions[i].record.size);
+            if (outcome.what != status::done && is_built_anew(actions[i]))
+                context_.sweeper.add(volume_, {actions[i].built});
             if (actions[i].expected && actions[i].what != sync::disk_action::kind::confirm)
                 context_.staged(actions[i].expected->size);
             if (outcome.displaced && outcome.what != status::done) add_displaced(*outcome.displaced);

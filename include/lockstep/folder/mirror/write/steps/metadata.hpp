@@ -20,7 +20,6 @@ void find_wanted_metadata(disk_batch<FileSystem, Journal>& batch, disk_step& ste
         if (wanted && step.action.is_trial) step.retry();
         else if (wanted) step.wanted = std::move(*wanted);
         else step.fail(wanted.error());
-        if (!wanted && !step.action.built.empty()) batch.discard(step.action.built);
     }
 }
 
