@@ -193,7 +193,7 @@ class ContainersTest(unittest.TestCase):
         self.lose_two_volumes(re.findall(r"docker compose run --rm a (.*)", MANUAL)[0].split())
 
     def test_files_of_several_users(self) -> None:
-        named = re.findall(r"`(\w+)`", re.findall(r"^capabilities .*", MANUAL, re.MULTILINE)[0])
+        named = re.findall(r"`(\w+)`", re.findall(r"the\scapabilities\s[^.]*", MANUAL)[0])
         plans = self.services()
         for plan in plans:
             plan.arguments = [*plan.arguments, "--owners=numbers", "--xattrs", "--hide-conflicts"]
