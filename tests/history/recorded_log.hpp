@@ -47,6 +47,7 @@ struct memory_disk {
     std::map<std::string, byte_buffer> synced;  ///< what a power failure leaves
     std::set<std::string> spoiled;              ///< by a failed sync: later syncs write nothing
     int calls_to_failure = 0;
+    bool lacks_descriptors = false;
 
     bool fails() { return --calls_to_failure == 0; }
 };
@@ -57,6 +58,7 @@ public:
 
     result<std::vector<std::string>> list() override {
         if (disk_.fails()) return make_error_code(errc::io_error);
+        if (disk_.lacks_descriptors) return make_error_code(errc::too_many_open_files);
         std::vector<std::string> names;
         for (const auto& [name, bytes] : disk_.files) names.push_back(name);
         return names;

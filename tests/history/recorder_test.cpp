@@ -76,4 +76,26 @@ TEST_CASE("a save that has met a full disk is completed without another edit") {
     CHECK(restarted->start().index == log_index{});
 }
 
+TEST_CASE("a start that lacks descriptors for long keeps the history") {
+    memory_disk disk;
+    const auto open_archive = [&] { return std::make_shared<archive>(std::make_unique<memory_files>(disk), 2000); };
+    bare_host node;
+    recorder earlier(node, open_archive());
+    earlier.open({}, [](log_index) {});
+    node.rt.run_until_idle();
+    node.last = log_index(5);
+    earlier.save([] {});
+    node.rt.run_until_idle();
+
+    disk.lacks_descriptors = true;
+    recorder records(node, open_archive());
+    records.open(node.last, [](log_index) {});
+    node.rt.advance(std::chrono::minutes(1));
+    CHECK_FALSE(records.is_open());
+    disk.lacks_descriptors = false;
+    node.rt.advance(std::chrono::seconds(1));
+    REQUIRE(records.is_open());
+    CHECK(records.range().oldest == earlier.range().oldest);
+}
+
 }  // namespace

@@ -99,7 +99,7 @@ private:
     /// A stamp that is further ahead of this node's clock is wrong.
     static constexpr std::int64_t ahead_ms_max = 60'000;
     static constexpr std::int64_t downtime_ms_max = 24 * 3600'000;
-    /// A failed call at a start or before a snapshot would cost all records. It delays the node by a second at most.
+    /// A failed call at a start or before a snapshot would cost all records. The retries take a second.
     static constexpr unsigned retries_max = 10;
     static constexpr duration retry_after = std::chrono::milliseconds(100);
     static constexpr duration save_again_after = std::chrono::seconds(1);
@@ -127,6 +127,7 @@ private:
     host& host_;
     std::shared_ptr<archive> archive_;
     bool is_open_ = false;
+    bool has_told_shortage_ = false;
     bool is_saved_ = true;  ///< the last sync has succeeded
     bool will_save_again_ = false;
     point end_;

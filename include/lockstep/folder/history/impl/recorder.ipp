@@ -16,8 +16,13 @@ LOCKSTEP_DECL void recorder::try_open(log_index log_end, unsigned retries, uniqu
     };
     run(std::move(job), [this, log_end, retries, then = std::move(done)](result<archive::opened> found) mutable {
         if (!found) {
-            auto again = [this, log_end, retries, last = std::move(then)]() mutable {
-                try_open(log_end, retries - 1, std::move(last));
+            // A shortage says nothing about the files, so the node waits for its end.
+            const bool is_short = lockstep::detail::is_shortage(found.error());
+            if (is_short && !std::exchange(has_told_shortage_, true))
+                host_.observe({report::level::warning,
+                               "the history cannot be opened (" + found.error().message() + "): this node waits"});
+            auto again = [this, log_end, left = is_short ? retries : retries - 1, last = std::move(then)]() mutable {
+                try_open(log_end, left, std::move(last));
             };
             return host_.schedule(host_.now() + retry_after, alive_.guard(std::move(again)));
         }
