@@ -57,6 +57,7 @@ struct idle_member {
     static std::set<node_id> data_peers() { return {}; }
     static std::set<node_id> peers_of(member_kind) { return {}; }
     static bool is_quorum(const std::set<node_id>&) { return true; }
+    static bool is_connected(node_id) { return true; }
     static duration round_trip(node_id) { return {}; }
     static time_point arriving_at(node_id, channel) { return {}; }
 };

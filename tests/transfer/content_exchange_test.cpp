@@ -349,6 +349,18 @@ TEST_CASE("answers wait while the bulk channel is full, and reconnections do not
     CHECK(t.times == 1);
 }
 
+TEST_CASE("no answer is kept for a peer that was lost while its chunks were read") {
+    exchange_world w(2);
+    const made_content c = make_content(1, 2);
+    REQUIRE(w[2].put(c.chunks));
+    w[2].exchange->handle(node_id(1), chunk_query{1, c.refs()});
+    w[2].bulk_is_full = true;
+    w[2].has_connections = false;
+    w[2].exchange->unreachable(node_id(1));
+    w.loop().run_until_idle();
+    CHECK(w[2].exchange->is_idle());
+}
+
 TEST_CASE("chunks are requested again when their bulk connection ends, and not while their answer arrives") {
     exchange_world w(2);
     const made_content c = make_content(1, 3);

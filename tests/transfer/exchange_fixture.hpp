@@ -83,6 +83,7 @@ public:
                 if (alive.lock()) exchange->turn();
             });
         }
+        bool is_connected(node_id) const { return has_connections; }
         time_point arriving_at(node_id, channel) const { return bulk_arriving_at; }
         node_id id() const { return self_; }
         member_options options() const {
@@ -134,6 +135,7 @@ public:
         std::uint64_t upload_limit = 0;
         bool is_single_voter = false;
         bool bulk_is_full = false;
+        bool has_connections = true;
         time_point bulk_arriving_at{};
         std::function<void(chunk_answer&)> forge;
         std::function<void()> answering;  ///< called when the node sends a prepare_answer

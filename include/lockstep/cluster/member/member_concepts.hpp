@@ -87,6 +87,7 @@ concept offers_peers = basic_member<M> && requires(M& m, node_id peer, const env
     { m.members().data_peers() } -> std::same_as<std::set<node_id>>;
     { m.members().peers_of(member_kind{}) } -> std::convertible_to<std::set<node_id>>;
     { m.members().is_quorum(std::set<node_id>{}) } -> std::same_as<bool>;
+    { m.links().is_connected(peer) } -> std::same_as<bool>;
     { m.links().round_trip(peer) } -> std::same_as<duration>;
     { m.links().arriving_at(peer, on) } -> std::same_as<time_point>;
 };
@@ -95,7 +96,6 @@ concept offers_peers = basic_member<M> && requires(M& m, node_id peer, const env
 template <class M>
 concept offers_membership = offers_peers<M> && requires(M& m, node_id peer, bool beats) {
     { m.members() } -> std::same_as<const membership&>;
-    { m.links().is_connected(peer) } -> std::same_as<bool>;
     { m.links().rests(peer) } -> std::same_as<bool>;
     { m.links().reachable() } -> std::same_as<std::set<node_id>>;
     { m.links().silence_of(peer) } -> std::same_as<duration>;

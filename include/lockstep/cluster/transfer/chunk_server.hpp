@@ -49,6 +49,7 @@ public:
                 if (read[i]) answer.chunks[places[i]] = *read[i];
             answers_[from].push_back(std::move(answer));
             drained(from);
+            if (!member_.links().is_connected(from)) unreachable(from);  // it was lost during the read
         };
         reader_.read(here, std::move(send), side_lane::peers);  // even if `here` is empty, to keep answers in order
     }
