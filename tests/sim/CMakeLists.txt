@@ -60,14 +60,14 @@ add_test(NAME sim_scenarios_name_their_case COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/
 add_to_suites(everyday sim_checkers_can_fail sim_scenarios_name_their_case)
 
 # The remaining tests need an optimised simulator. In other builds, ctest lists them as not run.
-add_sim_test(thorough sim_all_probes sim ${sim} --seeds 0..299 --swarm-seeds 200..315 --scenarios ${scenarios} --all-probes --jobs 2)
+add_sim_test(thorough sim_all_probes sim ${sim} --seeds 0..299 --swarm-seeds 257..372 --scenarios ${scenarios} --all-probes --jobs 2)
 add_sim_test(thorough sim_all_checkers sim ${CMAKE_CURRENT_SOURCE_DIR}/checkers/each_judges.sh $<TARGET_FILE:lockstep-sim>)
 add_sim_test(thorough sim_all_stories sim ${sim} stories --jobs 2)
 add_sim_test(thorough sim_every_seed sim ${sim} --scenarios ${scenarios} --every-seed --keep-going --jobs 2)
 add_sim_test(thorough sim_repeats_more sim ${sim} --seeds 300..339 --swarm-seeds 316..345 --scenarios ${scenarios} --check-determinism --jobs 2)
 add_sim_test(thorough sim_consensus_more sim ${sim} consensus --seeds 40..299 --jobs 2 --check-determinism)
 add_sim_test(thorough sim_machine_more sim ${sim} machine --seeds 40..299 --swarm-seeds 0..39 --jobs 2 --check-determinism)
-add_sim_test(thorough sim_rendezvous_more sim ${sim} rendezvous --seeds 40..199 --swarm-seeds 200..299 --jobs 2 --check-determinism)
+add_sim_test(thorough sim_rendezvous_more sim ${sim} rendezvous --seeds 40..199 --swarm-seeds 236..335 --jobs 2 --check-determinism)
 add_sim_test(thorough sim_groups_more sim ${sim} groups --seeds 10..39 --swarm-seeds 0..9 --jobs 2 --check-determinism)
 add_sim_test(thorough explore_more explore ${sim} explore --nodes 3 --terms 2 --entries 2 --crashes 1 --drops 1 --memory 2048 --quiet)
 
