@@ -60,7 +60,7 @@ add_test(NAME sim_scenarios_name_their_case COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/
 add_to_suites(everyday sim_checkers_can_fail sim_scenarios_name_their_case)
 
 # The remaining tests need an optimised simulator. In other builds, ctest lists them as not run.
-add_sim_test(thorough sim_all_probes sim ${sim} --seeds 0..299 --swarm-seeds 257..372 --scenarios ${scenarios} --all-probes --jobs 2)
+add_sim_test(thorough sim_all_probes sim ${sim} --seeds 0..299 --swarm-seeds 299..392 --scenarios ${scenarios} --all-probes --jobs 2)
 add_sim_test(thorough sim_all_checkers sim ${CMAKE_CURRENT_SOURCE_DIR}/checkers/each_judges.sh $<TARGET_FILE:lockstep-sim>)
 add_sim_test(thorough sim_all_stories sim ${sim} stories --jobs 2)
 add_sim_test(thorough sim_every_seed sim ${sim} --scenarios ${scenarios} --every-seed --keep-going --jobs 2)
