@@ -127,6 +127,20 @@ def late_rule_gets_a_warning(nodes: Cluster) -> None:
     until("the status warns", lambda: "`lockstep untrack web/node_modules`" in node.ask("status"))
 
 
+def barrier_says_that_a_node_still_joins(nodes: Cluster) -> None:
+    server = nodes.add()
+    server.save("plan")
+    server.barrier()
+    newcomer = Node(nodes.root, 2, "--listen", nodes.free_address(), "--join", server.ask("invite").split()[-1])
+    nodes.cleanup.callback(newcomer.kill)
+    os.mkfifo(newcomer.directory / "plan")  # so that its first copy stays incomplete
+    newcomer.start()
+    until("it joins", lambda: '"joining":true' in server.ask("status", "--json"))
+    newcomer.kill()
+    done = subprocess.run([os.environ["LOCKSTEP"], "barrier", server.directory], capture_output=True, text=True)
+    assert done.returncode == 0 and "node 2 (unreachable or still joining)" in done.stderr, done
+
+
 run_cases(
     [
         offline_without_rules,
@@ -135,6 +149,7 @@ run_cases(
         upload_shows_files_that_are_not_read_yet,
         advice_joins_the_commits_of_two_nodes,
         late_rule_gets_a_warning,
+        barrier_says_that_a_node_still_joins,
     ],
     sys.argv[1:],
 )

@@ -7,6 +7,7 @@
 #include "node_connection.hpp"
 #include "status_text.hpp"
 
+#include <lockstep/folder/http/wording/cluster_view.hpp>
 #include <lockstep/folder/http/wording/json_fields.hpp>
 #include <lockstep/folder/tree/tree_path.hpp>
 
@@ -32,11 +33,16 @@ std::string not_waited_for_text(const node_target& node, const boost::json::obje
         return "the node runs an earlier release, which does not name the nodes that it did not wait for";
     const boost::json::array& ids = result.at("not_waited_for").get_array();
     if (ids.empty()) return {};
-    const host_names hosts(ask_status(node).body);
+    const boost::json::object status = ask_status(node).body;
+    const host_names hosts(status);
+    const lockstep::wording::view::cluster cluster(status);
     std::string nodes;
-    for (const auto& id : ids)
+    std::string why = "unreachable";
+    for (const auto& id : ids) {
         nodes += (nodes.empty() ? "" : ", ") + hosts.named_in("node " + boost::json::serialize(id));
-    return "did not wait for " + nodes + (hosts.empty() ? " (unreachable)" : ": unreachable");
+        if (cluster.is_joining({{"id", id}})) why = "unreachable or still joining";
+    }
+    return "did not wait for " + nodes + (hosts.empty() ? " (" + why + ")" : ": " + why);
 }
 
 /// Reports a barrier that has passed, or that lacks only paths that need a person. Returns the exit status.
