@@ -131,7 +131,8 @@ class Owners(Servers):
         self.serve("b")
         self.assertEqual(rights("b")["f"][:3], (0, SERVICE_ID, "0o100600"))
         self.assertRegex(root.tries("lockstep status b").stdout, "f: .*no match for group team")
-        root.does("echo 1 >>b/f; chmod u+x b/f; mv b/f b/g; cp -a b/g b/f; lockstep barrier b")
+        root.does("echo 1 >>b/f; chmod u+x b/f; mv b/f b/g; lockstep barrier b")
+        root.does("cp -a b/g b/f; lockstep barrier b")  # a copy is recognised by the content that the node has read
         self.running["b"].stop()
         self.serve("b")
         root.does("echo team:x:63005: >>groups; lockstep barrier b")
