@@ -63,6 +63,11 @@ class NodeProcess(subprocess.Popen[bytes]):
         self.terminate()
         self.wait()
 
+    def kill(self) -> None:
+        """Returns when the process has released its state and its ports."""
+        super().kill()
+        self.wait()
+
 
 class Node:
     def __init__(self, root: Path, number: int, *options: str) -> None:
@@ -83,7 +88,6 @@ class Node:
     def kill(self) -> None:
         if self.process:
             self.process.kill()
-            self.process.wait()
 
     def stop(self) -> None:
         assert self.process

@@ -1,4 +1,5 @@
 """A machine with several users, and nodes that run as one of them or as the system's unit runs them."""
+import json
 import os
 import re
 import shutil
@@ -8,7 +9,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from nodes import PATIENCE_S, Cluster, NodeProcess, cluster, skip, tool
+from nodes import PATIENCE_S, Cluster, NodeProcess, cluster, skip, tool, until
 
 SOURCE = Path(__file__).resolve().parents[3]
 SERVICE_ID, TEAM_ID = 62000, 62001
@@ -79,6 +80,16 @@ class Host(unittest.TestCase):
 
     def join(self, directory: str) -> str:
         return "--join " + root.does(f"lockstep barrier {directory}; lockstep invite {directory}").split()[-1]
+
+    def catch_up(self, directory: str) -> None:
+        """Also waits for the end of the node's join. Until then, the barriers of other nodes leave it out."""
+
+        def has_joined() -> bool:
+            status = json.loads(root.does(f"lockstep status --json {directory}"))
+            return not any(one["joining"] for one in status["members"] if one["id"] == status["id"])
+
+        root.does(f"lockstep barrier {directory}")
+        until(f"{directory} has joined", has_joined)
 
 
 def main() -> None:

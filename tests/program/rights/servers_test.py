@@ -44,7 +44,8 @@ class Servers(Host):
         Path("node.conf").write_text(settings_in("Servers") + settings_in("A bare git repository"))
         self.start_unit("a", "--config node.conf")
         self.start_unit("b", f"--config node.conf {self.join('a')}")
-        root.does("lockstep barrier b; cd a\n" + "".join(re.findall(r"```sh\n(.*?)```", PAGE, re.S)))
+        self.catch_up("b")
+        root.does("cd a\n" + "".join(re.findall(r"```sh\n(.*?)```", PAGE, re.S)))
 
     def daemon(self, name: str, command: str, settings: str, ready: str) -> None:
         path = Path(f"{name}.conf").resolve()
@@ -112,7 +113,6 @@ class Servers(Host):
         User(ACCOUNTS["alice"], TEAM_ID).does("echo plan | tee a/share/plan a/share/overlooked >a/home/alice/notes")
         root.does("setfacl -m u:alice:rwx,d:u:alice:rwx a/share; cd a/share; touch private; chmod 600 private")
         root.does("lockstep barrier a")
-        until("node 2 has joined", lambda: '"joining":true' not in root.does("lockstep status --json a"))
         root.does("cd a\n" + examples_in("Removing an account")[0])
         self.assertEqual(root.does("find b -user alice; getfacl -R b/share | grep -c alice || true"), "0\n")
         self.assertEqual(root.does("stat -c %a b/share/private"), "600\n")
@@ -151,7 +151,6 @@ class Servers(Host):
     def test_a_user_who_is_no_admin_pushes_to_each_server(self) -> None:
         alice = User(ACCOUNTS["alice"], TEAM_ID)
         root.does("install -d -o alice alice")
-        until("node 2 has joined", lambda: '"joining":true' not in root.does("lockstep status --json a"))
         root.does("lockstep barrier --all a; mkfifo b/site/queue; lockstep barrier b; echo x >a/site/queue")
         root.is_refused("lockstep barrier a", "site/queue", 3)
         alice.is_refused("lockstep -C a cat site/queue", "permission denied")

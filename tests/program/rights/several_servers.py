@@ -32,7 +32,7 @@ class Servers(Host):
             root.does(f"mkdir -p {name}; install -d -m 700 -o {user.id} {name}.state")
             self.fixed[name] = f"{name} --state {name}.state {self.listen()} {self.join('a') if self.fixed else ''}"
         self.running[name] = self.start(user, f"{self.fixed[name]} {options}", environment)
-        root.does(f"lockstep barrier {name}")
+        self.catch_up(name)
 
     def spreads(self, author: str, line: str = ":") -> None:
         """Runs the line on one node. Afterwards `a` and `b` have the rights that it has left there."""
