@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # Optimised by default; -DCMAKE_BUILD_TYPE overrides this. Assertions ignore NDEBUG and are always on.
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
@@ -14,6 +14,7 @@ string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${version_line}")
 project(lockstep VERSION ${version} DESCRIPTION "A directory kept identical on every node of a cluster" LANGUAGES CXX)
 
 include(GNUInstallDirs)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)   # there are none, and the scan would rule out ccache and joined sources
 
 # As a subdirectory of another project, Lockstep defines only its libraries by default.
 option(LOCKSTEP_DEVELOPER "Build the programs, tests and benchmarks too" ${PROJECT_IS_TOP_LEVEL})
@@ -73,9 +74,13 @@ set_target_properties(lockstep_tls PROPERTIES EXPORT_NAME tls)
 target_link_libraries(lockstep_tls INTERFACE lockstep OpenSSL::SSL)
 
 if(LOCKSTEP_DEVELOPER)
-    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 12)
-        message(FATAL_ERROR "g++ 12 or later is needed, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. CXX selects another")
+    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+        message(FATAL_ERROR "g++ 16 or later is needed, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. CXX selects another")
     endif()
+    # For the programs, tests and benchmarks. The installed headers stay C++20, since users' programs are built that way.
+    set(CMAKE_CXX_STANDARD 23)
+    set(CMAKE_CXX_STANDARD_REQUIRED ON)
+
     find_package(CLI11 REQUIRED)
     find_package(spdlog REQUIRED)
     find_package(range-v3 REQUIRED)
@@ -133,9 +138,6 @@ endif()
 add_library(lockstep_warnings INTERFACE)
 target_compile_options(lockstep_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-        target_compile_options(lockstep_warnings INTERFACE -Wno-restrict)   # fires on "literal" + std::string: bug 105651
-    endif()
     # Depending on inlining, it fires on the inactive members of a variant, an optional or a string of Boost.JSON.
     target_compile_options(lockstep_warnings INTERFACE -Wno-maybe-uninitialized)
 endif()
@@ -159,6 +161,10 @@ add_library(lockstep_quickest_build INTERFACE)
 target_compile_options(lockstep_quickest_build INTERFACE $<$<CONFIG:Release>:-Og>)
 # At -Og, g++ cannot inline what xxhash 0.8.3 forces inline, and stops.
 target_compile_definitions(lockstep_quickest_build INTERFACE XXH_NO_INLINE_HINTS=1)
+
+# The installed programs carry the C++ runtime, so they run on systems whose own is older than the compiler's.
+add_library(lockstep_own_runtime INTERFACE)
+target_link_options(lockstep_own_runtime INTERFACE "$<$<CXX_COMPILER_ID:GNU>:-static-libstdc++;-static-libgcc>" LINKER:--as-needed)
 
 # The implementation files of the library and of Boost are compiled once for all targets below, in one source for each
 # layer. The simulator needs lockstep_portable and lockstep_json. lockstep_compiled adds the real system.

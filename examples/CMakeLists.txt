@@ -76,14 +76,16 @@ set_target_properties(lockstep_real_node PROPERTIES ${lockstep_joined})
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lockstep/*.cpp)
 list(REMOVE_ITEM sources lockstep/main.cpp ${node_sources})
 add_library(lockstep_program STATIC ${sources})
+# As shared libraries, spdlog and fmt would bring a second C++ runtime into the program.
+target_compile_definitions(lockstep_program PUBLIC FMT_HEADER_ONLY)
 target_link_libraries(lockstep_program
-    PUBLIC lockstep_real_node CLI11::CLI11 spdlog::spdlog PRIVATE lockstep_warnings lockstep_quick_build)
+    PUBLIC lockstep_real_node CLI11::CLI11 spdlog::spdlog_header_only PRIVATE lockstep_warnings lockstep_quick_build)
 # The commands are compiled together, because headers take most of the time.
 set_target_properties(lockstep_program PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 
 add_executable(lockstep_main lockstep/main.cpp)
 set_target_properties(lockstep_main PROPERTIES OUTPUT_NAME lockstep RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
-target_link_libraries(lockstep_main PRIVATE lockstep_program lockstep_warnings lockstep_quickest_build)
+target_link_libraries(lockstep_main PRIVATE lockstep_program lockstep_own_runtime lockstep_warnings lockstep_quickest_build)
 install(TARGETS lockstep_main)
 
 if(PROJECT_IS_TOP_LEVEL)

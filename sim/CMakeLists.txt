@@ -97,5 +97,5 @@ target_link_libraries(lockstep_sim_server PRIVATE lockstep_portable lockstep_sim
 
 add_executable(lockstep-sim ${main_source} ${operator_new_source})
 set_target_properties(lockstep-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
-target_link_libraries(lockstep-sim PRIVATE lockstep_sim_server lockstep_sim_program lockstep_warnings)
+target_link_libraries(lockstep-sim PRIVATE lockstep_sim_server lockstep_sim_program lockstep_own_runtime lockstep_warnings)
 install(TARGETS lockstep-sim)

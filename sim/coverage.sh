@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # sim/coverage.sh [SEEDS]: measures which lines and branches of include/ the seeds of `lockstep-sim all` reach.
-# The default is 0..999. Needs the packages clang-19, llvm-19 and libclang-rt-19-dev. See docs/internals/simulator.md.
+# The default is 0..999. Needs the packages clang-22, llvm-22 and libclang-rt-22-dev. See docs/internals/simulator.md.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 seeds=${1:-0..999}
@@ -12,7 +12,7 @@ usage="usage: sim/coverage.sh [FIRST..LAST]; shows the code that these seeds of 
 case ${1:-} in -h | --help) echo "$usage"; exit ;; esac
 [[ $# -le 1 && $seeds =~ ^([0-9]{1,9})\.\.([0-9]{1,9})$ ]] && [ "${BASH_REMATCH[1]}" -le "${BASH_REMATCH[2]}" ] ||
     { echo "$usage" >&2; exit 2; }
-hash clang++-19 llvm-cov-19 llvm-profdata-19 || { echo "Install clang-19, llvm-19 and libclang-rt-19-dev." >&2; exit 2; }
+hash clang++-22 llvm-cov-22 llvm-profdata-22 || { echo "Install clang-22, llvm-22 and libclang-rt-22-dev." >&2; exit 2; }
 cmake --preset coverage >/dev/null
 cmake --build build/coverage --parallel "$jobs" --target lockstep-sim >&2
 rm -rf "$out"
@@ -24,9 +24,9 @@ echo "Running the seeds $seeds." >&2
 status=0
 seq 0 $((jobs - 1)) | xargs -P "$jobs" -I{} env "LLVM_PROFILE_FILE=$out/{}%c.profraw" \
     "$simulator" all --seeds "$seeds" --shard "{}/$jobs" --jobs 1 --keep-going >"$out/runs.txt" || status=1
-llvm-profdata-19 merge --sparse "$out"/*.profraw -o "$out/all.profdata"
+llvm-profdata-22 merge --sparse "$out"/*.profraw -o "$out/all.profdata"
 
-cov() { llvm-cov-19 "$@" --instr-profile "$out/all.profdata" "$simulator" include; }
+cov() { llvm-cov-22 "$@" --instr-profile "$out/all.profdata" "$simulator" include; }
 cov show --show-branches=count --show-instantiations=false --output-dir "$out"
 mv "$out/coverage$PWD/include" "$out"
 rm -r "$out/coverage"

@@ -13,7 +13,7 @@ build_jobs() { cmake -DLOCKSTEP_JOIN_SOURCES="$(cached LOCKSTEP_JOIN_SOURCES)" -
 links_a_program() {
     local compiler=("$CXX")
     has_command "$CXX" || read -ra compiler <<<"$CXX"   # with a launcher or flags
-    "${compiler[@]}" -std=c++20 -x c++ - -o /dev/null <<<'int main() { throw 0; }' 2>/dev/null
+    "${compiler[@]}" -std=c++23 -x c++ - -o /dev/null <<<'int main() { throw 0; }' 2>/dev/null
 }
 
 check_environment() {
@@ -23,7 +23,7 @@ check_environment() {
     fi
     # A typing error, or a C compiler, must not look like a missing package.
     if [ -n "${CXX:-}" ] && ! links_a_program; then
-        echo "CXX=$CXX: cannot build a C++20 program" >&2
+        echo "CXX=$CXX: cannot build a C++23 program" >&2
         return 2
     fi
 }

@@ -11,7 +11,8 @@ cd "$(dirname "$(readlink -f "$0")")/.."
 source tests/changes.sh
 jobs=$(cmake -P tests/jobs.cmake)
 places=(include sim examples)
-flags=(-std=c++20 -Iinclude -I. -DBOOST_ASIO_SEPARATE_COMPILATION -DBOOST_BEAST_SEPARATE_COMPILATION)
+flags=(-std=c++23 -Iinclude -I. -DBOOST_ASIO_SEPARATE_COMPILATION -DBOOST_BEAST_SEPARATE_COMPILATION)
+flags+=(--gcc-install-dir="$(dirname "$(g++ -print-libgcc-file-name)")")   # as in toolchains/clang++
 # A source file is checked without the library's implementation files. The build gives these paths to the tests.
 source_flags=(-DLOCKSTEP_SEPARATE_COMPILATION -DLOCKSTEP_SEPARATE_DISK_JOBS -DCATCH_CONFIG_FAST_COMPILE)
 source_flags+=(-DLOCKSTEP_{PROGRAM,BANK,EMBED,FAILPOINTS,SOURCE_DIR,DEPENDENCY_DIR}='"path"')
@@ -50,7 +51,7 @@ tidy() {
     shift
     while [ "$(jobs -rp | wc -l)" -ge "$jobs" ]; do wait -n || true; done
     {
-        said=$(clang-tidy-19 --quiet --config-file=.clang-tidy "$@" "$file" -- "${flags[@]}" 2>&1) && exit
+        said=$(clang-tidy-22 --quiet --config-file=.clang-tidy "$@" "$file" -- "${flags[@]}" 2>&1) && exit
         touch "$work/found"
         grep -v '^[0-9]* warnings.* generated\.$' <<<"$said"
     } &

@@ -13,7 +13,8 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
 
-COMPILER = ("clang++-19", "-std=c++20", "-Iinclude", "-I.", "-fpch-instantiate-templates")
+# Users may include the headers in C++20.
+COMPILER = ("tests/toolchains/clang++", "-std=c++20", "-Iinclude", "-I.", "-fpch-instantiate-templates")
 # The cost of a header from outside, in headers of the project. Only the speed depends on these guesses.
 BOOST_WEIGHT = 20
 OTHER_WEIGHT = 3
@@ -45,7 +46,7 @@ def weight(name: str) -> int:
 
 
 def group_by_base(names: set[str]) -> dict[str, list[str]]:
-    """Picks the base that saves most, while one does. A base has none itself: clang 19 crashes on such chains."""
+    """Picks the base that saves most, while one does. A base has none itself: such chains have crashed clang."""
     users = {base: [name for name in names if name != base and base in reached(name)] for base in sorted(names)}
     saved = dict.fromkeys(names, 0)
     base_of = {name: name for name in sorted(names)}

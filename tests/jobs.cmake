@@ -1,7 +1,7 @@
 # Decides how many compilers fit this machine or container (docs/internals/building.md). `cmake -P jobs.cmake` prints the number.
 # Its test sets `system_root` to a directory with its own /proc and /sys.
 
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 
 # The memory that a compiler is given, for separate sources and for joined ones.
 set(job_mib 1500)

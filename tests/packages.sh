@@ -1,17 +1,21 @@
 # Sourced by scripts: what each system calls the dependencies, and functions that install packages (docs/internals/building.md).
 
 # apt takes the first alternative that this release of Debian or Ubuntu has.
-apt_dependencies=('g++ (>= 4:12)' 'cmake (>= 3.25)' ninja-build ccache patch 'libboost-dev (>= 1.81) | libboost1.81-dev'
+apt_dependencies=(binutils libc6-dev ninja-build ccache patch 'libboost-dev (>= 1.81) | libboost1.81-dev'
     libssl-dev libxxhash-dev libcereal-dev librange-v3-dev libcli11-dev libspdlog-dev libfmt-dev 'libcatch2-dev | catch2'
     libbenchmark-dev libsqlite3-dev)
 dnf_dependencies=(gcc-c++ cmake ninja-build ccache patch boost-devel openssl-devel xxhash-devel cereal-devel
     range-v3-devel cli11-devel spdlog-devel catch-devel google-benchmark-devel sqlite-devel)
 pacman_dependencies=(gcc cmake ninja ccache patch boost openssl xxhash cereal range-v3 cli11 spdlog catch2 benchmark sqlite)
-conda_dependencies=(gxx 'sysroot_linux-64>=2.34' cmake ninja ccache patch libboost-devel openssl xxhash cereal range-v3
-    cli11 spdlog catch2 benchmark libsqlite)
-[ "$(uname -m)" != aarch64 ] || conda_dependencies=("${conda_dependencies[@]/linux-64/linux-aarch64}")
+conda_platform=linux-64
+[ "$(uname -m)" != aarch64 ] || conda_platform=linux-aarch64
+conda_dependencies=('gxx>=16' "sysroot_$conda_platform>=2.34" 'cmake>=4.4' ninja ccache patch libboost-devel openssl xxhash
+    cereal range-v3 cli11 spdlog catch2 benchmark libsqlite)
 
 has_command() { command -v "$1" >/dev/null; }
+
+# prints_at_least VERSION COMMAND...: whether the command prints this version, or a later one.
+prints_at_least() { [[ $("${@:2}" 2>/dev/null) =~ [0-9][0-9.]* ]] && printf '%s\n' "$1" "$BASH_REMATCH" | sort -CV; }
 
 # RHEL 9, its rebuilds and Amazon Linux 2023 have dnf too, but their Boost is too old.
 is_fedora() { grep -Eqsx 'ID="?fedora"?' /etc/os-release; }
@@ -77,14 +81,17 @@ ask_for_conda() {
 
 # Installs all that the build needs on Debian and Ubuntu. Elsewhere, it prints the command and fails.
 install_dependencies() {
-    local environment sudo=() otherwise="If you cannot get the packages that way,"
+    local environment sudo=() tools=() otherwise="If you cannot get the packages that way,"
     [ "$EUID" = 0 ] || sudo=(sudo)
     if environment=$(conda_environment); then
         ask_to_run "Packages are missing." \
             "$(conda_program)" install --prefix "$environment" -c conda-forge "${conda_dependencies[@]}"
     elif has_command apt-get && has_command dpkg-query; then
-        apt_satisfy "${apt_dependencies[@]}" && return
-        [ $? != 2 ] || otherwise="apt cannot provide the dependencies."
+        # These two often come from elsewhere, since many releases have only older ones.
+        prints_at_least 16 ${CXX:-c++} -dumpversion || tools+=('g++ (>= 4:16)')
+        prints_at_least 4.4 cmake --version || tools+=('cmake (>= 4.4)')
+        apt_satisfy "${tools[@]}" "${apt_dependencies[@]}" && return
+        [ $? != 2 ] || otherwise="apt cannot provide the dependencies, which include g++ 16 and CMake 4.4."
         ask_for_conda "$otherwise"
     elif has_command dnf && is_fedora; then
         ask_to_run "Packages are missing." "${sudo[@]}" dnf install "${dnf_dependencies[@]}" || ask_for_conda "$otherwise"

@@ -70,6 +70,10 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - run: tests/toolchains/install.sh
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: actions/cache@v4
         with:
           path: ${{ env.CCACHE_DIR }}
@@ -97,10 +101,13 @@ jobs:
     container:
       image: ${{ matrix.image }}
       options: --init
+      volumes: ["/usr/share/miniconda:/usr/share/miniconda"]
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - name: Provide g++ and CMake
+        run: PATH=$PATH:/usr/share/miniconda/bin tests/toolchains/install.sh
       - run: tests/run.sh
 
   # The program's package depends on the libraries of the release that built it.
@@ -111,11 +118,15 @@ jobs:
     strategy:
       matrix:
         debian: [12, 13]
-    container: debian:${{ matrix.debian }}
+    container:
+      image: debian:${{ matrix.debian }}
+      volumes: ["/usr/share/miniconda:/usr/share/miniconda"]
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - name: Provide g++ and CMake
+        run: PATH=$PATH:/usr/share/miniconda/bin tests/toolchains/install.sh
       - run: examples/lockstep/package/build_packages.sh
       - uses: actions/upload-artifact@v6
         with:

@@ -27,6 +27,12 @@ endfunction()
 
 add_consumer_test(thorough subdirectory ${CMAKE_CURRENT_SOURCE_DIR}/project consumer
     -DLOCKSTEP_SOURCES=${PROJECT_SOURCE_DIR})
+# A user who has only Boost's headers names their directory. This only configures the library.
+add_test(NAME consumer_boost_headers COMMAND sh -c "'${CMAKE_COMMAND}' --fresh -LA -S '${PROJECT_SOURCE_DIR}' -B boost_headers \
+-G '${CMAKE_GENERATOR}' '-DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}' -DLOCKSTEP_DEVELOPER=OFF \
+-DBoost_NO_BOOST_CMAKE=ON '-DBOOST_INCLUDEDIR=${Boost_INCLUDE_DIRS}' | grep ^Boost_INCLUDE_DIR:")
+set_tests_properties(consumer_boost_headers PROPERTIES TIMEOUT 120 LABELS consumer)
+add_to_suites(long consumer_boost_headers)
 # The project of docs/library.md, as the page shows it, and with the page's flags.
 file(READ ${PROJECT_SOURCE_DIR}/docs/library.md page)
 if(NOT page MATCHES "cmake -B build -DCMAKE_CXX_FLAGS=([^ ]+)")

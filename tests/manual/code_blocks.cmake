@@ -5,7 +5,7 @@
 #
 # As a script: cmake -DTO=DIRECTORY -P code_blocks.cmake
 
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 set(manual_pages README.md docs/library.md docs/installing.md docs/calls.md docs/concepts/replicable.md
     docs/running_a_service.md docs/concepts/README.md docs/library_layers.md docs/stored_machines.md docs/groups.md
     docs/simulating_a_service.md docs/concepts/operations.md)

@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/../.."
 source tests/packages.sh
 prefix=$PWD/build/newest_gcc
-ensure_conda "$prefix" "${conda_dependencies[@]}" 'gxx>=16' 'libboost-devel>=1.91' 'cmake>=4' 'catch2>=3' 'cli11>=2.7'
+ensure_conda "$prefix" "${conda_dependencies[@]}" 'libboost-devel>=1.91' 'catch2>=3' 'cli11>=2.7'
 ensure_commands curl git python3
 export PATH=$prefix/bin:$PATH CXX=$prefix/bin/g++ CMAKE_PREFIX_PATH=$prefix
 unset LOCKSTEP_NO_SKIPS LOCKSTEP_LEFT_OUT   # the other stages answer for skips

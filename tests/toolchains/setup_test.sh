@@ -14,7 +14,7 @@ system() {
     rm -rf "${work:?}"/* && mkdir "$work"/{bin,tests}
     cp "$tests"/{build,packages}.sh "$work/tests"
     sed -i "s|/etc/os-release|$work/os-release|" "$work/tests/packages.sh"
-    for name in dirname env grep mkdir readlink rm sed uname; do ln -s "$(command -v "$name")" "$work/bin"; done
+    for name in dirname env grep mkdir readlink rm sed sort uname; do ln -s "$(command -v "$name")" "$work/bin"; done
     for name; do program "$name"; done
     program sudo '[ "$1" = -n ] || exec "$@"'
     program cmake 'test -e installed'
@@ -47,10 +47,22 @@ has calls '^apt-get satisfy .*libboost-dev.* --yes'
 configure 0
 lacks calls apt-get
 
+echo "apt is asked for the compiler and CMake only if those at hand are too old"
+debian true
+program c++ 'echo 16.2.0'
+program cmake 'echo cmake version 4.10.1; test -e installed'
+configure 0
+lacks calls '^apt-get .*\(g++\|cmake\)'
+debian true
+program c++ 'echo 12'
+program cmake 'echo cmake version 4.3.9; test -e installed'
+configure 0
+has calls '^apt-get .* g++ (>= 4:16) cmake (>= 4.4) .* --yes'
+
 echo "apt removes nothing unasked"
 debian 'echo Remv libboost1.74-dev'
 configure 1
-has said "apt-get satisfy .* 'cmake (>= 3.25)' "
+has said "apt-get satisfy .* 'cmake (>= 4.4)' "
 has said 'conda create'
 lacks calls --yes
 

@@ -178,10 +178,7 @@ void add_transfers(std::string& text, const object& status) {
     // Without an edit, a file is read only to confirm that it has not changed.
     if (number_of(group_of(status, "queue_depths"), "large_edits") == 0)
         std::erase_if(transfers, [](const object* one) { return text_of(*one, "what") == "reading"; });
-    // Running transfers come first. clang 19 warns inside the std::stable_partition of libstdc++ 12.
-    auto next = transfers.begin();
-    for (auto at = next; at != transfers.end(); ++at)
-        if (number_of(**at, "rate") != 0) std::rotate(next++, at, at + 1);
+    std::ranges::stable_partition(transfers, [](const object* one) { return number_of(*one, "rate") != 0; });
     for (std::size_t i = 0; i < std::min(transfers.size(), paths_shown_max); ++i)
         add_line(text, "transfer", transfer_text(*transfers[i]));
     if (transfers.size() > paths_shown_max)

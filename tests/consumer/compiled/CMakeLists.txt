@@ -1,6 +1,6 @@
 # A standalone project that uses lockstep::compiled of an installed copy. It builds and runs those parts of the manual
 # that need a node of their own. MANUAL is the directory of the manual's code blocks.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(compiled_consumer LANGUAGES CXX)
 
 # The package is found in a subdirectory first, and then twice here.

@@ -1,5 +1,5 @@
 # The program of docs/groups.md, against an installed copy. MANUAL is the directory of the manual's code blocks.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(groups_consumer LANGUAGES CXX)
 
 find_package(lockstep REQUIRED)

@@ -1,5 +1,5 @@
 # A standalone project with one program for each compiled part of an installed copy. Each links that part alone.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(parts_consumer LANGUAGES CXX)
 
 find_package(lockstep REQUIRED)

@@ -1,6 +1,6 @@
 # A standalone project that uses Lockstep, from its sources or from an installation. ../CMakeLists.txt builds it,
 # separately from the build under test.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer LANGUAGES CXX)
 
 if(LOCKSTEP_SOURCES)

@@ -22,7 +22,7 @@ def install_tools() -> None:
     for settings in HERE.glob("*.json"):
         shutil.copy(settings, WORK)
     if not installed.exists() or installed.read_bytes() != lock.read_bytes():
-        subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=WORK, check=True)
+        subprocess.run(["npm", "ci", "--engine-strict", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=WORK, check=True)
         shutil.copy(lock, installed)
 
 

@@ -118,8 +118,8 @@ inline void narrow(fitted_rights& rights) {
     auto& [mode, value, missing] = rights;
     const bool lacks_group = value.owner && missing.contains({account_kind::group, value.owner->group});
     const bool has_acl = value.acls && !value.acls->access.empty();
-    acl_entries access = has_acl ? value.acls->access
-                                 : acl_entries{{acl_tag::owning_group, {}, static_cast<std::uint8_t>(mode >> 3 & 7)}};
+    acl_entries access{{acl_tag::owning_group, {}, static_cast<std::uint8_t>(mode >> 3 & 7)}};
+    if (has_acl) access = value.acls->access;
     access.push_back({acl_tag::others, {}, static_cast<std::uint8_t>(mode & 7)});
     leave_out(access, missing);
     if (lacks_group) replace_owning_group(access);
