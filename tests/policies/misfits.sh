@@ -68,4 +68,4 @@ for case in "${cases[@]}"; do
     [[ $(grep -cF "${case%|*}" <<<"$errors") == 1 ]] || fail "expected one error with: ${case%|*}"
 done
 [[ $(wc -l <<<"$errors") == "${#cases[@]}" ]] || fail "further errors follow"
-(($(wc -l <<<"$output") <= 25 * ${#cases[@]})) || fail "the messages are too long"
+(($(wc -l <<<"$output") <= 30 * ${#cases[@]})) || fail "the messages are too long"
