@@ -14,6 +14,7 @@
 #include <filesystem>
 #include <iostream>
 #include <list>
+#include <tuple>
 
 #if defined(LOCKSTEP_PORTABLE) || !defined(__linux__)
 static_assert(std::same_as<lockstep::standard_policies::file_system, lockstep::os::portable_file_system>);
@@ -46,8 +47,8 @@ std::uint64_t run_cluster(const fs::path& directory, char** addresses) {
         nodes.emplace_back(handlers.get_executor(), options_of(id, directory, addresses), log);
         nodes.back().async_start(use_future).get();
     }
-    for (auto& n : nodes) n.async_apply({"alice", 10}, use_future).get();
-    for (auto& n : nodes) n.async_snapshot(use_future).get();
+    for (auto& n : nodes) std::ignore = n.async_apply({"alice", 10}, use_future).get();
+    for (auto& n : nodes) std::ignore = n.async_snapshot(use_future).get();
     auto& last = nodes.back();
     last.async_wait([](const ledger& l) { return l.pending.empty(); }, use_future).get();
     for (auto& n : nodes)
