@@ -14,7 +14,7 @@ string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${version_line}")
 project(lockstep VERSION ${version} DESCRIPTION "A directory kept identical on every node of a cluster" LANGUAGES CXX)
 
 include(GNUInstallDirs)
-set(CMAKE_CXX_SCAN_FOR_MODULES OFF)   # there are none, and the scan would rule out ccache and joined sources
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)   # Lockstep has no modules, and the scan rules out ccache and joined sources
 
 # As a subdirectory of another project, Lockstep defines only its libraries by default.
 option(LOCKSTEP_DEVELOPER "Build the programs, tests and benchmarks too" ${PROJECT_IS_TOP_LEVEL})
@@ -77,7 +77,7 @@ if(LOCKSTEP_DEVELOPER)
     if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
         message(FATAL_ERROR "g++ 16 or later is needed, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. CXX selects another")
     endif()
-    # For the programs, tests and benchmarks. The installed headers stay C++20, since users' programs are built that way.
+    # The programs, tests and benchmarks are C++23. The installed headers must still compile as C++20.
     set(CMAKE_CXX_STANDARD 23)
     set(CMAKE_CXX_STANDARD_REQUIRED ON)
 
@@ -140,6 +140,8 @@ target_compile_options(lockstep_warnings INTERFACE -Wall -Wextra -Wpedantic -Wsh
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # Depending on inlining, it fires on the inactive members of a variant, an optional or a string of Boost.JSON.
     target_compile_options(lockstep_warnings INTERFACE -Wno-maybe-uninitialized)
+else()
+    target_compile_options(lockstep_warnings INTERFACE -Wno-c2y-extensions)   # Catch2's macros use __COUNTER__
 endif()
 
 # g++ spends up to a quarter of its time collecting garbage. With enough memory it need not start before 2 GiB.
@@ -162,7 +164,7 @@ target_compile_options(lockstep_quickest_build INTERFACE $<$<CONFIG:Release>:-Og
 # At -Og, g++ cannot inline what xxhash 0.8.3 forces inline, and stops.
 target_compile_definitions(lockstep_quickest_build INTERFACE XXH_NO_INLINE_HINTS=1)
 
-# The installed programs carry the C++ runtime, so they run on systems whose own is older than the compiler's.
+# The installed programs carry the C++ runtime, so they also run on systems that have an older libstdc++.
 add_library(lockstep_own_runtime INTERFACE)
 target_link_options(lockstep_own_runtime INTERFACE "$<$<CXX_COMPILER_ID:GNU>:-static-libstdc++;-static-libgcc>" LINKER:--as-needed)
 

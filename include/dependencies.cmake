@@ -8,7 +8,7 @@ if(NOT (TARGET Boost::headers OR BOOST_ROOT OR BOOSTROOT OR BOOST_INCLUDEDIR OR 
     find_package(Boost 1.81 CONFIG QUIET)
 endif()
 if(NOT (TARGET Boost::headers AND Boost_FOUND AND Boost_VERSION_STRING VERSION_GREATER_EQUAL 1.81))
-    cmake_policy(SET CMP0167 OLD)   # only within this file
+    cmake_policy(SET CMP0167 OLD)   # keeps FindBoost, for this file only
     find_package(Boost 1.81 QUIET)
 endif()
 

@@ -7,11 +7,8 @@ add_library(lockstep_test_main STATIC main.cpp skip.cpp)
 set_source_files_properties(skip.cpp PROPERTIES COMPILE_DEFINITIONS LOCKSTEP_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 target_include_directories(lockstep_test_main PUBLIC ${PROJECT_SOURCE_DIR})
 target_compile_definitions(lockstep_test_main PUBLIC CATCH_CONFIG_FAST_COMPILE)
-# Catch2's macros use __COUNTER__, which clang calls an extension. The option counts only after -Wpedantic.
-add_library(lockstep_catch INTERFACE)
-target_link_libraries(lockstep_catch INTERFACE Catch2::Catch2)
-target_compile_options(lockstep_catch INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>)
-target_link_libraries(lockstep_test_main PUBLIC lockstep_compiled lockstep_quickest_build lockstep_warnings lockstep_catch)
+target_link_libraries(lockstep_test_main
+    PUBLIC lockstep_compiled Catch2::Catch2 lockstep_quickest_build PRIVATE lockstep_warnings)
 
 # Extra libraries that each area links. The real node and the simulated node are each instantiated once, in the
 # libraries of their programs.

@@ -87,7 +87,7 @@ install_dependencies() {
         ask_to_run "Packages are missing." \
             "$(conda_program)" install --prefix "$environment" -c conda-forge "${conda_dependencies[@]}"
     elif has_command apt-get && has_command dpkg-query; then
-        # These two often come from elsewhere, since many releases have only older ones.
+        # Many releases lack a recent g++ and CMake, so users may have installed them without apt.
         prints_at_least 16 ${CXX:-c++} -dumpversion || tools+=('g++ (>= 4:16)')
         prints_at_least 4.4 cmake --version || tools+=('cmake (>= 4.4)')
         apt_satisfy "${tools[@]}" "${apt_dependencies[@]}" && return

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# install.sh [ROOT]: gives a Debian or Ubuntu that lacks them g++ 16 and CMake 4.4, from conda-forge. Unlike the compiler
-# of a conda environment, this one builds with the system's libraries. All programs of the system get its libstdc++, so
-# use it in a container or a chroot. It needs root, and conda, mamba or micromamba.
+# install.sh [ROOT]: installs g++ 16 and CMake 4.4 from conda-forge on Debian or Ubuntu. Unlike the compiler of a conda
+# environment, this g++ builds with the system's libraries. Its libstdc++ replaces the system's for all programs, so run
+# the script only in a container or for a chroot. It needs root, and conda, mamba or micromamba.
 set -euo pipefail
 [[ $# -le 1 && -d ${1:-}/etc && $EUID = 0 ]] || { echo "usage, as root: install.sh [ROOT]" >&2; exit 2; }
 source "$(dirname "$(readlink -f "$0")")/../packages.sh"
