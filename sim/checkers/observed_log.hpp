@@ -119,6 +119,7 @@ public:
     }
     std::uint64_t bytes() const { return log_.bytes(); }
     void close() {
+        ledger_ = nullptr;  // a closed log refuses all writes, so no later start may find them
         alive_ = std::make_shared<int>(0);
         log_.close();
     }
