@@ -30,9 +30,10 @@ public:
             std::string path = m.disk().path_of(call.fd);
             if (!is_data_at_stake(m, path, *m.disk().inode_of(call.fd))) return;
             world_.judged(checker_id::final_syncs);
+            const std::string state = state_path(m.options().state, path);
             failed_.push_back({&m, m.system()->who, std::move(path), world_.now(), m.jobs().stalled});
-            const inode_ptr synced = m.disk().inode_of(call.fd), journal = m.disk().find(m.options().state + "/synced");
-            if (!journal || (synced != journal && synced != m.disk().find(m.options().state))) return;
+            const inode_ptr synced = m.disk().inode_of(call.fd), journal = m.disk().find(state + "/synced");
+            if (!journal || (synced != journal && synced != m.disk().find(state))) return;
             failed_.back().journal = journal;
             failed_.back().journal_bytes = journal->content.size();
         });
@@ -59,6 +60,13 @@ private:
         std::weak_ptr<disk_inode> journal{};
         std::size_t journal_bytes = 0;  ///< 0: the sync was of another file
     };
+
+    /// The fault `root-gone` renames the replicated directory, and so moves a state directory that is inside it.
+    static std::string state_path(const std::string& usual, const std::string& synced_path) {
+        if (!usual.ends_with("/.lockstep")) return usual;
+        const std::string moved = usual.substr(0, usual.rfind('/')) + ".away/.lockstep";
+        return synced_path.starts_with(moved) ? moved : usual;
+    }
 
     /// A failed journal refuses all records, so an idle node may stop only at its next one.
     bool goes_on(const failed_sync& f) const {
