@@ -306,7 +306,9 @@ void provenance::note_copy(const folder::command& command, const folder::tree& b
     const entry_id fresh{command.session, command.sequence};
     if (is_write && after.find(fresh)) saved_as_[fresh] = {command.entry, command.path};
     // A file that is new, moved or brought back has itself become the copy if another one has its name.
-    const auto there = after.resolve(command.path);
+    // Another node may have renamed the directory, so the command's path counts only if that directory is gone.
+    const auto there = after.is_directory(command.where.parent) ? after.child(command.where.parent, command.where.name)
+                                                                : after.resolve(command.path);
     const bool seeks_name = command.what == folder::operation::move || !before.find(command.entry);
     if (there && *there != command.entry && seeks_name && after.find(command.entry))
         saved_as_[command.entry] = {is_write ? command.entry : *there, command.path};
