@@ -101,6 +101,7 @@ private:
         sim_disk& disk;
         std::vector<edit> awaited;  ///< in the order of the log
         std::vector<edit> recent;   ///< those that have arrived since the node last had all
+        std::vector<edit> latest;   ///< the files of the last batch, which may be queued although the node has all
         bool has_changed = false;
     };
 
@@ -117,7 +118,9 @@ private:
             return earlier.path == made.path || earlier.path == made.former_path ||
                    (moves_all_below && earlier.result && folder::is_within(earlier.path, made.former_path));
         };
-        if (std::erase_if(on.awaited, meets) != 0 || std::ranges::any_of(on.recent, meets)) on.recent.push_back(made);
+        const bool is_queued = std::ranges::any_of(on.recent, meets) ||
+                               std::ranges::any_of(on.latest, [&](const edit& e) { return e.path == made.path; });
+        if (std::erase_if(on.awaited, meets) != 0 || is_queued) on.recent.push_back(made);
         else if (!has_arrived(on, made)) on.awaited.push_back(made);
     }
 
@@ -129,7 +132,7 @@ private:
     }
 
     void judge(world& w, watched_disk& on) const {
-        std::vector<edit> missing;
+        std::vector<edit> missing, files;
         for (edit& e : on.awaited) {
             if (!has_arrived(on, e)) {
                 missing.push_back(std::move(e));
@@ -143,8 +146,10 @@ private:
                            std::to_string(e.index.value) + " before " + overtaken->path + " of index " +
                            std::to_string(overtaken->index.value),
                        "an edit overtakes an earlier one");
+            if (e.result && e.result->type == folder::entry_type::file) files.push_back(e);
             on.recent.push_back(std::move(e));
         }
+        if (missing.size() != on.awaited.size()) on.latest = std::move(files);
         if (missing.empty()) on.recent.clear();
         on.awaited = std::move(missing);
     }

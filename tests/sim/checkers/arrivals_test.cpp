@@ -117,6 +117,25 @@ TEST_CASE("an edit may overtake only those in other top-level directories") {
     CHECK(n.failed_checker() == "write_order");
 }
 
+TEST_CASE("only the file that a node has written last may keep its place in the queue") {
+    const std::string early = GENERATE("2", "3");
+    lagging_node n;
+    for (const char* name : {"1", "2", "3"}) {
+        n.create(std::string("a/") + name);
+        n.arrives("a", name);
+    }
+    for (const char* path : {"a/1", "a/2", "a/3"}) {
+        folder::command removal = n.about(folder::operation::remove, path, folder::entry_type::file);
+        removal.entry = n.tree.resolve(path).value();
+        removal.content_base = n.tree.find(removal.entry)->content_version;
+        removal.placement_base = n.tree.find(removal.entry)->placement_version;
+        n.commit(removal);
+    }
+    n.as_node([&] { n.remove("/data/a", early); });
+    n.order.after_event(n.w);
+    CHECK(n.failed_checker() == (early == "2" ? "write_order" : ""));
+}
+
 TEST_CASE("a directory leaves its name only after its author's earlier edits") {
     const bool is_in_order = GENERATE(true, false);
     lagging_node n;
