@@ -467,6 +467,7 @@ private:
                                entry_id saved_file = root_entry);
     LOCKSTEP_DECL void note_proposal(const folder::command& command, entry_id entry);
     LOCKSTEP_DECL void note_state(entry_id entry);
+    LOCKSTEP_DECL void note_if_empty(const finding& found);
     LOCKSTEP_DECL void sync_found(const finding& found, const local_record& record, bool has_new_name);
     LOCKSTEP_DECL void sync_names_in(entry_id directory);
     LOCKSTEP_DECL void sync_way_to(entry_id directory);

@@ -46,6 +46,7 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
             if (found.disk.type == file_type::directory && (found.what == kind::moved || may_close(found)))
                 return wait_for_directory(found.entry, found.path, generation);
             if (found.what == kind::changed && found.content_changed && !found.chunked) note_read(found);
+            if (found.what == kind::changed && !found.content_changed) note_if_empty(found);
             // A barrier from before the undecided edit was read waits for that edit, but not for the next one.
             if (found.what == kind::changed && found.disk.type == file_type::regular)
                 generation = std::max(generation, undecided_.at(by_entry_.at(found.entry)).scanned_in);

@@ -41,6 +41,18 @@ LOCKSTEP_DECL void edit_tracker::note_read(const finding& found, std::optional<e
         notes_.emplace_back(whole_record{known->id, found.disk.inode, found.hash, found.disk.mtime_ns});
 }
 
+/// Call for new attributes that wait for an undecided command. After a boot, an empty file counts as whole only with
+/// the mtime at which it was read (torn_files.hpp). So the new mtime is noted, and synced before the note replaces the
+/// old one.
+LOCKSTEP_DECL void edit_tracker::note_if_empty(const finding& found) {
+    if (found.disk.type != file_type::regular || found.disk.size != 0) return;
+    // A touch does not make a torn file whole.
+    if (detail::yields_to_cluster(undecided_.at(by_entry_.at(found.entry)).command)) return;
+    const local_record known = *local_.find(found.entry);
+    syncs_.add({found.path, found.disk, found.sync});
+    notes_.emplace_back(whole_record{known.id, found.disk.inode, known.hash, found.disk.mtime_ns});
+}
+
 /// Call for the finding of a proposed edit. `record` is the entry's new one.
 LOCKSTEP_DECL void edit_tracker::sync_found(const finding& found, const local_record& record, bool has_new_name) {
     const bool was_drifted = drifted_.erase(record.id) != 0;
