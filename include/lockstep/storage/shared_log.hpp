@@ -177,7 +177,7 @@ private:
         for (const detail::group_damage& victim : judged) recovery_.mend(victim);
         for (const auto& [id, group] : index_.groups()) heads_.restore(id, group.head(), group.describe().runs);
         refusal_ = {};
-        for (const auto& [group, intact_after, is] : judged)
+        for (const auto& [group, intact_after, doubted_stamp, is] : judged)
             if (holds(group))
                 enqueue(is == detail::group_damage::outcome::gone ? heads_.erase(group)
                                                                   : heads_.write(group, heads_.of(group)));

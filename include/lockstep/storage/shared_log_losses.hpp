@@ -20,12 +20,14 @@ struct group_damage {
     enum class outcome : std::uint8_t {
         spared,  ///< its snapshot has the damaged entries. It keeps the log after them
         lost,    ///< it will not vote, and that is durable. It keeps the log before the damage
-        gone,    ///< it has no other files. Its log is erased
+        gone,    ///< its other files were erased. Its log is erased too
     };
 
     group_id group;
     /// The log after this position, the term and the vote are intact. Empty if they may not be.
     std::optional<log_position> intact_after{};
+    /// The stamp of its remaining records, if their erasure may be among the lost ones.
+    std::optional<std::uint64_t> doubted_stamp{};
     outcome is = outcome::lost;
 };
 

@@ -69,7 +69,8 @@ public:
             return {errc::corrupt, "the shared log lacks entry " + std::to_string(end.index.value) + " of group " +
                                        std::to_string(newest.group.value)};
         victims_.push_back({newest.group});
-        if (!may_lack_head && end.term != unknown_term) victims_.back().intact_after = end;
+        if (may_lack_head) victims_.back().doubted_stamp = newest.head.stamp;
+        else if (end.term != unknown_term) victims_.back().intact_after = end;
         damaged_.emplace(newest.group, remains);
         return {};
     }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/cluster/codec/state.hpp>
+#include <lockstep/cluster/groups/group_directory.hpp>
 #include <lockstep/cluster/groups/host_directory.hpp>
 #include <lockstep/cluster/groups/log_doubts.hpp>
 #include <lockstep/cluster/node/state/state_files.hpp>
@@ -12,7 +13,7 @@
 
 namespace lockstep::detail {
 
-/// Sets the outcome. If that is `lost`, the group's directory has a durable mark afterwards.
+/// Sets the outcome. Unless that is `spared`, the group's directory, if it has one, has a durable mark afterwards.
 template <file_system FileSystem>
 result<> judge_damage(FileSystem& fs, const std::string& host, storage::detail::group_damage& victim) {
     using outcome = storage::detail::group_damage::outcome;
@@ -20,6 +21,15 @@ result<> judge_damage(FileSystem& fs, const std::string& host, storage::detail::
     auto state = fs.open_directory(path);
     victim.is = outcome::gone;
     if (!state) return state.error() == errc::not_found ? result<>() : state.error();
+
+    if (victim.doubted_stamp) {
+        // If the group was erased and created again, the remaining records are those of the former group. The new one
+        // may have lost records too.
+        const auto stamp = read_stamp(fs, *state);
+        if (lockstep::detail::is_shortage(stamp.error())) return stamp.error();
+        const bool is_created_again = stamp ? *stamp != *victim.doubted_stamp : stamp.error() == errc::not_found;
+        if (is_created_again) return doubt_log(fs, path);
+    }
 
     auto bytes = storage::detail::read_file_retrying(fs, *state, snapshot_file_name);
     if (lockstep::detail::is_shortage(bytes.error())) return bytes.error();
