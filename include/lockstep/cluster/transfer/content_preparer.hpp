@@ -131,13 +131,13 @@ public:
         forget_peers(fetched_for - stale_after);
     }
 
-    /// Call for a purge. A query that came after its command protects a content that nobody will propose. Chunks that
-    /// are needed after all are fetched again, as after a restart.
+    /// Call for a purge. A query that came after its command protects a content that nobody will propose. Even one
+    /// that has just arrived may be old, so all are forgotten. A peer repeats the queries that it still needs, and
+    /// their chunks are then fetched again, as after a restart.
     void forget_unconfirmed_requests() {
         pins_.clear();
-        for (auto& [key, wish] : for_peers_)
-            if (wish.questions.empty()) wish.until = rt_.now();
-        forget_stale_requests();
+        ahead_.clear();
+        forget_peers(fetched_for);
     }
 
     void turn() {
