@@ -25,7 +25,9 @@ struct edit_syncs {
         inode_sync sync{};  ///< empty if the scan has kept no descriptor
     };
     std::vector<inode> inodes;
-    std::map<std::string, file_status> directories;  ///< those that have gained or lost a name, by path
+    /// Those that have gained or lost a name, by path. Their stat results come from the journal, so the device numbers
+    /// may be those of an earlier boot.
+    std::map<std::string, file_status> directories;
 
     void add(inode one) {
         if (inodes.size() >= descriptors_max) one.sync = {};
@@ -59,12 +61,17 @@ public:
         // Children sort behind their parents, so each directory is visited once.
         for (directories_ = wanted.directories; !directories_.empty();) {
             const auto last = directories_.extract(std::prev(directories_.end()));
-            if (!synced_.contains(last.mapped().device)) LOCKSTEP_TRY(sync_names(last.key(), last.mapped()));
+            LOCKSTEP_TRY(sync_names(last.key(), last.mapped()));
         }
         return {};
     }
 
 private:
+    struct opened_directory {
+        directory handle;
+        std::uint64_t device;
+    };
+
     /// Syncs each device on which one call is quicker than all the fsyncs.
     void sync_busy_devices([[maybe_unused]] const edit_syncs& wanted) {
         if constexpr (syncs_volumes<FileSystem>) {
@@ -72,9 +79,11 @@ private:
             for (const auto& one : wanted.inodes) paths_by_device[one.disk.device].push_back(&one.path);
             for (const auto& [path, disk] : wanted.directories) paths_by_device[disk.device].push_back(&path);
             for (const auto& [device, paths] : paths_by_device) {
-                auto near = paths.size() > 1 ? open_on(device, *paths.front()) : make_error_code(errc::not_found);
+                if (paths.size() < 2) continue;
+                auto near = open_above(*paths.front());
+                if (!near || near->device != device) continue;
                 // An error may be that of another program's file, so the fsyncs decide.
-                if (near && fs_.prefers_volume_sync(*near, paths.size()) && fs_.sync_volume(*near))
+                if (fs_.prefers_volume_sync(near->handle, paths.size()) && fs_.sync_volume(near->handle))
                     synced_.insert(device);
             }
         }
@@ -92,7 +101,7 @@ private:
         if (one.sync) return as_final(one.sync());
         const split_path at(one.path);
         if (one.disk.type == file_type::directory) return sync_opened(fs_.open_directory_at(root_, one.path), one);
-        if (one.disk.type != file_type::regular) return sync_device_of(one);  // no call syncs a link
+        if (one.disk.type != file_type::regular) return sync_device_of(one.path);  // no call syncs a link
         auto parent = fs_.open_directory_at(root_, at.parent);
         return sync_opened(parent ? fs_.open_file(*parent, at.name, open_mode::read, 0) : parent.error(), one);
     }
@@ -101,30 +110,31 @@ private:
     result<> sync_opened(result<Handle> opened, const edit_syncs::inode& one) {
         const auto now = opened ? fs_.status(*opened) : result<file_status>(opened.error());
         if (lockstep::detail::is_shortage(now.error())) return now.error();
-        if (!now || !same_inode(*now, one.disk)) return sync_device_of(one);
+        if (!now || !same_inode(*now, one.disk)) return sync_device_of(one.path);
         if constexpr (std::is_same_v<Handle, directory>) return as_final(fs_.sync_directory(*opened));
         else return as_final(fs_.sync_file(*opened));
     }
 
     /// For an inode that cannot be opened, because it has moved or after `chmod 0`. An error of the sync may be that of
     /// another program's file, so it does not stop the node.
-    result<> sync_device_of([[maybe_unused]] const edit_syncs::inode& one) {
+    result<> sync_device_of([[maybe_unused]] const std::string& path) {
         if constexpr (syncs_volumes<FileSystem>) {
-            if (synced_.contains(one.disk.device)) return {};
-            auto near = open_on(one.disk.device, one.path);
+            auto near = open_above(path);
             if (lockstep::detail::is_shortage(near.error())) return near.error();
-            if (near && fs_.sync_volume(*near)) synced_.insert(one.disk.device);
+            if (!near || synced_.contains(near->device)) return {};
+            if (fs_.sync_volume(near->handle)) synced_.insert(near->device);
         }
         return {};
     }
 
-    /// The nearest directory above `path` that can be opened, if it is on the device.
-    result<directory> open_on(std::uint64_t device, const std::string& path) {
+    /// The nearest directory above `path` that can be opened.
+    result<opened_directory> open_above(const std::string& path) {
         const std::string parent = split_path(path).parent;
         auto opened = fs_.open_directory_at(root_, parent);
         const auto now = opened ? fs_.status(*opened) : result<file_status>(opened.error());
-        if (now) return now->device == device ? std::move(opened) : make_error_code(errc::not_found);
-        return parent.empty() || lockstep::detail::is_shortage(now.error()) ? now.error() : open_on(device, parent);
+        if (now) return opened_directory{std::move(*opened), now->device};
+        if (parent.empty() || lockstep::detail::is_shortage(now.error())) return now.error();
+        return open_above(parent);
     }
 
     /// Unless the directory is surely the known one, a user may have moved, removed or replaced it. That change must
@@ -132,10 +142,11 @@ private:
     result<> sync_names(const std::string& path, const file_status& known) {
         auto opened = fs_.open_directory_at(root_, path);
         if (!opened && !is_changed_by_user(opened.error())) return opened.error();
-        if (opened) LOCKSTEP_TRY(as_final(fs_.sync_directory(*opened)));
-        if (opened.error() == errc::permission_denied) LOCKSTEP_TRY(sync_device_of({path, known}));
-        if (path.empty()) return {};
         const auto now = opened ? fs_.status(*opened) : result<file_status>(opened.error());
+        const bool is_durable = now && synced_.contains(now->device);
+        if (opened && !is_durable) LOCKSTEP_TRY(as_final(fs_.sync_directory(*opened)));
+        if (opened.error() == errc::permission_denied) LOCKSTEP_TRY(sync_device_of(path));
+        if (path.empty()) return {};
         if (!now || !same_inode(*now, known) || may_be_coarse(known.birth_ns))
             directories_.try_emplace(split_path(path).parent);
         return {};
