@@ -13,6 +13,7 @@
 #include <lockstep/folder/mirror/edits/opened_directories.hpp>
 #include <lockstep/folder/mirror/edits/removed_directories.hpp>
 #include <lockstep/folder/mirror/edits/torn_files.hpp>
+#include <lockstep/folder/mirror/local/bare_accounts.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/local/skip_reason.hpp>
@@ -135,11 +136,10 @@ public:
         announced_.forget(path);
         return !rights || announced_.add(path, std::move(*rights), local_);
     }
-    /// A conflict copy is written as a new file, but has the accounts that this node has sent for its original.
-    bool owes_names_of_copy(const local_record& copy) const {
-        const auto owed = owing_copies_.find(copy.id);
-        return owed != owing_copies_.end() && owed->second == bare_accounts_of(*copy.metadata);
-    }
+    /// Whether an entry that is written as a new file has bare numbers that this node has sent.
+    bool owes_names_of_new(const local_record& fresh) const { return owed_.covers(fresh); }
+    /// The bare numbers of such files that have been written.
+    bare_accounts take_newly_owed() { return std::exchange(newly_owed_, {}); }
     /// For the first scan after the journal was lost. If a seemingly new file equals the committed file at its path,
     /// adds it to the local tree without a proposal, and returns true. A proposal would create a new version, with
     /// which other nodes' edits of the current version would conflict.
@@ -579,8 +579,8 @@ private:
     opened_directories opened_;
     detail::former_inodes former_;
     detail::announced_rights announced_;
-    static constexpr std::size_t owing_copies_max = 4096;
-    std::map<entry_id, bare_accounts> owing_copies_;  // the latest conflict copies of edits that lacked names
+    owed_names owed_;
+    bare_accounts newly_owed_;
     std::map<entry_id, std::uint32_t> closed_modes_;  // of directories with a temporary mode, or whose chmod waits
     detail::removed_directories removed_directories_;
     gone_versions gone_;

@@ -5,9 +5,12 @@
 
 #include <algorithm>
 #include <compare>
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace lockstep::sync {
 
@@ -79,5 +82,32 @@ inline bool still_owes_names(const local_record& record, const file_metadata& co
     const bare_accounts bare = bare_accounts_of(committed, record.fit);
     return !bare.empty() && std::ranges::includes(owed_by(record), bare);
 }
+
+/// The names that this node owes for entries without a local record. The node may yet write such an entry as a new file:
+/// a conflict copy, or a removed file that another node has edited meanwhile.
+class owed_names {
+public:
+    static constexpr std::size_t entries_max = 4096;
+
+    /// `source` is the last record of the entry, or that of a conflict copy's original.
+    void note(entry_id entry, const local_record& source) {
+        bare_accounts owed = owed_by(source);
+        by_entry_.erase(entry);
+        if (owed.empty()) return;
+        if (by_entry_.size() == entries_max) by_entry_.erase(by_entry_.begin());
+        by_entry_.emplace(entry, std::move(owed));
+    }
+
+    /// Like still_owes_names(), for the first record of a file that the node writes.
+    bool covers(const local_record& fresh) const {
+        const auto owed = by_entry_.find(fresh.id);
+        if (owed == by_entry_.end()) return false;
+        const bare_accounts bare = bare_accounts_of(*fresh.metadata);
+        return !bare.empty() && std::ranges::includes(owed->second, bare);
+    }
+
+private:
+    std::map<entry_id, bare_accounts> by_entry_;
+};
 
 }  // namespace lockstep::sync

@@ -93,6 +93,8 @@ public:
     void turn() {
         if (!context_.rights.metadata.has_owners()) return;
         if (!std::exchange(has_read_records_, true)) read_records();
+        for (const sync::bare_account& account : context_.tracker.take_newly_owed())
+            if (owed_.insert(account).second) ask_soon();
         if (next_due() <= context_.now()) ask();
     }
 

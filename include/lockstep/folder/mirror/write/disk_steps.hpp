@@ -63,7 +63,7 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
         sync::local_record record = local ? *local : sync::local_record{};
         static_cast<folder::local_entry&>(record) = step.result;
         record.owes_names =
-            local ? sync::still_owes_names(*local, *record.metadata) : tracker.owes_names_of_copy(record);
+            local ? sync::still_owes_names(*local, *record.metadata) : tracker.owes_names_of_new(record);
         const bool writes =
             step.what == planned_kind::write_content ||
             (step.what == planned_kind::set_attributes && local && needs_new_inode(*local, record, scope));

@@ -584,6 +584,7 @@ LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     set_holds_ignored(entry, false);
     const known_record old = local_.find(entry);
     if (old) torn_.replaced(*old);
+    if (old) owed_.note(entry, *old);
     if (const auto path = old && old->type == folder::entry_type::directory ? local_.path_of(entry) : std::nullopt)
         removed_directories_.add(entry, *path, modes_above(entry, *path + '/'));
     local_.erase(entry);
