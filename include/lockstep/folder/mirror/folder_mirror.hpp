@@ -60,7 +60,7 @@ public:
         if (recovered.state.synced.root().disk.inode == 0) reader_.start_without_records();
         if (recovered.state.is_disk_current) context_.current_until = sync::scan_queue::background;
         sync::detail::torn_files torn(recovered.state);
-        tracker_.start(session, std::move(recovered.state.synced), std::move(torn));
+        tracker_.start(session, std::move(recovered.state.synced), std::move(torn), std::move(recovered.state.owed));
         ignore_.start(std::move(ignore_rules), [this] { turn_soon(); });
         for (auto& item : recovered.displaced) displaced_.add(std::move(item), /*generation=*/0, /*asked=*/true);
         committed_.for_each([&](const folder::entry& e) {

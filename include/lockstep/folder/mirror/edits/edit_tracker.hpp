@@ -103,8 +103,9 @@ public:
     explicit edit_tracker(tracker_options o = {}) : options_(o) {}
 
     /// Call first. `session` is the session of this run, and `local` describes the files on the disk.
-    void start(session_id session, local_tree local, detail::torn_files torn = {}) {
+    void start(session_id session, local_tree local, detail::torn_files torn = {}, owed_names owed = {}) {
         torn_ = std::move(torn);
+        owed_ = std::move(owed);
         session_ = session;
         local_ = std::move(local);
         local_.for_each_held([this](const local_record& record) {

@@ -16,7 +16,8 @@ namespace lockstep::sync {
 using entry_states = std::vector<known_record>;
 
 /// Takes all proposals out of `state`, and returns the states of each entry that has a committed one. A committed edit
-/// of a displaced file updates its intent. The content of an uncommitted edit goes to `state.read`.
+/// of a displaced file updates its intent. The content of an uncommitted edit goes to `state.read`. Fills
+/// `state.owed`.
 LOCKSTEP_DECL std::map<entry_id, entry_states> take_own_edits(journal_state& state, const committed_changes& changes);
 
 /// Adds the proposals of the file `proposed`, in which versions up to 0.4 kept them. Skips unreadable records.
