@@ -98,8 +98,9 @@ private:
     /// Users may put a copy of the directory, marker included, in its place. It must be known without the marker, too.
     void remember(directory& root) {
         if (!locks().is_apart()) return;
-        std::string described = describe_root(fs_, root);
-        if (described != remembered_ && remember_root(fs_, *locks().home(), root)) remembered_ = std::move(described);
+        const auto described = describe_root(fs_, root);
+        if (!described || *described == remembered_) return;
+        if (remember_root(fs_, *locks().home(), root)) remembered_ = *described;
     }
 
     /// Keeps git away from the `.lockstep` of each mounted disk, too. Visits a disk once.

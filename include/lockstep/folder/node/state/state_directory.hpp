@@ -275,7 +275,8 @@ private:
         const bool takes_budget = is_new_ || options.spare_max.value_or(all_spares) != all_spares;
         if (takes_budget && options.log_format >= shapes_log_format) identity_.has_budget = true;
         // A directory that contains the state needs no other proof.
-        if (identity_.marked && locks_.is_apart() && !is_own_marker(read_marker()) && !is_known_root(fs_, home(), root))
+        const bool lacks_marker = identity_.marked && locks_.is_apart() && !is_own_marker(read_marker());
+        if (lacks_marker && !sync::detail::conclusive(check_known_root(fs_, home(), root)))
             return {errc::not_found,
                     locks_.root_path() +
                         " does not contain this node's marker file .lockstep/marker: is its disk mounted?",
