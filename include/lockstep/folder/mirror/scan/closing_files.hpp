@@ -7,7 +7,9 @@
 #pragma once
 
 #include <lockstep/folder/mirror/local/closing_pauses.hpp>
+#include <lockstep/folder/mirror/local/local_tree.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <set>
@@ -52,6 +54,10 @@ public:
         return paths;
     }
     time_point next_due() const { return looks_.empty() ? never : looks_.begin()->first; }
+    /// Whether a look at or below `path` is still to come.
+    bool any_waits_in(const std::string& path) const {
+        return std::ranges::any_of(looks_, [&](const auto& look) { return lies_in(look.second, path); });
+    }
 
 private:
     struct file {

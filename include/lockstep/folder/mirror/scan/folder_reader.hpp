@@ -140,7 +140,7 @@ public:
     /// Whether a file in the directory at `path` is being read, or will be scanned because of a change.
     bool has_changes_in(const std::string& path) const {
         return queue_.has_changes_in(path) || tracker_.waits_to_scan_in(path) || large_.any_read_in(path) ||
-               saves_.any_waits_in(path);
+               saves_.any_waits_in(path) || closing_.any_waits_in(path);
     }
 
     sync::unread unread_in(const std::string& path) const {
