@@ -41,6 +41,8 @@ struct disk_action {
     std::string original{};  ///< for a new conflict copy: the name of the file beside it that has won
     bool is_trial = false;   ///< a write without content, which only finds out whether its accounts exist by now
     std::optional<std::uint32_t> final_mode{};  ///< as in folder::action
+    /// If the step adds a name below the root: what the local tree says is the directory that gets it.
+    std::optional<file_status> parent{};
 };
 
 /// Whether the step only writes to the journal.

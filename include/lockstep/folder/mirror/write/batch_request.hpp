@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,16 @@ inline std::vector<entry_id> unrecorded_way_to(const std::string& volume, const 
     return lacking;
 }
 
+/// The directory to which the step adds a name. Nothing for the root, and for a directory that the same batch makes.
+inline std::optional<file_status> expected_parent(const disk_action& action, const local_tree& local) {
+    using kind = disk_action::kind;
+    const bool is_new_file = action.what == kind::write && !action.expected;
+    if (!is_new_file && action.what != kind::make_directory && action.what != kind::move) return std::nullopt;
+    const known_record parent = local.find(action.record.where.parent);
+    if (!parent || parent->type != folder::entry_type::directory || parent->disk.inode == 0) return std::nullopt;
+    return parent->disk;
+}
+
 /// Adds what the materialiser needs beyond the plan. A file above `piece_bytes` was fsynced when it was read.
 inline void complete_request(disk_request& request, const edit_tracker& tracker, std::uint64_t piece_bytes) {
     using kind = disk_action::kind;
@@ -32,6 +43,7 @@ inline void complete_request(disk_request& request, const edit_tracker& tracker,
         // Only scan_records knows when a directory's listing time may safely be written to the journal.
         action.record.listed_ns = 0;
         action.is_synced = action.record.size > piece_bytes;
+        action.parent = expected_parent(action, tracker.local());
         if (action.expected && (action.what == kind::write || action.what == kind::remove_file))
             action.parent_modes = tracker.modes_above(action.expected->where.parent, action.path);
     }

@@ -5,6 +5,7 @@
 #include <lockstep/folder/mirror/local/disk_types.hpp>
 #include <lockstep/folder/mirror/local/local_tree.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
+#include <lockstep/folder/mirror/local/staging.hpp>
 #include <lockstep/folder/mirror/local/time_grain.hpp>
 
 #include <algorithm>
@@ -54,6 +55,7 @@ public:
         for (const auto& path : {step.path, step.to_path})
             if (!path.empty()) scan({.path = path});
         if (step.what == kind::remove_directory) scan({.path = step.path, .inside = true});
+        if (step.parent) scan({.path = sync::split_path(step.to_path.empty() ? step.path : step.to_path).parent});
     }
 
 private:

@@ -87,10 +87,17 @@ struct disk_batch {
     std::set<std::string> listed{};  ///< directories that is_listed() has found
 
     /// Opens the directory into which a step puts a file. Where case is ignored, the path of a removed directory `d`
-    /// may lead into `D`. That counts as not_found.
-    result<std::shared_ptr<directory>> open_target(const std::string& path) {
+    /// may lead into `D`. That counts as not_found. So does a directory that a user has put in the place of `expected`:
+    /// a file in there would look as if that user had moved it.
+    result<std::shared_ptr<directory>> open_target(const std::string& path,
+                                                   const std::optional<file_status>& expected) {
         auto opened = rights.open(path);
         if (opened && !is_listed(path)) return make_error_code(errc::not_found);
+        if (!opened || !expected) return opened;
+        const auto now = fs.status(**opened);
+        if (!now) return now.error();
+        // A newly mounted volume makes the step's rename fail, and is handled then.
+        if (now->mount != mount_point::yes && !same_inode(*now, *expected)) return make_error_code(errc::not_found);
         return opened;
     }
     /// Whether each name in the path of an existing directory is spelled as readdir returns it.

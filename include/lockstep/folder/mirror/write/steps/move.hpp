@@ -83,7 +83,7 @@ void move_entry(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const bool parked = action.path.empty();
     const split_path from(parked ? parked_name(action.entry) : action.path);
     auto source = parked ? result<std::shared_ptr<directory>>(batch.staging) : rights.open(from.parent);
-    auto target = batch.open_target(to.parent);
+    auto target = batch.open_target(to.parent, action.parent);
     if (!source) return step.lost(source.error());
     if (!target) return step.fail(target.error());
     auto before = fs.status_at(**source, from.name);

@@ -75,7 +75,7 @@ template <file_system FileSystem, class Journal>
 void put_content(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const disk_action& action = step.action;
     const split_path at(action.path);
-    auto parent = batch.open_target(at.parent);
+    auto parent = batch.open_target(at.parent, action.parent);
     if (!parent) return batch.drop_and_fail(step, parent.error());
     if (!give_attributes_to_staged(batch, step, **parent, at.name)) return;
     const auto is_unwritten = watch_placement(batch.fs, *batch.staging, step.staged.name, step.staged.disk);
