@@ -66,19 +66,24 @@ public:
     /// The record's inode under any name.
     std::optional<sighting> find(const local_record& record) {
         auto found = in_place(record);
-        return found ? found : search(record.disk);
+        return found ? found : search(record);
     }
 
-    /// Finds a directory or an expected file. Complexity: the first call lists all directories.
-    std::optional<sighting> search(const file_status& inode) {
+    /// Finds a directory or an expected file that was last known at `former`, or in that directory. Complexity: the first
+    /// call lists all directories.
+    std::optional<sighting> search(const file_status& inode, const std::optional<std::string>& former) {
         if (!std::exchange(has_walked_, true)) walk();
         for (auto [at, end] = paths_.equal_range(inode.inode); at != end; ++at) {
             auto found = look_at(at->second);
             if (!found || !same_inode(found->disk, inode)) continue;
+            if (former && is_on_other_volume(found->path, *former)) continue;
             // Without a birth time, a new file may have reused the inode number.
             if (inode.birth_ns != 0 || same_thing_but_ctime(found->disk, inode)) return found;
         }
         return std::nullopt;
+    }
+    std::optional<sighting> search(const local_record& record) {
+        return search(record.disk, recorded_.last_path_of(record.where.parent));
     }
 
     static bool is_in_staging(const std::string& path) {
@@ -88,6 +93,18 @@ public:
 private:
     static std::string staging_of(const std::string& volume) {
         return folder::join(folder::join(volume, control_directory), staging_name);
+    }
+
+    /// No inode leaves its volume, but two volumes may have inodes with the same number and birth time. A volume that is
+    /// not at its recorded path may be anywhere.
+    bool is_on_other_volume(const std::string& path, const std::string& former) const {
+        return !disk_.is_away(former) && open_volume_of(path) != open_volume_of(former);
+    }
+    std::string open_volume_of(const std::string& path) const {
+        std::string innermost;
+        for (const auto& [top, staging] : disk_.volumes)
+            if (top.size() > innermost.size() && lies_in(path, top)) innermost = top;
+        return innermost;
     }
 
     std::optional<sighting> look_at(const std::optional<std::string>& path) {
@@ -110,7 +127,7 @@ private:
         for (const local_record& state : states)
             if (auto found = in_place(state)) return found;
         for (const local_record& state : states)
-            if (auto found = search(state.disk)) return found;
+            if (auto found = search(state)) return found;
         // After `rm -r d; mkdir d`, the directory keeps its id.
         for (const local_record& state : states)
             if (auto found = occupant(state); found && !recorded_.find_inode(found->disk, state.where.parent))

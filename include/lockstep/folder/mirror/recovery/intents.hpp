@@ -81,7 +81,7 @@ private:
     /// Records the new file or directory, if it has reached its path. A scan finds what a user has done to it since.
     void find_built(const intent_record& intent, const std::optional<file_status>& at_path, bool has_exchanged) {
         const bool is_there = at_path && same_inode(*at_path, intent.built);
-        const auto found = is_there ? detail::sighting{intent.path, *at_path} : find_moved(intent.built);
+        const auto found = is_there ? detail::sighting{intent.path, *at_path} : find_moved(intent);
         const bool was_taken = is_taken(disk_.out.state, intent) && !disk_.out.state.rebooted;
         sometimes(probe::intent_done_unrecorded, is_there);
         if (found && intent.record.type == folder::entry_type::directory) place_directory(intent, *found);
@@ -99,8 +99,9 @@ private:
     }
 
     /// Finds a new file or directory that a user has moved away from its path.
-    std::optional<detail::sighting> find_moved(const file_status& built) {
-        auto found = finder_.search(built);
+    std::optional<detail::sighting> find_moved(const intent_record& intent) {
+        const file_status& built = intent.built;
+        auto found = finder_.search(built, intent.path);
         if (!found || detail::entry_finder<FileSystem>::is_in_staging(found->path)) return std::nullopt;
         // A failed step deletes its file. A user's new one may get that inode number, and within a second its birth time.
         const bool differs = found->disk.size != built.size || found->disk.mtime_ns != built.mtime_ns;
@@ -151,7 +152,7 @@ private:
             (void)fs_.remove_file(*disk_.staging, old);  // the old file never left its place
             return false;
         }
-        const bool was_placed = (at_path && same_inode(*at_path, intent.built)) || find_moved(intent.built);
+        const bool was_placed = (at_path && same_inode(*at_path, intent.built)) || find_moved(intent);
         if (built && !was_placed) disk_.discard(intent.staged, built->type);
         if (built && was_placed) (void)fs_.remove_file(*disk_.staging, intent.staged);
         if (!was_placed && !at_path && put_back(old, intent.path)) {

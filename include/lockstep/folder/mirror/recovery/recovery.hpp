@@ -172,7 +172,7 @@ private:
     void restore_mode(const loosened_record& loosened, finder_type& finder) {
         const auto there = disk_.status_of(loosened.path);
         const auto found = there && same_inode(*there, loosened.disk) ? detail::sighting{loosened.path, *there}
-                                                                      : finder.search(loosened.disk);
+                                                                      : finder.search(loosened.disk, loosened.path);
         if (!found || found->disk.mode != (loosened.disk.mode | loosened_bits)) return;
         sometimes(probe::lent_rights_taken_back);
         auto opened = disk_.open(found->path);

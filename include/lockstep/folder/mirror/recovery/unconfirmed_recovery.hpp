@@ -65,7 +65,7 @@ private:
         record->listed_ns = 0;
         record->seen = {};
         auto found = finder_.occupant(*record);
-        if (!found) found = finder_.search(record->disk);
+        if (!found) found = finder_.search(*record);
         if (found && found->disk.type == record->disk.type && record->type != folder::entry_type::symlink) {
             record->mode = recorded_mode(*record, found->disk.mode);
             record->disk.mode = found->disk.mode;
