@@ -20,3 +20,22 @@ TEST_CASE("a failed deletion in staging is reported and repeated") {
     CHECK_FALSE(sweeper.is_stuck());
     CHECK(w.staging().empty());
 }
+
+TEST_CASE("a draft gets its name back although the first renames fail") {
+    using namespace sync_test;
+    const std::string draft = std::string(sync::draft_prefix) + sha256(as_bytes("manifest")).to_string();
+    disk_world w;
+    w.write(".lockstep/staging/new-1-0-" + draft, "content");
+    w.box().set_call_faults([](const sim::pending_call& call) {
+        return call.kind == sim::fs_call::rename ? make_error_code(errc::io_error) : error_code();
+    });
+    lockstep::detail::staging_sweeper sweeper(w.box().system()->runtime, w.fs(), w.root());
+    sweeper.add({}, {"new-1-0-" + draft});
+    w.wait(std::chrono::seconds(5));
+    CHECK(sweeper.is_stuck());
+    w.box().set_call_faults({});
+    w.wait(std::chrono::seconds(5));
+    CHECK_FALSE(sweeper.is_stuck());
+    CHECK(w.staging().size() == 1);
+    CHECK(w.staging().contains(draft));
+}

@@ -70,7 +70,7 @@ struct mirror_context {
     mirror_reports reports{root.native_path, node};
     detail::rights_log rights_log{committed, options, node, detail::own_user(fs)};
     proposal_log<Runtime, FileSystem, Journal> proposals{rt, fs, root, journal, node, reports};
-    detail::staging_sweeper<Runtime, FileSystem> sweeper{rt, fs, root};
+    detail::staging_sweeper<Runtime, FileSystem> sweeper{rt, fs, root, node.thin};
 
     static constexpr duration short_turns_for = std::chrono::seconds(1);
     time_point short_turns_until{};

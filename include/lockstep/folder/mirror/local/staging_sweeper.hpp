@@ -1,12 +1,15 @@
 // Deletes files in staging that nothing refers to: those of a large removal, and those whose deletion has failed.
 // Freeing blocks is the slowest part of a removal, so it runs beside the batches. A start deletes the remaining files.
+// A draft is not deleted, but gets its name back (see discard_built()).
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
+#include <lockstep/folder/mirror/local/thin_files.hpp>
 #include <lockstep/folder/mirror/local/volumes.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <string>
@@ -25,7 +28,9 @@ public:
     static constexpr std::size_t job_files_max = 32;
     static constexpr duration retry_after = std::chrono::seconds(1);
 
-    staging_sweeper(Runtime& rt, FileSystem& fs, const sync::root_location& root) : rt_(rt), fs_(fs), root_(root) {}
+    /// `thin` is told of the drafts that return. It may be null.
+    staging_sweeper(Runtime& rt, FileSystem& fs, const sync::root_location& root, sync::thin_files* thin = nullptr)
+        : rt_(rt), fs_(fs), root_(root), thin_(thin) {}
     staging_sweeper(const staging_sweeper&) = delete;
     staging_sweeper& operator=(const staging_sweeper&) = delete;
 
@@ -68,10 +73,13 @@ private:
         for (; !waiting_.empty() && waiting_.back().volume == volume && names.size() < job_files_max;
              waiting_.pop_back())
             names.push_back(std::move(waiting_.back().name));
+        const bool has_drafts =
+            std::ranges::any_of(names, [](const std::string& name) { return !sync::draft_named_in(name).empty(); });
         lockstep::offload(
             rt_, lane::large, [&fs = fs_, root = root_, volume, names] { return remove(fs, root, volume, names); },
-            alive_.guard([this, volume](const std::vector<std::string>& left) {
+            alive_.guard([this, volume, has_drafts](const std::vector<std::string>& left) {
                 for (const std::string& name : left) add_failed(volume, name);
+                if (has_drafts && thin_) thin_->staging_changed();
                 sweep();
             }));
     }
@@ -83,8 +91,8 @@ private:
         auto staging = root ? sync::open_staging(fs, *root, volume) : root.error();
         std::vector<std::string> left;
         for (const std::string& name : names) {
-            const error_code why = staging ? fs.remove_file(*staging, name).error() : staging.error();
-            if (is_transient(why)) left.push_back(name);
+            const bool is_left = staging ? sync::discard_built(fs, *staging, name) : is_transient(staging.error());
+            if (is_left) left.push_back(name);
         }
         return left;
     }
@@ -92,6 +100,7 @@ private:
     Runtime& rt_;
     FileSystem& fs_;
     const sync::root_location& root_;
+    sync::thin_files* thin_;
     std::vector<file> waiting_;
     std::vector<file> failed_;
     bool is_running_ = false;

@@ -47,15 +47,14 @@ result<> retire(FileSystem& fs, const root_location& root, typename FileSystem::
 }
 
 /// Deletes a new file that did not reach its path. A draft is part of a majority, and gets its name back. Blocking.
-/// Returns whether the file is still to be deleted.
+/// Returns whether the call has failed, and is worth another try.
 template <file_system FileSystem>
 bool discard_built(FileSystem& fs, typename FileSystem::directory& staging, const std::string& staged) {
     const std::string draft = draft_named_in(staged);
     if (draft.empty()) return lockstep::detail::is_transient(fs.remove_file(staging, staged).error());
     sometimes(probe::draft_returned);
     if (auto file = fs.open_file(staging, staged, open_mode::read, 0)) (void)fs.set_mode(*file, 0600);
-    (void)fs.rename(staging, staged, staging, draft, rename_mode::replace);
-    return false;
+    return lockstep::detail::is_transient(fs.rename(staging, staged, staging, draft, rename_mode::replace).error());
 }
 
 /// An old version in staging.
