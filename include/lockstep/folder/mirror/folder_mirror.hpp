@@ -31,6 +31,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -76,6 +77,7 @@ public:
         });
         reader_.hold_removals(recovered.emptied);
         for (const auto& [volume, names] : recovered.undeleted) context_.sweeper.add(volume, names);
+        uncleared_volumes_ = std::move(recovered.uncleared);
         if (recovered.has_retired) context_.staged(context_.root.thin_bytes_min);
         started_ = true;
         rights_.start();
@@ -186,6 +188,8 @@ public:
     std::vector<sync::retired_file> large_displaced() const { return displaced_.large_files(); }
     large_file_builder<context_type>& builder() noexcept { return builder_; }
     bool has_undeleted_files() const noexcept { return context_.sweeper.is_stuck(); }
+    /// The volumes that were absent at the start. Only a start deletes what an earlier run has left in their staging.
+    const std::set<std::string>& uncleared_volumes() const noexcept { return uncleared_volumes_; }
     /// Call for a file that differs from its record, although its timestamps do not. The mirror reads it again. It keeps
     /// damaged bytes in a conflict copy, or aside on a reader, and writes the committed version.
     /// Returns false if it takes the bytes for an edit instead, as on tmpfs.
@@ -684,6 +688,7 @@ private:
 
     std::vector<entry_id> distrusted_;          ///< until the next turn
     std::vector<sync::local_record> verified_;  ///< likewise
+    std::set<std::string> uncleared_volumes_;
     bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet
     bool started_ = false;
     bool stopped_ = false;

@@ -28,6 +28,7 @@ struct recovered_disk {
     std::vector<entry_id> emptied;  ///< entries that vanished together with the root's marker
     bool has_retired = false;       ///< staging holds a retired file
     std::map<std::string, std::vector<std::string>> undeleted{};  ///< unfinished files in staging, by volume
+    std::set<std::string> uncleared{};                            ///< absent volumes, whose staging may have such files
 };
 
 inline recovered_disk failed_recovery(error_code why) {

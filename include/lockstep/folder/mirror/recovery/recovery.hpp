@@ -48,6 +48,7 @@ public:
             return now && same_inode(*now, record.disk);
         });
         disk_.open_volumes(*opened);
+        disk_.out.uncleared = disk_.away;
         disk_.root = std::make_shared<directory>(std::move(opened->root));
         disk_.use_volume({});
         correct_records();
