@@ -113,6 +113,10 @@ public:
             contents_of_entry, [&](std::uint64_t content) { return was_closed_with(spent, content); });
         limit(spent, [&](const credit& c) {
             if (c.what == aspect::mode && is_other_file && !contents_of_entry.empty()) return false;
+            // find() may have fallen back on the rename of another file to the same path, whose removal is still due.
+            const bool is_file_departure =
+                c.what == aspect::departure && c.value == static_cast<std::uint64_t>(file_type::regular);
+            if (is_file_departure && is_other_file && !contents_of_entry.empty()) return false;
             if (c.what >= aspect::owner) return false;  // a move does not carry them
             return c.call == spent.call && (c.what != aspect::content || contents_of_entry.contains(c.value));
         });
