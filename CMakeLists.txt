@@ -145,10 +145,10 @@ else()
 endif()
 
 # g++ spends up to a quarter of its time collecting garbage. With enough memory it need not start before 2 GiB.
-# With little, it collects more often, so that the largest source fits a machine of 4 GB.
+# With little, it collects more often, so that the largest source fits into 4 GB.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND LOCKSTEP_JOIN_SOURCES)
     target_compile_options(lockstep_warnings INTERFACE --param=ggc-min-heapsize=2097152)
-elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND total_mib LESS 6000)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND total_mib LESS 12000)
     target_compile_options(lockstep_warnings INTERFACE --param=ggc-min-expand=25)
 endif()
 

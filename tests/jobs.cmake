@@ -5,7 +5,7 @@ cmake_policy(VERSION 4.4)
 
 # The memory that a compiler is given, for separate sources and for joined ones.
 set(job_mib 1500)
-set(reserve_mib 3000)   # the sources of the real and of the simulated node each take about twice as much
+set(reserve_mib 3650)   # the sources of the simulated and of the real node take 3,700 and 2,950
 set(joined_job_mib 5000)
 set(joined_cores_max 4)   # there are too few joined sources for more
 
