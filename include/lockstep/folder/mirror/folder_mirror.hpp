@@ -31,7 +31,6 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -76,8 +75,7 @@ public:
             if (!committed_.find(r.id)) writer_.add(r.id, log_index{1});
         });
         reader_.hold_removals(recovered.emptied);
-        for (const auto& [volume, names] : recovered.undeleted) context_.sweeper.add(volume, names);
-        uncleared_volumes_ = std::move(recovered.uncleared);
+        context_.sweeper.start(recovered.undeleted, std::move(recovered.uncleared));
         if (recovered.has_retired) context_.staged(context_.root.thin_bytes_min);
         started_ = true;
         rights_.start();
@@ -187,9 +185,7 @@ public:
     // For spares::directory.
     std::vector<sync::retired_file> large_displaced() const { return displaced_.large_files(); }
     large_file_builder<context_type>& builder() noexcept { return builder_; }
-    bool has_undeleted_files() const noexcept { return context_.sweeper.is_stuck(); }
-    /// The volumes that were absent at the start. Only a start deletes what an earlier run has left in their staging.
-    const std::set<std::string>& uncleared_volumes() const noexcept { return uncleared_volumes_; }
+    const auto& sweeper() const noexcept { return context_.sweeper; }
     /// Call for a file that differs from its record, although its timestamps do not. The mirror reads it again. It keeps
     /// damaged bytes in a conflict copy, or aside on a reader, and writes the committed version.
     /// Returns false if it takes the bytes for an edit instead, as on tmpfs.
@@ -688,7 +684,6 @@ private:
 
     std::vector<entry_id> distrusted_;          ///< until the next turn
     std::vector<sync::local_record> verified_;  ///< likewise
-    std::set<std::string> uncleared_volumes_;
     bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet
     bool started_ = false;
     bool stopped_ = false;

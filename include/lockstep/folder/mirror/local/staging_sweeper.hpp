@@ -12,6 +12,8 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,11 +36,19 @@ public:
     staging_sweeper(const staging_sweeper&) = delete;
     staging_sweeper& operator=(const staging_sweeper&) = delete;
 
+    /// Takes over from recovery: the files that it could not delete, by volume, and the volumes that were absent.
+    void start(const std::map<std::string, std::vector<std::string>>& undeleted, std::set<std::string> absent) {
+        uncleared_ = std::move(absent);
+        for (const auto& [volume, names] : undeleted) add(volume, names);
+    }
+
     /// A mounted volume may be removed once its batch has ended, so only the root's volume takes a large removal.
     bool has_room(const std::string& volume) const noexcept { return volume.empty() && waiting_.size() < waiting_max; }
     bool idle() const noexcept { return !is_running_; }
     /// Whether a file is still there because its deletion has failed.
     bool is_stuck() const noexcept { return is_stuck_; }
+    /// The volumes that were absent at the start. Only a start deletes the files that an earlier run has left there.
+    const std::set<std::string>& uncleared_volumes() const noexcept { return uncleared_; }
 
     /// Precondition: no later file gets one of these names.
     void add(const std::string& volume, const std::vector<std::string>& names) {
@@ -103,6 +113,7 @@ private:
     sync::thin_files* thin_;
     std::vector<file> waiting_;
     std::vector<file> failed_;
+    std::set<std::string> uncleared_;
     bool is_running_ = false;
     bool is_stuck_ = false;
     lifetime alive_;

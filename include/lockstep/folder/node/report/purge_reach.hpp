@@ -31,10 +31,10 @@ std::vector<std::string> obstacles_to_purge(const Condition& node, log_index ind
             if (sync::is_hold_of_mount(top.held))
                 all.push_back("the disk of " + path + " is absent, and is purged when it is back");
         });
-    for (const std::string& volume : node.mirror()->uncleared_volumes())
+    for (const std::string& volume : node.mirror()->sweeper().uncleared_volumes())
         all.push_back("it has started without the disk of " + volume +
                       ", and clears its .lockstep/staging only at a start with that disk");
-    if (node.mirror()->has_undeleted_files()) all.emplace_back("it cannot delete old files in .lockstep/staging");
+    if (node.mirror()->sweeper().is_stuck()) all.emplace_back("it cannot delete old files in .lockstep/staging");
     if (const std::string paths = node.unwritable_at(index); !paths.empty()) all.push_back("it cannot write " + paths);
     return all;
 }
