@@ -196,6 +196,8 @@ public:
     LOCKSTEP_DECL void adopt_mount_point(entry_id entry, const folder::tree& committed);
     /// Call before a batch with the directories that it makes, and with none when it has ended.
     void makes(std::set<entry_id> directories) { being_made_ = std::move(directories); }
+    /// Call before a step that leads to `record`. Returns whether there are notes and syncs that must precede it.
+    LOCKSTEP_DECL bool prepare_to_place(const local_record& record);
     /// Call placed() after this node has written an entry to the disk, and removed() after it has removed one.
     LOCKSTEP_DECL void placed(const local_record& record);
     LOCKSTEP_DECL void removed(entry_id entry);
@@ -468,6 +470,7 @@ private:
                                entry_id saved_file = root_entry);
     LOCKSTEP_DECL void note_proposal(const folder::command& command, entry_id entry);
     LOCKSTEP_DECL void note_state(entry_id entry);
+    LOCKSTEP_DECL std::optional<entry_id> note_former_occupant(const local_record& record);
     LOCKSTEP_DECL void note_if_empty(const finding& found);
     LOCKSTEP_DECL void sync_found(const finding& found, const local_record& record, bool has_new_name);
     LOCKSTEP_DECL void sync_names_in(entry_id directory);

@@ -486,6 +486,8 @@ private:
             copy->push_back(action);
             copy->back().content = {};
             if (action.what == sync::disk_action::kind::write) context_.own_renames.insert(action.path);
+            if (tracker_.prepare_to_place(action.record))
+                context_.proposals.add(tracker_.take_notes(), {}, tracker_.take_syncs());
         }
         context_.proposals.flush();
         offload(

@@ -229,11 +229,7 @@ LOCKSTEP_DECL void edit_tracker::placed(const local_record& record) {
             closed_modes_[now.id] = old->mode;
         else closed_modes_.erase(now.id);
     }
-    // In the journal, this record erases that of a directory whose move from here is not proposed yet. The cluster has
-    // freed the name, so that move is outdated, and a start only needs to know where the directory is.
-    const bool has_arrived = !now.parked && (!old || old->parked || old->where != now.where);
-    if (const auto left = has_arrived ? delayed_.leaving(now.where) : std::nullopt)
-        notes_.emplace_back(proposed_edit{{}, 0, operation::set_attributes, *left, {}, {}, local_.find(*left)});
+    note_former_occupant(now);
     put(now);
     made_up_.erase(record.id);
 }

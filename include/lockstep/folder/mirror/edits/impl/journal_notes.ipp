@@ -29,6 +29,27 @@ LOCKSTEP_DECL void edit_tracker::note_state(entry_id entry) {
     note_proposal(decided, entry);
 }
 
+/// In the journal, a record or an intent at a new place erases the record of a directory whose move from there is not
+/// proposed yet. The cluster has freed the name, so that move is outdated, and a start only needs to know where the
+/// directory is. Call before the local tree gets `record`. Returns that directory, if there is one.
+LOCKSTEP_DECL std::optional<entry_id> edit_tracker::note_former_occupant(const local_record& record) {
+    if (record.parked) return std::nullopt;
+    const std::optional<entry_id> left = delayed_.leaving(record.where);
+    if (!left) return std::nullopt;
+    const known_record old = local_.find(record.id);
+    if (old && !old->parked && old->where == record.where) return std::nullopt;
+    notes_.emplace_back(proposed_edit{{}, 0, folder::operation::set_attributes, *left, {}, {}, local_.find(*left)});
+    return left;
+}
+
+LOCKSTEP_DECL bool edit_tracker::prepare_to_place(const local_record& record) {
+    const std::optional<entry_id> left = note_former_occupant(record);
+    if (!left) return false;
+    sync_names_in(record.where.parent);
+    sync_names_in(local_.find(*left)->where.parent);
+    return true;
+}
+
 LOCKSTEP_DECL void edit_tracker::note_read(const finding& found, std::optional<entry_id> committed_there) {
     const known_record known = local_.find_path(found.path);
     // If the move or removal that freed the path is lost in a crash, the new file becomes an edit of the old one.
