@@ -226,6 +226,7 @@ public:
         request.is_reader = options_.is_reader;
         request.rights = context_.rights;
         (void)tracker_.take_filled();
+        read_since_scan_.clear();
         auto targets = request.targets;
         std::erase_if(targets, [](const sync::scan_target& target) { return target.names_only; });
         offload(
@@ -267,6 +268,7 @@ public:
         using kind = sync::finding::kind;
         const auto known = tracker_.local().find_path(found.path);
         open_files_.was_read(found, context_.now());
+        read_since_scan_.insert(found.path);
         // A read that a further save has spoilt counts too.
         if (!options_.is_reader && !found.has_writer && !(known && sync::same_state(known->disk, found.disk)))
             saves_.sent(found.path, found.disk.size, !known, context_.now());
@@ -552,6 +554,11 @@ private:
             context_.scan_after(waiting_links::pause, {.path = found.path}, generation);
             return true;
         }
+        if (read_since_scan_.contains(found.path)) {
+            // The scan compared the file with the record from before that read. It would propose the same save again.
+            queue_.add({.path = found.path, .grace_over = found.grace_over}, generation);
+            return true;
+        }
         return waits_for_room(found, generation);
     }
 
@@ -636,6 +643,8 @@ private:
     incomplete_moves moves_;
     std::set<entry_id> emptied_;  ///< entries from hold_removals() that are not held yet
     sync::later_findings later_;  ///< of the running scan
+    /// The paths that found_large() has passed on since the latest scan began.
+    std::set<std::string> read_since_scan_;
     detail::unseen_passes<Context> unseen_{context_};
     /// True from start_without_records() until every file has been read once.
     bool lacks_records_ = false;
