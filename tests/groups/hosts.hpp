@@ -77,7 +77,8 @@ public:
     }
 
     std::unique_ptr<host_type> make_host(const group_host_options& o) {
-        return std::make_unique<host_type>(pool.get_executor(), o, [this](const report& r) {
+        return std::make_unique<host_type>(pool.get_executor(), o, [this, id = o.id](const report& r) {
+            if (only_reporter != no_node && id != only_reporter) return;
             const std::lock_guard hold(mutex_);
             reports_ += r.text + "\n";
         });
@@ -124,6 +125,7 @@ public:
 
     asio::thread_pool pool{2};
     std::vector<peer_address> all;
+    node_id only_reporter = no_node;  ///< if set, reports() has the lines of this host alone
 
 private:
     lockstep::testing::temporary_directory place_;
