@@ -2,10 +2,8 @@
 import json
 import os
 import re
-import signal
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 from nodes import Cluster, Node, run_cases, tool, until
@@ -68,9 +66,11 @@ def started_offline(nodes: Cluster) -> None:
 
 
 def upload_shows_files_that_are_not_read_yet(nodes: Cluster) -> None:
-    """The slow link is a server that runs only now and then."""
-    server, laptop = server_and_laptop(nodes)
-    assert server.process
+    _, laptop = server_and_laptop(nodes)
+    laptop.stop()
+    laptop.options += ["--upload-limit", "500K"]  # the photos would take two minutes
+    laptop.start()
+    laptop.barrier()
     photos = nodes.root / "photos"
     photos.mkdir()
     for number in range(400):
@@ -78,14 +78,13 @@ def upload_shows_files_that_are_not_read_yet(nodes: Cluster) -> None:
     photos.rename(laptop.directory / "photos")
 
     def shows_whole_size() -> bool:
-        assert server.process
-        server.process.send_signal(signal.SIGSTOP)
-        time.sleep(0.6)
-        server.process.send_signal(signal.SIGCONT)
         progress = json.loads(laptop.ask("status", "--json"))["progress"]
         return any(work["what"] == "sending" and work["bytes"] > 50_000_000 for work in progress)
 
     until("the whole size is known", shows_whole_size)
+    laptop.stop()
+    del laptop.options[-2:]
+    laptop.start()
     laptop.barrier()
     assert json.loads(laptop.ask("status", "--json"))["progress"] == []
 
