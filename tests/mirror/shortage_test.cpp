@@ -2,6 +2,8 @@
 #include <tests/catch.hpp>
 #include <tests/mirror/mirror_world.hpp>
 
+#include <thread>
+
 namespace {
 
 using namespace sync_test;
@@ -56,6 +58,8 @@ TEST_CASE("no failed call lets a removal leave the node before its directory is 
         short_world w;
         const std::uint64_t calls = w.disk().calls(), syncs = w.disk().syncs();
         native::remove(w.path(1, "d/f"));
+        // Scans make other calls for a fresh timestamp. All rounds must make the same ones, however slow the machine.
+        std::this_thread::sleep_for(2 * duration(sync::scan_request{}.racy_ns));
         w.fail_call(call);
         w.report_removal("d/f");
         for (int second = 0; second < 30 && w.log().back().what != folder::operation::remove; ++second)
