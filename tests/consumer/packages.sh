@@ -68,6 +68,7 @@ with_conan() {
     export CONAN_HOME=$PWD/conan
     local options=(--no-remote --profile "$top/examples/packaging/conan/system_libraries")
     conan profile detect
+    echo 'compiler: {gcc: {version: ["16"]}}' >"$CONAN_HOME/settings_user.yml"
     conan create "$top/examples/packaging/conan" "${options[@]}"
     conan install --requires "lockstep/$version" -g CMakeToolchain -g CMakeDeps --output-folder build "${options[@]}"
     build_with_cmake --toolchain build/conan_toolchain.cmake -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_FLAGS_RELEASE=
