@@ -6,9 +6,11 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 namespace lockstep::sim {
@@ -31,6 +33,7 @@ public:
         add_directory(directory);
         place at{directory.serial, plain(name)};
         inodes_[at].insert(inode.serial);
+        if (inode.is_directory()) inodes_[at].merge(lookalikes_of(inode));
         last_place_[inode.serial] = at;
         return at;
     }
@@ -79,6 +82,14 @@ public:
     }
 
 private:
+    /// A new directory may get the inode number of a removed one, within the same tick of the disk's clock. No stat
+    /// tells them apart, so a node may move the old one, and then remove its files at the new path.
+    serials lookalikes_of(const disk_inode& directory) {
+        serials& alike = lookalikes_[{directory.pool, directory.number, directory.birth_ns}];
+        alike.insert(directory.serial);
+        return alike;
+    }
+
     void collect(std::uint64_t directory, serials& found) const {
         for (auto at = inodes_.lower_bound({directory, {}}); at != inodes_.end() && at->first.first == directory; ++at)
             for (const std::uint64_t inode : at->second)
@@ -97,6 +108,7 @@ private:
     std::uint64_t root_;
     std::map<place, serials> inodes_;
     std::map<std::uint64_t, place> last_place_;
+    std::map<std::tuple<std::shared_ptr<volume>, std::uint64_t, std::int64_t>, serials> lookalikes_;
 };
 
 }  // namespace lockstep::sim
