@@ -319,8 +319,9 @@ bool provenance::amends_copy(const folder::command& command, const folder::tree&
     const auto saved = saved_as_.find(command.entry);
     if (saved == saved_as_.end() || command.entry.session.node != command.session.node) return false;
     const entry_id file = saved->second.first;
-    // Another node has edited the copy before its withdrawal, which therefore changes nothing.
-    if (command.what == folder::operation::remove && after.find(command.entry)) return true;
+    // Another node has edited or removed the copy before its withdrawal, which therefore changes nothing.
+    const bool removes_nothing = after.find(command.entry) || !before.find(command.entry);
+    if (command.what == folder::operation::remove && removes_nothing) return true;
     edit_credits& credits = nodes_.at(command.session.node)->credits;
     const auto is_saved_at = [&](const std::string& path) {
         const folder::entry* const copy = before.find(command.entry);
