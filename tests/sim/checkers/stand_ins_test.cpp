@@ -11,7 +11,7 @@ using namespace lockstep::sim;
 
 TEST_CASE("an edit of a missing account's file must not give it to the stand-in") {
     const system_account missing{late_account, "cy"}, stand_in{65533}, other{first_named_account, "ann"};
-    const system_account next = GENERATE_COPY(stand_in, other);
+    const system_account next = GENERATE(true, false) ? stand_in : other;
     disk_bench b;
     server_tunables servers;
     servers.owners = 1;
