@@ -3,6 +3,7 @@ import fcntl
 import json
 import mmap
 import os
+import signal
 import struct
 import subprocess
 import sys
@@ -154,6 +155,21 @@ def edits_are_no_damage(nodes: Cluster) -> None:
         assert done.returncode == code and done.stderr.count("\n") == 1 and not done.stdout, done
 
 
+def edit_that_one_scan_finds_twice_is_no_damage(nodes: Cluster) -> None:
+    one = nodes.add("--watcher", "polling")
+    add_files(one, note=100)
+    for text in (b"first", b"again"):
+        with open(one.directory / "note", "r+b", 0) as file:
+            file.write(text)
+            one.barrier()
+            one.process.send_signal(signal.SIGSTOP)
+            file.write(text)
+        time.sleep(1.2)  # the next read of the open file and the next poll are both due
+        one.process.send_signal(signal.SIGCONT)
+        one.barrier()
+    assert status(one)["counters"]["damages_found"] == 0
+
+
 def reader_keeps_damaged_bytes_aside(nodes: Cluster) -> None:
     one = nodes.add()
     mount_disk(nodes)
@@ -211,6 +227,7 @@ for case in (
     damage_is_named_until_a_peer_repairs_it,
     known_damage_stays_damage_after_a_chmod_or_a_rename,
     edits_are_no_damage,
+    edit_that_one_scan_finds_twice_is_no_damage,
     reader_keeps_damaged_bytes_aside,
     new_spare_is_no_repair,
     removal_waits_for_a_lost_content,

@@ -202,6 +202,7 @@ inline void compare_with(finding& found, const local_record& known, bool content
 /// Whether the file's bytes differ from `known` without a sign of a write.
 inline bool is_damage(const finding& found, const local_record& known) noexcept {
     if (found.what != finding::kind::changed || !found.content_changed || found.size != known.size) return false;
+    if (found.hash == known.hash) return false;  // a scan may report an edit twice, and `known` has it by then
     // After a chmod or a rename, known damage is the likelier cause than an edit that keeps size and mtime.
     if (found.was_damaged || known.unverified)
         return same_inode(known.disk, found.disk) && found.disk.mtime_ns == known.disk.mtime_ns;
