@@ -1,6 +1,7 @@
 // Checks the answers of `verify` against the disk, in both directions:
 // - It counts each committed file below its path. A file passes, or is repaired, only if the disk has had its bytes.
-// - It reports damage only where bytes have changed without a new ctime, or where the disk has failed.
+// - It reports damage only where bytes have changed without a new ctime, or where the disk has failed. The same holds
+//   for the damage that the node finds by itself.
 // - In a cluster at rest, it names no intact file, and repairs each other one.
 // Source: docs/operating/disks.md, "Verify the files".
 #pragma once
@@ -56,6 +57,12 @@ public:
         if (progress.files_total != files || progress.files_done != files) wrong("miscounts the files", asked_.path);
     }
 
+    /// Takes node_status::damages_found.
+    void counted(std::uint64_t damages) {
+        if (damages == 0 || has_failed_ || has_silent_change_ || disk_.power_losses() != 0) return;
+        world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " finds damage on a sound disk");
+    }
+
 private:
     using kind = verify_finding::kind;
 
@@ -104,8 +111,10 @@ private:
     }
     void inode_changed(const disk_inode& file, inode_change how) override {
         if (how == inode_change::torn && file.before_loss) unstamped_.insert(edit_history::key(*file.before_loss));
-        if (const auto old = std::exchange(before_, {}))
-            (old->second == file.ctime_ns ? unstamped_ : overwritten_).insert(old->first);
+        const auto old = std::exchange(before_, {});
+        if (!old) return;
+        (old->second == file.ctime_ns ? unstamped_ : overwritten_).insert(old->first);
+        if (old->second == file.ctime_ns && file.ctime_ns != disk_.clock_ns()) has_silent_change_ = true;
     }
     /// A power failure may take back the ctime of a write.
     void note_power_failures() {
@@ -133,6 +142,7 @@ private:
     std::set<std::uint64_t> unstamped_;                             ///< those that have ended without a new ctime
     std::uint64_t power_losses_ = 0;
     bool has_failed_ = false;
+    bool has_silent_change_ = false;  ///< bytes have changed after the clock tick of a ctime that stayed
 };
 
 }  // namespace lockstep::sim

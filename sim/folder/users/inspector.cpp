@@ -95,6 +95,8 @@ private:
         if (!node) return false;
         node->ask_peers();
         const node_status s = node->status();
+        note_disk_failures();
+        answers_.counted(s.damages_found);
         const bool has_no_vote = lacks_vote(node->core);
         readiness_.probed(s, node->committed, owner_.applied_, has_no_vote && !node->may_be_rolled_back);
         if (!s.can_stand_in() && !has_no_vote && !gets_no_vote()) return false;
@@ -119,6 +121,10 @@ private:
         };
         return !members.committed().is_voter(id_) &&
                (!has_files() || std::ranges::any_of(members.committed().voters, is_lost));
+    }
+
+    void note_disk_failures() {
+        if (machine_.counts().failed_calls != 0 || cluster_.losses.at(id_).has_damaged_chunks()) answers_.disk_failed();
     }
 
     void verify_later() {
@@ -146,8 +152,7 @@ private:
         verification_->next([this](const verify_progress& progress) {
             const auto node = cluster_.node(id_);
             if (!node) return;
-            if (machine_.counts().failed_calls != 0 || cluster_.losses.at(id_).has_damaged_chunks())
-                answers_.disk_failed();
+            note_disk_failures();
             answers_.answered(progress, node->committed);
             if (progress.is_last) verification_.reset();
             else read_on();

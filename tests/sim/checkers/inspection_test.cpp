@@ -67,6 +67,19 @@ TEST_CASE("verify takes no edit for damage, and gives up on no file at rest") {
     CHECK(b.failed_checker() == "verify_answers");
 }
 
+TEST_CASE("a node finds damage only on a disk that has some") {
+    inspection_bench b;
+    b.place_file();
+    b.w.run_until(b.w.now() + std::chrono::seconds(1));
+    const bool is_damaged = GENERATE(false, true);
+    if (is_damaged) b.disk.decay(*b.disk.find("/data/f"));
+    else b.write("/data", "f", "edit");
+    b.answers.counted(0);
+    CHECK(b.verdict().empty());
+    b.answers.counted(1);
+    CHECK(b.verdict() == (is_damaged ? "" : "node 1 finds damage on a sound disk"));
+}
+
 TEST_CASE("a ready node has the files from before its start, and from before it lost its leader") {
     inspection_bench b;
     b.readiness.started(log_index(4));
