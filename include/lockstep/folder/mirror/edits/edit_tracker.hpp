@@ -184,6 +184,9 @@ public:
     /// If the cluster removed a directory and created `anew` at the same path, reuses the directory on the disk for
     /// `anew`, so that the files in it need not move. Returns false in any other case.
     LOCKSTEP_DECL bool adopt_directory(entry_id anew, const folder::tree& committed);
+    /// Whether adopt_directory() would keep an owner, an ACL or attributes that `anew` does not replace, so that this node
+    /// alone would have them. That happens if a node without these options has made `anew`.
+    LOCKSTEP_DECL bool needs_new_directory(entry_id anew, const folder::tree& committed) const;
     /// Takes the link that this disk has at the place of the link `anew` for an old version of it, so that one rename
     /// replaces it. Returns false if it cannot. Precondition: the cluster has removed the entry that has this place.
     LOCKSTEP_DECL bool adopt_link(const folder::entry& anew);
@@ -496,6 +499,7 @@ private:
     LOCKSTEP_DECL local_record record_of(const finding& found, entry_id id, const folder::placement& where) const;
     LOCKSTEP_DECL void put(const local_record& record);
     LOCKSTEP_DECL void move_skipped(const std::string& from, const std::optional<std::string>& to);
+    LOCKSTEP_DECL std::optional<entry_id> former_directory(entry_id anew, const folder::tree& committed) const;
     LOCKSTEP_DECL void forget(entry_id entry);
     LOCKSTEP_DECL void note_erased(entry_id entry);
     LOCKSTEP_DECL void drop(entry_id entry);

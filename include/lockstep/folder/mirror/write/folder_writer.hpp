@@ -294,7 +294,8 @@ private:
         releases_.defer_changes(entries);
         bool anew = false;
         for (entry_id id : entries) {
-            if (!publications_.contains(id) || obstacles_.must_reuse_directory(id))
+            const bool is_rebuilt = publications_.contains(id) || tracker_.needs_new_directory(id, committed_);
+            if (!is_rebuilt || obstacles_.must_reuse_directory(id))
                 anew = tracker_.adopt_directory(id, committed_) || anew;
             tracker_.adopt_mount_point(id, committed_);
         }

@@ -179,12 +179,24 @@ LOCKSTEP_DECL bool edit_tracker::change_id(entry_id id, entry_id other, const fo
     return true;
 }
 
-LOCKSTEP_DECL bool edit_tracker::adopt_directory(entry_id anew, const folder::tree& committed) {
+/// The directory that this disk has in the place of the new directory `anew`, if the cluster has removed it.
+LOCKSTEP_DECL std::optional<entry_id> edit_tracker::former_directory(entry_id anew,
+                                                                     const folder::tree& committed) const {
     const folder::entry* const wanted = committed.find(anew);
-    if (!wanted || wanted->type != folder::entry_type::directory || local_.find(anew)) return false;
+    if (!wanted || wanted->type != folder::entry_type::directory || local_.find(anew)) return {};
     const auto there = local_.child(wanted->where.parent, wanted->where.name);
-    if (!there || committed.find(*there) || is_busy(*there)) return false;
-    if (local_.find(*there)->type != folder::entry_type::directory || !change_id(*there, anew, committed)) return false;
+    if (!there || committed.find(*there) || is_busy(*there)) return {};
+    return local_.find(*there)->type == folder::entry_type::directory ? there : std::nullopt;
+}
+
+LOCKSTEP_DECL bool edit_tracker::needs_new_directory(entry_id anew, const folder::tree& committed) const {
+    const auto there = former_directory(anew, committed);
+    return there && (local_.find(*there)->metadata->known() & ~committed.find(anew)->metadata->known()) != 0;
+}
+
+LOCKSTEP_DECL bool edit_tracker::adopt_directory(entry_id anew, const folder::tree& committed) {
+    const auto there = former_directory(anew, committed);
+    if (!there || !change_id(*there, anew, committed)) return false;
     for (entry_id id : local_.children(anew)) unconfirmed_.insert(id);
     unconfirmed_.insert(*there);
     return true;
