@@ -2,7 +2,7 @@
 // versions of their own.
 #pragma once
 
-#define LOCKSTEP_VERSION "0.6.0"
+#define LOCKSTEP_VERSION "0.7.0"
 
 namespace lockstep {
 

@@ -16,7 +16,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: lockstep
-      image: lockstep:0.6.0  # put your registry in front
+      image: lockstep:0.7.0  # put your registry in front
       imagePullPolicy: IfNotPresent
       args: [leave, /data/files]
       securityContext:

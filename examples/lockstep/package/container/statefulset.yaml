@@ -50,7 +50,7 @@ spec:
               app: lockstep
       containers:
         - name: lockstep
-          image: lockstep:0.6.0  # put your registry in front
+          image: lockstep:0.7.0  # put your registry in front
           imagePullPolicy: IfNotPresent
           # 0.0.0.0 would miss pods with only IPv6, and [::] fails on a kernel without it. Brackets suit IPv4 too.
           env:
