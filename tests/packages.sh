@@ -79,6 +79,9 @@ ask_for_conda() {
         '&&' "$program" activate lockstep
 }
 
+# The advice where the system's packages do not suffice. Its argument is the reason.
+way_out=ask_for_conda
+
 # Installs all that the build needs on Debian and Ubuntu. Elsewhere, it prints the command and fails.
 install_dependencies() {
     local environment sudo=() tools=() otherwise="If you cannot get the packages that way,"
@@ -92,14 +95,14 @@ install_dependencies() {
         prints_at_least 4.4 cmake --version || tools+=('cmake (>= 4.4)')
         apt_satisfy "${tools[@]}" "${apt_dependencies[@]}" && return
         [ $? != 2 ] || otherwise="apt cannot provide the dependencies, which include g++ 16 and CMake 4.4."
-        ask_for_conda "$otherwise"
+        "$way_out" "$otherwise"
     elif has_command dnf && is_fedora; then
-        ask_to_run "Packages are missing." "${sudo[@]}" dnf install "${dnf_dependencies[@]}" || ask_for_conda "$otherwise"
+        ask_to_run "Packages are missing." "${sudo[@]}" dnf install "${dnf_dependencies[@]}" || "$way_out" "$otherwise"
     elif has_command pacman; then
         ask_to_run "Packages are missing." "${sudo[@]}" pacman -S --needed "${pacman_dependencies[@]}" ||
-            ask_for_conda "$otherwise"
+            "$way_out" "$otherwise"
     else
-        ask_for_conda "Dependencies are missing; docs/internals/building.md lists them."
+        "$way_out" "Dependencies are missing; docs/internals/building.md lists them."
     fi
 }
 

@@ -9,6 +9,7 @@ set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
 set(CPACK_PACKAGE_CONTACT "The Lockstep authors" CACHE STRING "The maintainer of the packages, as: Name <address>")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "")   # the first line of each description takes its place
 set(CPACK_COMPONENTS_ALL "")
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/refuse_rpath.cmake)
 
 # add_debian_package(GROUP NAME COMPONENT...): the last component gets the licence.
 macro(add_debian_package group name)

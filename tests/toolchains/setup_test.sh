@@ -79,6 +79,27 @@ configure 1 CMAKE_PREFIX_PATH="/nowhere:$work"
 has said "conda install --prefix .* libboost-devel"
 configure 0 CONDA_PREFIX="$work" CONDA_DEFAULT_ENV=base
 
+echo "a package is never built with conda"
+# package [VARIABLE=VALUE...]
+package() {
+    install -D "$tests/../examples/lockstep/package/build_packages.sh" examples/lockstep/package/build_packages.sh
+    for name in dpkg-shlibdeps file flock; do program "$name"; done
+    : >calls
+    if env -i PATH="$work/bin" "$@" "$BASH" examples/lockstep/package/build_packages.sh 2>said </dev/null; then false; fi
+    has said tests/toolchains/install.sh
+    lacks said 'conda \(create\|install\)'
+    lacks calls '--build'
+}
+debian 'exit 100'
+package
+debian true
+mkdir conda-meta
+touch installed
+package CONDA_PREFIX="$work" CONDA_DEFAULT_ENV=lockstep
+mkdir -p build/default
+echo "LOCKSTEP_FIRST_PREFIX_PATH:STRING=$work" >build/default/CMakeCache.txt
+package
+
 for pair in fedora:dnf arch:pacman; do
     manager=${pair#*:}
     echo "the command of $manager is printed, and not run"
