@@ -363,6 +363,15 @@ lockstep::result<> make_directory_of_new_node(const lockstep::node_options& node
     return has_state ? lockstep::result<>() : make_directories(directory);
 }
 
+lockstep::result<lockstep::os::posix_file_system::directory> open_beside_states(std::string_view name, bool creates) {
+    const fs::path home = states_home();
+    if (home.empty()) return make_error_code(lockstep::errc::not_found);
+    if (creates) LOCKSTEP_TRY(make_private_directories(home / name));
+    lockstep::os::posix_file_system files;
+    const auto entered = enter(home / name);
+    return entered ? files.open_directory_at(*entered, "") : entered.error();
+}
+
 std::string place_state(const std::string& directory, lockstep::node_options& node) {
     const found_state found = find_state(directory);
     const bool is_given = !node.state_directory.empty();

@@ -10,6 +10,7 @@
 
 #include <lockstep/base/result.hpp>
 #include <lockstep/folder/node/options.hpp>
+#include <lockstep/os/posix_file_system.hpp>
 
 #include <sys/types.h>
 
@@ -71,6 +72,9 @@ std::string leave_command(const std::string& directory);
 
 /// Like `mkdir -p` for the replicated directory, unless it has a state: it is then on an absent disk, or was removed.
 lockstep::result<> make_directory_of_new_node(const lockstep::node_options& node);
+
+/// Opens the directory `name` beside this user's default states. With `creates`, a missing one is made private.
+lockstep::result<lockstep::os::posix_file_system::directory> open_beside_states(std::string_view name, bool creates);
 
 /// Sets `node.state_directory` if the user has given none, and creates the directories above a default place. Returns
 /// an error message, or nothing.

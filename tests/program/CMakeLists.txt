@@ -52,14 +52,15 @@ set_tests_properties(program_owner_cuts rights_upgrade PROPERTIES TIMEOUT 600 LA
 add_to_suites(thorough program_owner_cuts rights_upgrade NEEDS lockstep_main)
 
 # Several users on one machine, the rights of the system's unit, and unusual settings of a machine.
-foreach(name users user_group system owners lookups stand_ins servers restores differences taking restored_disk)
+foreach(name users user_group system owners lookups stand_ins servers restores differences taking restored_disk
+        killed_restore)
     add_test(NAME rights_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/${name}_test.py)
     set_tests_properties(rights_${name} PROPERTIES TIMEOUT 600 LABELS program
         ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
 endforeach()
 add_to_suites(long rights_users rights_system rights_owners rights_lookups NEEDS lockstep_main)
 add_to_suites(long rights_restores rights_differences rights_user_group rights_taking NEEDS lockstep_main)
-add_to_suites(long rights_stand_ins rights_restored_disk NEEDS lockstep_main)
+add_to_suites(long rights_stand_ins rights_restored_disk rights_killed_restore NEEDS lockstep_main)
 add_to_suites(thorough rights_servers NEEDS lockstep_main)
 
 # The live checks on other file systems; skipped where they cannot be mounted.

@@ -70,6 +70,12 @@ lockstep::result<> guarded_directory::give_metadata(const directory& parent, std
     return entry ? give_metadata(*entry, metadata, mode) : entry.error();
 }
 
+owed_modes& guarded_directory::owed() {
+    if (owed_) return *owed_;
+    auto control = control_of("");
+    return owed_.emplace(files_, *top_, control ? std::optional(std::move(*control)) : std::nullopt);
+}
+
 lockstep::result<const guarded_directory::directory*> guarded_directory::parent_of(const std::string& path,
                                                                                    use what_for) {
     if (!top_) return make_error_code(errc::not_found);
@@ -83,7 +89,8 @@ lockstep::result<const guarded_directory::directory*> guarded_directory::parent_
     if (what_for == use::read || parent_->is_writable) return &parent;
     if (::faccessat(parent.native_handle(), ".", W_OK | X_OK, AT_EACCESS) != 0 && errno == EACCES) {
         const auto status = files_.status(parent);
-        if (status && files_.set_mode(parent, status->mode | 0700)) final_modes_.emplace(above, status->mode);
+        if (status) owed().owe(above, status->mode);
+        if (status && !files_.set_mode(parent, status->mode | 0700)) owed().forget(above);
     }
     parent_->is_writable = true;
     return &parent;
@@ -154,7 +161,7 @@ lockstep::result<> guarded_directory::remove(const std::string& path, const old_
         return retired ? retired->take(**parent, last_name(path), old.retired_sha256) : retired.error();
     }
     LOCKSTEP_TRY(files_.remove_directory(**parent, last_name(path)));
-    final_modes_.erase(path);
+    owed().forget(path);
     return {};
 }
 
@@ -223,12 +230,19 @@ lockstep::result<> guarded_directory::make_directory(const std::string& path, co
     if (rights.knows_accounts() && files_.may_set_owners()) return make_owned_directory(path, mode, metadata);
     const auto parent = parent_of(path, use::write);
     if (!parent) return parent.error();
+    if ((mode & 0700) != 0700) owed().owe(path, mode);
     // The bits for the group must not apply to an inherited group or ACL, not even for a moment.
-    LOCKSTEP_TRY(files_.make_directory(**parent, last_name(path), rights.knows_accounts() ? 0700 : mode | 0700));
+    const auto made = files_.make_directory(**parent, last_name(path), rights.knows_accounts() ? 0700 : mode | 0700);
+    if (!made) {
+        owed().forget(path);
+        return made;
+    }
     give_owner(**parent, last_name(path));
     LOCKSTEP_TRY(files_.inherit_attributes(**parent, **parent, last_name(path)));
     if ((mode & 0700) == 0700 && metadata.known() == 0) return {};
     const auto set = set_directory_rights(path, rights);
+    // Without its group and ACL, the directory must not get its mode at the end.
+    if (!set) owed().forget(path);
     if (set.error() == errc::rights_refused) std::ignore = files_.remove_directory(**parent, last_name(path));
     return set;
 }
@@ -242,15 +256,19 @@ lockstep::result<> guarded_directory::set_directory_rights(const std::string& pa
     const std::uint32_t set_id_bits = !metadata.acls ? status->mode & 06000 : metadata.acls->setgid ? S_ISGID : 0u;
     const std::uint32_t whole = mode | set_id_bits;
     const bool sets_owner = rights.knows_accounts() && files_.may_set_owners();  // such a process needs no permissions
-    if (!sets_owner && (status->mode & 0700) != 0700)
-        LOCKSTEP_TRY(files_.set_directory_mode_at(**parent, last_name(path), status->mode | 0700));
+    if (!sets_owner && (status->mode & 0700) != 0700) {
+        owed().owe(path, status->mode);
+        const auto lent = files_.set_directory_mode_at(**parent, last_name(path), status->mode | 0700);
+        if (!lent) owed().forget(path);
+        LOCKSTEP_TRY(lent);
+    }
     const auto opened = files_.open_directory_at(**parent, last_name(path));
     if (!opened) return opened.error();
     LOCKSTEP_TRY(give_metadata(*opened, "", metadata, sets_owner ? whole : whole | 0700));
     if (sets_owner) return {};
     if (!rights.knows_accounts()) LOCKSTEP_TRY(files_.set_mode_in(*opened, *opened, whole | 0700));
-    if ((mode & 0700) == 0700) final_modes_.erase(path);
-    else final_modes_[path] = whole;
+    if ((mode & 0700) == 0700) owed().forget(path);
+    else owed().owe(path, whole);
     return {};
 }
 
@@ -458,14 +476,9 @@ lockstep::result<> guarded_directory::install(const std::string& path, const std
     return move_to(path, old, control, staged_name_);
 }
 
-void guarded_directory::finish(const std::function<void(const std::string&, lockstep::error_code)>& failed) {
+void guarded_directory::finish(const owed_modes::failure_handler& failed) {
     leave_volume();
-    for (auto at = final_modes_.rbegin(); at != final_modes_.rend(); ++at) {
-        const auto opened = files_.open_directory_at(*top_, at->first);
-        const auto set = opened ? files_.set_mode(*opened, at->second) : lockstep::result<>(opened.error());
-        if (!set) failed(at->first, set.error());
-    }
-    final_modes_.clear();
+    if (owed_) owed_->settle(failed);
     parent_.reset();
 }
 

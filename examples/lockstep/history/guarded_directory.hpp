@@ -2,6 +2,7 @@
 #pragma once
 
 #include "history_client.hpp"
+#include "owed_modes.hpp"
 #include "path_rights.hpp"
 #include "retired_files.hpp"
 
@@ -10,8 +11,6 @@
 #include <sys/types.h>
 
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <optional>
 #include <string>
 
@@ -65,12 +64,15 @@ public:
     lockstep::result<> install(const std::string& path, const std::optional<old_entry>& old, const path_rights& rights);
 
     /// Sets the final modes of directories, and removes what is staged. Calls `failed` for each error.
-    void finish(const std::function<void(const std::string& path, lockstep::error_code)>& failed);
+    void finish(const owed_modes::failure_handler& failed);
+    /// Sets the final modes that killed commands have left open. Returns their number.
+    std::uint64_t finish_killed_commands() { return owed().settle_abandoned(); }
 
 private:
     using directory = lockstep::os::posix_file_system::directory;
     enum class use : std::uint8_t { read, write };
 
+    owed_modes& owed();
     /// The handle is valid until the next call.
     lockstep::result<const directory*> parent_of(const std::string& path, use what_for);
     lockstep::result<> check_unchanged(const std::string& path, const lockstep::file_status& seen);
@@ -102,7 +104,7 @@ private:
     lockstep::os::posix_file_system files_;
     std::optional<directory> top_;
     std::optional<std::pair<::uid_t, ::gid_t>> owner_;
-    std::map<std::string, std::uint32_t> final_modes_;  ///< of directories
+    std::optional<owed_modes> owed_;
 
     struct open_parent {
         std::string path;

@@ -119,6 +119,11 @@ int restore_paths(node_connection& node, const history_request& asked) {
     if (const int code = asked.to.empty() ? open_replicated(node.node(), disk) : open_copy(node.node(), asked, disk))
         return code;
 
+    if (!asked.is_dry && disk.finish_killed_commands() != 0 && edits) {
+        if (const int code = replicate_edits(node)) return code;
+        now = list_tree(node, asked.path, "");
+        if (!now.is_known()) return complain_of(now.got);
+    }
     const std::uint64_t left_overs = edits ? restore_left_overs(node, plan, now.items, disk) : 0;
     if (left_overs != 0) {
         if (const int code = replicate_edits(node)) return code;
