@@ -5,6 +5,7 @@
 #include <tests/folder/disk_model.hpp>
 
 #include <set>
+#include <utility>
 
 using namespace lockstep;
 using namespace lockstep::folder;
@@ -122,6 +123,28 @@ void copy_to_disk(const tree& t, entry_id directory, disk_model& disk) {
         disk.place(on_disk(e));
         if (e.type == entry_type::directory) copy_to_disk(t, e.id, disk);
     });
+}
+
+/// Plans as the writer does: only for the first entries that still wait. Returns the number of plans with steps.
+std::size_t settle_in_windows(const tree& committed, disk_model& disk, std::size_t steps_max) {
+    const std::vector<entry_id> all = everything(committed, disk);
+    std::set<entry_id> ready(all.begin(), all.end()), deferred;
+    std::size_t batches = 0;
+    while (!ready.empty()) {
+        std::vector<entry_id> window;
+        while (!ready.empty() && window.size() < 2 * steps_max) window.push_back(ready.extract(ready.begin()).value());
+        const plan p = make_plan(committed, disk, window, nothing_busy, {steps_max, 1000});
+        ready.insert(p.rest.begin(), p.rest.end());
+        deferred.insert(p.deferred.begin(), p.deferred.end());
+        if (p.actions.empty()) continue;
+        REQUIRE(++batches < 2000);
+        for (const action& a : p.actions) {
+            REQUIRE_FALSE(disk.execute(a));
+            ready.insert(a.entry);
+        }
+        ready.merge(std::exchange(deferred, {}));
+    }
+    return batches;
 }
 
 }  // namespace
@@ -365,6 +388,61 @@ TEST_CASE("a plan is limited in steps and bytes, and the next plan continues") {
     REQUIRE(by_steps.rest.size() == 93);
     const plan by_bytes = make_plan(b.committed, b.disk, all, nothing_busy, {1000, 50});
     REQUIRE(by_bytes.actions.size() == 5);
+}
+
+TEST_CASE("a plan names the entries that it has begun and not finished") {
+    both b;
+    b.put(make(1, root_entry, "d", entry_type::directory));
+    for (std::uint64_t i = 2; i <= 9; ++i) b.put(make(i, id_of(1), std::to_string(i), entry_type::file));
+    b.committed = {};
+    b.committed.put(make(10, root_entry, "d", entry_type::file));
+    b.committed.put(make(11, root_entry, "other", entry_type::file));
+    const plan p = make_plan(b.committed, b.disk, {id_of(10), id_of(11)}, nothing_busy, {3, 1000});
+    REQUIRE(p.interrupted == std::vector<entry_id>{id_of(1), id_of(10)});
+    REQUIRE(p.rest == std::vector<entry_id>{id_of(10), id_of(11)});
+}
+
+TEST_CASE("directories that stay take no steps, and keep nothing in their removed parent") {
+    both b;
+    b.put(make(1, root_entry, "app", entry_type::directory));
+    for (std::uint64_t i = 2; i <= 9; ++i) b.put(make(i, id_of(1), std::to_string(i), entry_type::directory));
+    b.put(make(10, id_of(1), "successor", entry_type::directory));
+    b.committed = {};
+    b.committed.put(make(10, root_entry, "app", entry_type::directory));
+    const auto stays = [](entry_id id) { return id.sequence >= 2 && id.sequence <= 9; };
+    const plan p = make_plan(b.committed, b.disk, {id_of(10)}, nothing_busy, {3, 1000}, {}, stays);
+    REQUIRE(kinds(p) == std::vector<kind>{kind::park});
+    REQUIRE(p.deferred == std::vector<entry_id>{id_of(1), id_of(10)});
+}
+
+TEST_CASE("tiny plans reach a directory below many that are closed to their owner") {
+    both b;
+    entry deepest;
+    for (std::uint64_t i = 1; i <= 20; ++i) {
+        deepest = make(i, i == 1 ? root_entry : id_of(i - 1), "d", entry_type::directory);
+        deepest.mode = 0400;
+        b.put(deepest);
+    }
+    deepest.mode = 0444;
+    b.committed.put(deepest);
+    REQUIRE(settle_in_windows(b.committed, b.disk, 2) < 50);
+    REQUIRE_FALSE(difference(b.committed, b.disk));
+}
+
+TEST_CASE("tiny plans for the oldest few entries turn any disk into any tree") {
+    for (std::uint64_t seed = 0; seed < 3000; ++seed) {
+        INFO("seed " << seed);
+        random_generator random(seed);
+        const std::uint64_t ids = 3 + random.below(40);
+        const tree before = random_tree(random, ids);
+        const tree committed = random_tree(random, ids);
+        disk_model disk;
+        copy_to_disk(before, root_entry, disk);
+        settle_in_windows(committed, disk, 1 + random.below(3));
+        const auto wrong = difference(committed, disk);
+        INFO(wrong.value_or(""));
+        REQUIRE_FALSE(wrong);
+    }
 }
 
 TEST_CASE("a parked directory whose entry was removed leaves staging to be emptied") {

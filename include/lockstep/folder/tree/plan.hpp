@@ -36,6 +36,9 @@ struct plan {
     std::vector<action> actions;
     std::vector<entry_id> deferred;  ///< entries that wait for the commit of a local edit, or for this plan
     std::vector<entry_id> rest;      ///< entries left out because of plan_limits; retry after these actions
+    /// The entries that have begun with steps of others, such as a directory with the removals of its first files. If
+    /// one of these steps fails, planning them again gives the same steps.
+    std::vector<entry_id> interrupted;
     friend bool operator==(const plan&, const plan&) = default;
 };
 

@@ -8,6 +8,7 @@
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <concepts>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -20,13 +21,18 @@ namespace lockstep::folder {
 /// and everything below them, are left alone. Only metadata within `scope` needs steps. Of a move to another
 /// directory and a change of rights, a plan has only the first, and defers the entry (move_order.hpp).
 ///
+/// `stays(entry_id)` returns true for a removed directory that is known to hold files which are not replicated. The
+/// removal of its parent spends no step on it, and is deferred.
+///
 /// Precondition: the content of every local file that is not busy is committed or stored elsewhere. The plan may
 /// overwrite or remove such files.
 template <disk_view View, class Busy>
 requires std::predicate<Busy&, entry_id> plan make_plan(const tree& committed, const View& local,
                                                         const std::vector<entry_id>& entries, Busy is_busy,
-                                                        plan_limits limits = {}, metadata_scope scope = {}) {
-    return detail::planner<View, Busy>(committed, local, std::move(is_busy), limits, scope).run(entries);
+                                                        plan_limits limits = {}, metadata_scope scope = {},
+                                                        std::function<bool(entry_id)> stays = {}) {
+    return detail::planner<View, Busy>(committed, local, std::move(is_busy), limits, scope, std::move(stays))
+        .run(entries);
 }
 
 }  // namespace lockstep::folder

@@ -11,6 +11,7 @@
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -22,8 +23,10 @@ namespace lockstep::folder::detail {
 template <disk_view View, class Busy>
 class planner {
 public:
-    planner(const tree& committed, const View& local, Busy is_busy, plan_limits limits, metadata_scope scope)
-        : committed_(committed), disk_(local), is_busy_(std::move(is_busy)), limits_(limits), scope_(scope) {}
+    planner(const tree& committed, const View& local, Busy is_busy, plan_limits limits, metadata_scope scope,
+            std::function<bool(entry_id)> stays)
+        : committed_(committed), disk_(local), is_busy_(std::move(is_busy)), limits_(limits), scope_(scope),
+          stays_(std::move(stays)) {}
 
     plan run(const std::vector<entry_id>& entries) {
         std::vector<entry_id> todo = entries;
@@ -54,7 +57,7 @@ private:
     enum class verdict : std::uint8_t {
         done,
         waits,    ///< try again later: another entry's steps must come first, or the plan is full
-        blocked,  ///< by a local edit that is not committed yet, or by leave_to_next_plan()
+        blocked,  ///< by a local edit that is not committed yet, by a directory that stays, or by leave_to_next_plan()
     };
     struct state {
         bool working = false;
@@ -94,6 +97,7 @@ private:
         working_.pop_back();
         states_[id] = {false, is};
         if (is == verdict::blocked) plan_.deferred.push_back(id);
+        if (is == verdict::waits && full()) plan_.interrupted.push_back(id);
         return is;
     }
 
@@ -319,18 +323,25 @@ private:
         return verdict::done;
     }
 
-    /// Moves everything out of a directory that will be removed.
+    /// Moves everything out of a directory that will be removed. If a subdirectory stays, the others still leave: one of
+    /// them may be about to take the directory's name.
     verdict empty_directory(entry_id directory) {
         std::vector<entry_id> inside = disk_.children(directory);
         if (inside.empty()) return verdict::done;
         if (disk_.find(directory)->parked) unpark(directory);
+        bool must_stay = false;
         for (const entry_id id : inside) {
+            if (stays_ && !committed_.find(id) && stays_(id)) {
+                must_stay = true;
+                continue;
+            }
             const verdict v = plan_entry(id);
             const local_entry* there = disk_.find(id);
             if (!there || there->parked || there->where.parent != directory) continue;
             if (v == verdict::blocked || full()) return v;
             if (const verdict p = park(id); p != verdict::done) return p;
         }
+        if (must_stay) return verdict::blocked;
         return disk_.children(directory).empty() ? verdict::done : verdict::waits;
     }
 
@@ -408,30 +419,50 @@ private:
     }
 
     /// Gives directories their final modes at the end of the plan. The deepest come first, because a parent's final
-    /// mode may deny access to its children.
+    /// mode may deny access to its children. The ancestors that must be opened for this are closed again whatever the
+    /// limit. Otherwise plans could open and close them for ever, and never reach the directory.
     void set_final_modes() {
-        std::vector<entry_id> ids(opened_.begin(), opened_.end());
-        for (const entry_id id : ids) {
-            const local_entry* there = disk_.find(id);
-            if (there && !there->parked) grant_access(there->where.parent, /*write=*/false);
+        std::size_t room = full() ? 0 : limits_.actions_max - plan_.actions.size();
+        std::vector<entry_id> fitting;
+        for (const entry_id id : take_opened()) {
+            if (room == 0) {
+                plan_.rest.push_back(id);
+            } else if (!is_in_place(id)) {
+                plan_.deferred.push_back(id);
+            } else {
+                fitting.push_back(id);
+                --room;
+            }
         }
-        ids.assign(opened_.begin(), opened_.end());
+        for (const entry_id id : fitting) grant_access(disk_.find(id)->where.parent, /*write=*/false);
+        opened_.insert(fitting.begin(), fitting.end());
+        for (const entry_id id : take_opened()) {
+            if (is_in_place(id)) set_final_mode(*committed_.find(id));
+            else plan_.deferred.push_back(id);
+        }
+    }
+
+    /// The directories that need their final modes, the deepest first.
+    std::vector<entry_id> take_opened() {
+        std::vector<entry_id> ids;
+        for (const entry_id id : std::exchange(opened_, {}))
+            if (committed_.find(id) && disk_.find(id)) ids.push_back(id);
         deepest_first(ids);
-        for (const entry_id id : ids) {
-            const entry* wanted = committed_.find(id);
-            const local_entry* there = disk_.find(id);
-            if (!wanted || !there) continue;
-            const auto path = disk_.path_of(id);
-            if (full() || !path || there->where != wanted->where || there->type != wanted->type) {
-                (full() ? plan_.rest : plan_.deferred).push_back(id);
-                continue;
-            }
-            const local_entry result = as_wanted(*wanted);
-            if (*there != result) {
-                const kind what = has_rights_of(*there, result) ? kind::adopt : kind::set_attributes;
-                emit(what, *path, {}, result);
-            }
-        }
+        return ids;
+    }
+
+    /// Precondition: the entry is both committed and on the disk.
+    bool is_in_place(entry_id id) const {
+        const entry& wanted = *committed_.find(id);
+        const local_entry& there = *disk_.find(id);
+        return there.where == wanted.where && there.type == wanted.type && disk_.path_of(id);
+    }
+
+    void set_final_mode(const entry& wanted) {
+        const local_entry there = *disk_.find(wanted.id);
+        const local_entry result = as_wanted(wanted);
+        if (there == result) return;
+        emit(has_rights_of(there, result) ? kind::adopt : kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
     }
 
     void emit(kind what, std::string path, std::string to_path, const local_entry& result) {
@@ -461,6 +492,7 @@ private:
     Busy is_busy_;
     plan_limits limits_;
     metadata_scope scope_;
+    std::function<bool(entry_id)> stays_;  ///< may be empty
     plan plan_;
     std::uint64_t bytes_ = 0;
     int chain_ = 0;
