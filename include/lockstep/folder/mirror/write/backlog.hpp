@@ -24,7 +24,7 @@ public:
     /// Notes that the change at `index` is not on the disk yet, and makes the entry ready for take(). An entry that is
     /// already in the backlog keeps its earlier index, and its earlier flows.
     void add(entry_id id, log_index index, std::optional<write_flow> flow = {}) {
-        const auto [at, fresh] = entries_.try_emplace(id, waiting{index, index, {}});
+        const auto [at, fresh] = entries_.try_emplace(id, waiting{index, {index, 0}, {}});
         if (fresh) by_index_.emplace(index, id);
         // Changes of unknown authors may be this author's, so they are not overtaken in their directory.
         if (flow && ready_in({no_node, flow->top}) != 0) flow->author = no_node;
@@ -41,11 +41,16 @@ public:
     void weigh(entry_id id, std::uint64_t bytes) { bytes_ += bytes - std::exchange(entries_.at(id).bytes, bytes); }
 
     /// Lets the entry wait behind all changes before `index`, even if an earlier change of it is missing too.
-    void move_back(entry_id id, log_index index) {
-        const bool was_ready = hide(id);
-        waiting& entry = entries_.at(id);
-        entry.place = std::max(entry.place, index);
-        if (was_ready) make_ready(id);
+    void move_back(entry_id id, log_index index) { move_to(id, {index, 0}); }
+
+    /// Call when the batch with the number `batch` has not got the entry done; numbers grow from 1. From the second such
+    /// batch on, the entry waits behind all changes up to `index`, and behind the entries that were tried longer ago.
+    /// So paths that fail again and again delay no others, and each of them gets its turn.
+    void tried_in_vain(entry_id id, std::uint64_t batch, log_index index) {
+        const auto at = entries_.find(id);
+        if (at == entries_.end()) return;
+        const std::uint64_t before = std::exchange(at->second.tried_in, batch);
+        if (before != 0 && before != batch) move_to(id, {index, batch});
     }
 
     /// Hides the entry from take() until the next ready_all() or add().
@@ -109,7 +114,7 @@ public:
             taken.insert(keys.begin(), keys.end());
         }
         std::vector<entry_id> ids;
-        for (const auto& [index, id] : taken) {
+        for (const auto& [place, id] : taken) {
             ids.push_back(id);
             hide(id);
         }
@@ -187,16 +192,25 @@ public:
     }
 
 private:
-    using key = std::pair<log_index, entry_id>;
+    /// A place in the order of planning: a log index, and the number of a batch that has failed, or 0.
+    using rank = std::pair<log_index, std::uint64_t>;
+    using key = std::pair<rank, entry_id>;
     struct waiting {
         log_index since;
-        log_index place;                ///< in the order of planning; at least `since`
+        rank place;                     ///< not before `since`
         std::vector<write_flow> flows;  ///< of its unwritten changes
         std::uint64_t bytes = 0;
+        std::uint64_t tried_in = 0;  ///< the latest batch that has not got it done
         bool has_failed = false;
     };
 
     key key_of(entry_id id) const { return {entries_.at(id).place, id}; }
+    void move_to(entry_id id, rank place) {
+        const bool was_ready = hide(id);
+        waiting& entry = entries_.at(id);
+        entry.place = std::max(entry.place, place);
+        if (was_ready) make_ready(id);
+    }
     void make_ready(entry_id id) {
         const waiting& entry = entries_.at(id);
         if (!ready_.emplace(entry.place, id).second) return;
@@ -216,7 +230,7 @@ private:
 
     std::map<entry_id, waiting> entries_;
     std::map<node_id, detail::flow_queues<entry_id, key>> by_author_;  ///< the ready entries
-    std::set<key> by_index_;
+    std::set<std::pair<log_index, entry_id>> by_index_;
     std::set<key> ready_;
     std::set<entry_id> deferred_;
     std::uint64_t bytes_ = 0;

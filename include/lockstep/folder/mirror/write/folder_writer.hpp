@@ -310,6 +310,7 @@ private:
         if (releases_.adopt_links(entries, published)) local_tree_corrected();
         const folder::tree next = obstacles_.with_left_overs_aside(names_.next_tree(published, committed_), entries);
         const folder::plan plan = plan_for(next, entries, steps_max);
+        retries_.planned(plan.interrupted);
         for (entry_id id : plan.deferred) {
             todo.erase(id);
             if (reads_.request(id, next)) backlog_.suspend(id);
@@ -366,7 +367,8 @@ private:
                 return is_busy(id) || displaced_.is_returning(id) || reads_.holds_back(id, wanted) ||
                        awaits_next_save(id);
             },
-            folder::plan_limits{steps_max, options_.batch_bytes_max}, context_.rights.metadata);
+            folder::plan_limits{steps_max, options_.batch_bytes_max}, context_.rights.metadata,
+            [this](entry_id id) { return obstacles_.is_left_over(id); });
     }
 
     /// Call when planning has corrected the local tree. That proposes nothing, but may need scans and writes.
@@ -433,6 +435,7 @@ private:
     std::vector<sync::disk_action> steps_across_volumes(const sync::disk_action& move) {
         replaced_move instead = volumes_.remove_instead(move, [this](entry_id id) { return is_busy(id); });
         for (const sync::disk_action& step : instead.steps) plan_again(step.entry);
+        if (!instead.steps.empty()) retries_.interrupt(move.entry);
         if (instead.error) trouble(move, instead.error);
         else if (instead.must_wait) defer(move);
         return std::move(instead.steps);
@@ -540,8 +543,8 @@ private:
             if (!unfinished.contains(actions[i].entry) && unwritable_.erase(actions[i].entry))
                 plan_again(actions[i].entry);
             if (outcome.what == status::done) step_done(actions[i], outcome);
-            else if (outcome.what == status::not_tried) defer(actions[i]);
-            else if (outcome.what == status::retry) scan_and_retry(actions[i], outcome.lost);
+            else if (outcome.what == status::not_tried) retries_.defer_failed(actions[i]);
+            else if (outcome.what == status::retry) scan_and_retry(actions[i], outcome);
             else if (outcome.error != errc::name_taken || !retries_.rename_for_now(actions[i], outcome))
                 trouble(actions[i], outcome.error, outcome.account);
         }
@@ -594,12 +597,11 @@ private:
     }
 
     /// Call when a step found that the disk differs from the local tree. Scans the step's paths, and retries later.
-    /// `lost`: the file or directory was neither at its path nor in staging (see forget_lost()).
-    void scan_and_retry(const sync::disk_action& action, bool lost) {
-        scans_.found_difference(action);
+    void scan_and_retry(const sync::disk_action& action, const sync::disk_outcome& outcome) {
+        scans_.found_difference(action, outcome.error);
         backlog_.failed(action.entry);
-        defer(action);
-        if (lost) lost_.push_back(action.entry);
+        retries_.defer_failed(action);
+        if (outcome.lost) lost_.push_back(action.entry);
     }
 
     /// Call after a batch. No scan can look for a missing file whose directory is in staging. So drop the file from the

@@ -2,6 +2,7 @@
 // edit_flushes.hpp explains barrier generations.
 #pragma once
 
+#include <lockstep/base/errc.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
 #include <lockstep/folder/mirror/local/local_tree.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
@@ -51,7 +52,10 @@ public:
     }
 
     /// Call when a step found that the disk differs from the local tree.
-    void found_difference(const sync::disk_action& step) {
+    void found_difference(const sync::disk_action& step, error_code why) {
+        // The directory itself is as expected. A scan looks at few directories, but lists many.
+        if (step.what == kind::remove_directory && why == errc::not_empty)
+            return scan({.path = step.path, .inside = true});
         for (const auto& path : {step.path, step.to_path})
             if (!path.empty()) scan({.path = path});
         if (step.what == kind::remove_directory) scan({.path = step.path, .inside = true});

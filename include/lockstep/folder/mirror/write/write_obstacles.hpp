@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -58,8 +59,9 @@ public:
 
     /// Whether this is a directory that the cluster removed, but that stays on this disk because it contains something
     /// that is not replicated, such as a socket or an ignored file. The directory of a mounted disk does not count: a
-    /// user can unmount the disk.
+    /// user can unmount the disk. Complexity: linear in the directories below it.
     bool is_left_over(entry_id id) const {
+        if (tracker_.with_ignored().empty() && tracker_.skipped().empty()) return false;
         const sync::known_record here = tracker_.local().find(id);
         if (!here || here->type != folder::entry_type::directory || committed_.find(id)) return false;
         if (is_mounted_disk(*here)) return false;
@@ -235,16 +237,17 @@ private:
     /// The paths of the directories that stay for their ignored files, without those below another.
     std::set<std::string> left_for_ignored() const {
         const sync::local_tree& local = tracker_.local();
-        std::set<entry_id> seen;
+        std::map<entry_id, bool> known;  // thousands of directories may share a parent
+        const auto stays = [&](entry_id id) {
+            const auto [at, is_new] = known.try_emplace(id);
+            if (is_new) at->second = is_left_over(id);
+            return at->second;
+        };
         std::set<std::string> paths;
         for (entry_id id : tracker_.with_ignored()) {
-            if (!is_left_over(id)) continue;
-            for (; seen.insert(id).second; id = local.find(id)->where.parent) {
-                const entry_id parent = local.find(id)->where.parent;
-                if (seen.contains(parent) || is_left_over(parent)) continue;
-                paths.insert(*local.path_of(id));
-                break;
-            }
+            if (!stays(id)) continue;
+            while (stays(local.find(id)->where.parent)) id = local.find(id)->where.parent;
+            paths.insert(*local.path_of(id));
         }
         return paths;
     }
