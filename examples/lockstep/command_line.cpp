@@ -190,6 +190,8 @@ CLI::App& add_port_request(CLI::App& app, const std::string& name, const std::st
     CLI::App& command = add_request(app, name, help, line);
     add_text(command, "--admin", "HOST:PORT", line.admin,
              "ask the node at this address: the --admin address of its `lockstep run`");
+    add_text(command, "--token", "FILE", line.token,
+             "with --admin: a copy of the file `token` in that node's state; a cluster with keys requires it");
     return command;
 }
 

@@ -29,7 +29,7 @@ struct command_line {
     std::string command;                   ///< such as "status" or "member remove"
     std::vector<std::string> operands;     ///< all but a DIR
     std::vector<std::string> directories;  ///< each DIR, -C and --dir
-    std::optional<std::string> admin, timeout, replace, config, path;
+    std::optional<std::string> admin, token, timeout, replace, config, path;
     bool json = false, verbose = false, all = false, force = false, readers = false;
     std::vector<lockstep::newcomer_role> roles;  ///< of `invite`
     history_arguments history;

@@ -61,6 +61,7 @@ struct node_target {
     /// The PATH of a command. Without `directory`, it names the node, unless the current directory's node has it.
     std::optional<std::string> path{};
     bool is_for_users = false;  ///< the members of --user-group may give the command
+    std::string token{};        ///< for the port `admin`; or empty
 };
 
 enum class status_form : std::uint8_t { summary, verbose, json };

@@ -6,6 +6,7 @@
 #include "history/history_commands.hpp"
 #include "lock/lock.hpp"
 #include "recover.hpp"
+#include "run/state_records.hpp"
 #include "state_place.hpp"
 
 #include <algorithm>
@@ -188,6 +189,11 @@ int execute(const command_line& line) {
         return misused("--admin and the directory " + *node.directory + " both name a node: give only one");
     if (line.admin && !parse_address(*line.admin, node.admin.emplace()))
         return misused("--admin " + *line.admin + ": expected HOST:PORT");
+    if (line.token && !line.admin) return misused("--token is for a port: give --admin too, or omit it");
+    if (line.command == "secure" && line.admin && !line.token)
+        return misused("--token is required with `secure --admin`, because the port needs it once there are keys");
+    if (const std::string wrong = line.token ? read_token(*line.token, node.token) : ""; !wrong.empty())
+        return complain("--token: " + wrong);
     return request_command(line, node);
 }
 

@@ -19,7 +19,7 @@ struct admin_port {
 
     struct access {
         std::uint16_t port = 0;
-        std::string token;  ///< the secret for contents and history. It is new each time, and is stored nowhere
+        std::string token;  ///< the secret for requests on the port. It is new each time, and is stored nowhere
     };
 
     /// For async_serve(). After an error, nothing listens.

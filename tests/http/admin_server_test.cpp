@@ -20,6 +20,16 @@ using namespace http_test;
 namespace asio = boost::asio;
 namespace http = boost::beast::http;
 
+namespace {
+
+admin_hooks open_cluster() {
+    admin_hooks hooks;
+    hooks.is_open_cluster = [] { return true; };
+    return hooks;
+}
+
+}  // namespace
+
 TEST_CASE("GET /status returns the status as JSON") {
     served s;
     s.status.commit = log_index(7);
@@ -58,7 +68,49 @@ TEST_CASE("/healthz returns 200 while the node works and knows a leader") {
     s.status.waiting_for = "its directory, which is gone";
     got = c.ask("GET", "/healthz");
     CHECK(got.result_int() == 503);
-    CHECK(error_of(got) == "waiting for its directory, which is gone");
+    CHECK(error_of(got) == "waiting for its directory");
+}
+
+TEST_CASE("the probes name no path") {
+    served s;
+    s.status.waiting_for = "the disk of /home/ann/resignation";
+    for (const char* state : {"starting", "root_missing", "disk_full", "disk_failing", "too_many_open_files", "ready"})
+        for (const char* probe : {"/healthz", "/readyz"}) {
+            s.status.state = state;
+            s.status.leader = no_node;
+            const auto got = client(s).ask("GET", probe);
+            CHECK(got.result_int() == 503);
+            CHECK(got.body().find("resignation") == std::string::npos);
+        }
+}
+
+TEST_CASE("in a cluster with keys, a port answers only probes and metrics without the token") {
+    served s;
+    s.status.members.encrypted = true;
+    s.server->set_token("secret");
+    client c(s);
+    for (const char* request : {"GET /healthz", "GET /readyz", "GET /metrics"})
+        CHECK(c.status_for(request, "Host: x") == 200);
+    CHECK(c.status_for("GET /a-later-route", "Host: x") == 401);
+    for (const char* request : {"GET /status", "POST /barrier", "POST /accept-removals", "POST /restore-removals"}) {
+        INFO(request);
+        CHECK(c.status_for(request, "Host: x") == 401);
+        CHECK(c.status_for(request, "Authorization: Bearer secret") == 200);
+    }
+}
+
+TEST_CASE("a server that is not told of an open cluster needs the token") {
+    detail::admin_routes routes({});
+    const detail::http_request asked(http::verb::post, "/accept-removals", 11);
+    CHECK(std::get<0>(routes.react(asked, detail::admin_caller::loopback)).status == http::status::unauthorized);
+}
+
+TEST_CASE("a node that has no token yet asks its callers to try again") {
+    served s;
+    s.status.members.encrypted = true;
+    s.status.state = "starting";
+    CHECK(client(s).status_for("POST /barrier", "Authorization: Bearer secret") == 503);
+    CHECK(s.timeouts.empty());
 }
 
 TEST_CASE("unknown paths and methods are rejected with a hint") {
@@ -102,7 +154,7 @@ TEST_CASE("a barrier waits for all members if the query or the body says so") {
     served s;
     CHECK(client(s).ask("POST", "/barrier?all=true").result_int() == 400);  // the hook cannot pass it on
     std::optional<barrier_scope> scope;
-    admin_hooks hooks;
+    admin_hooks hooks = open_cluster();
     hooks.open_scoped_barrier = [&](duration, barrier_scope given, unique_function<void(barrier_result)> done) {
         scope = given;
         done({true, {}});
@@ -187,7 +239,7 @@ TEST_CASE("a loopback port refuses a Host that another site could own, except fo
 
 TEST_CASE("a port on another address answers any Host, but no foreign Origin") {
     served s;
-    admin_hooks hooks;
+    admin_hooks hooks = open_cluster();
     hooks.status = [&] { return s.status; };
     s.server.emplace(s.context, std::move(hooks));
     REQUIRE(s.server->listen("0.0.0.0", "0"));
@@ -236,7 +288,7 @@ TEST_CASE("a client that disconnects cancels only its own barrier") {
     s.verdict.reset();
     std::vector<int> given_up;
     int opened = 0;
-    admin_hooks hooks;
+    admin_hooks hooks = open_cluster();
     hooks.open_barrier = [&](duration, unique_function<void(barrier_result)> done) {
         s.waiting.push_back(std::move(done));
         return [&given_up, number = ++opened] { given_up.push_back(number); };
@@ -445,11 +497,14 @@ TEST_CASE("a loopback port passes on the changes of an open cluster") {
     CHECK((s.changes[3].kind == member_change::what::demote && s.changes[3].node == node_id(3)));
 }
 
-TEST_CASE("a loopback port still answers /secure once the cluster has keys") {
+TEST_CASE("a loopback port answers /secure with the token once the cluster has keys") {
     served s;
     s.status.members.list.emplace_back();
     s.status.members.encrypted = true;
+    s.server->set_token("secret");
     client c(s);
+    CHECK(c.ask("POST", "/secure").result_int() == 401);
+    c.headers = "Authorization: Bearer secret\r\n";
     CHECK(c.ask("POST", "/secure?node=2").result_int() == 400);
     CHECK(c.ask("POST", "/demote-member?node=2").result_int() == 403);
     CHECK(c.ask("POST", "/secure?timeout_ms=10").result_int() == 200);
@@ -458,7 +513,7 @@ TEST_CASE("a loopback port still answers /secure once the cluster has keys") {
 }
 
 TEST_CASE("a port on another address than loopback changes no members, even in an open cluster") {
-    admin_hooks hooks;
+    admin_hooks hooks = open_cluster();
     hooks.status = [] {
         node_status open;
         open.members.list.emplace_back();

@@ -30,6 +30,7 @@ struct served {
         status.leader = node_id(2);
         admin_hooks hooks;
         hooks.history = past;
+        hooks.is_open_cluster = [this] { return !status.members.encrypted; };
         hooks.status = [this] { return status; };
         hooks.barrier = [this](duration timeout, unique_function<void(barrier_result)> done) {
             timeouts.push_back(std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count());

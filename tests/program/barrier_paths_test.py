@@ -84,16 +84,18 @@ def the_path_is_read_as_its_user_means_it(nodes: Cluster) -> None:
     for path in (f"{one.directory}/site/", "./site/../site", "site/current", "site/current/queue", "."):
         ends(one, f"barrier --path {path}", 3, "queue")
     ends(two, f"barrier --path {one.directory}/absent", 0)
-    ends(one, f"barrier --admin {address} --path ./site/", 3, "queue")
-    ends(one, f"barrier --admin {address} --path other", 0)
-    ends(one, f"barrier --admin {address} --path /site", 2, "expected a path")
+    token = one.directory.with_name("state") / "token"
+    ends(one, f"barrier --admin {address} --token {token} --path ./site/", 3, "queue")
+    ends(one, f"barrier --admin {address} --token {token} --path other", 0)
+    ends(one, f"barrier --admin {address} --token {token} --path /site", 2, "expected a path")
     ends(one, "barrier --path ..", 2, "outside the replicated directory")
     ends(one, "lock --path .lockstep job -- true", 2, "belongs to the node")
     ends(one, f"lock --path {'x' * 256} job -- true", 2, "too long")
 
     def status_of(query: str, path: object = None) -> int:
         connection = http.client.HTTPConnection(address, timeout=PATIENCE_S)
-        connection.request("POST", "/barrier" + query, None if path is None else json.dumps({"path": path}))
+        body = None if path is None else json.dumps({"path": path})
+        connection.request("POST", "/barrier" + query, body, {"Authorization": f"Bearer {token.read_text().strip()}"})
         return connection.getresponse().status
 
     assert [status_of("?path=" + path) for path in ("other", "site/a%2Cb%3Dc/", "../site")] == [200, 504, 400]

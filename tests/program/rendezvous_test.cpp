@@ -51,8 +51,8 @@ TEST_CASE_METHOD(listed_machines, "nodes found nothing while a name is silent or
     launch(one, {"--admin", admin});
     launch(two);
     expect_log(one, three.listen + " (connection refused); a new cluster needs all 3 names");
-    CHECK(mentions(one.ask({"status", "--admin", admin}), "needs all 3 names"));
-    check_times_out([&] { return run_barrier(s, admin, "200ms"); }, {"the listed nodes"});
+    check_refused(one.command({"status", "--admin", admin}), {"needs all 3 names"});
+    check_times_out([&] { return run_barrier(s, admin, "200ms"); }, {"needs all 3 names"});
     secret = file_with("wrong", std::string(40, 'w'));
     launch(three);
     expect_log(one, three.listen + " (it has another secret)");

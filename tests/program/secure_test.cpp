@@ -34,7 +34,8 @@ TEST_CASE("an open cluster gets keys under a writer, keeps its command lines, an
     {
         const file_writer writing(one, written);
         three.node->end(SIGKILL);
-        const auto securing = one.spawn({"secure", "--admin", two.admin});
+        check_refused(one.command({"secure", "--admin", two.admin}), {"--token"});
+        const auto securing = one.spawn({"secure", "--admin", two.admin, "--token", two.dir / ".lockstep/token"});
         CHECK(within(seconds(60), [&] { return mentions(securing->complained(), "waits for node 3 to answer"); }));
         CHECK(mentions(one.ask({"status"}), "Links are open"));
 
@@ -64,7 +65,8 @@ TEST_CASE("an open cluster gets keys under a writer, keeps its command lines, an
     three.start_with({&one, &two});
     CHECK(within(seconds(60), [&] { return mentions(three.node->said(), "accepts only encrypted connections"); }));
     CHECK(tree_of(three.dir).empty());
-    check_refused(one.command({"member", "remove", "3", "--admin", one.admin}), {"socket"});
+    check_refused(one.command({"member", "remove", "3", "--admin", one.admin}), {"Unix socket"});
+    check_refused(one.command({"status", "--admin", one.admin}), {"--token"});
 }
 
 TEST_CASE("a key that its cluster does not use yet neither encrypts links nor allows a start without --id") {

@@ -35,7 +35,8 @@ public:
         request_.prepare_payload();
     }
 
-    lockstep::result<answer> with_port(const address& admin) {
+    lockstep::result<answer> with_port(const address& admin, const std::string& token) {
+        if (!token.empty()) request_.set(http::field::authorization, "Bearer " + token);
         error_code error;
         const auto found = asio::ip::tcp::resolver(context_).resolve(admin.host, admin.port, error);
         if (error) return error;
@@ -113,7 +114,13 @@ answer ask_through_socket(const node_target& node, exchange& request) {
 
 answer ask(const node_target& node, exchange& request) {
     if (!node.admin) return ask_through_socket(node, request);
-    auto got = request.with_port(*node.admin);
+    auto got = request.with_port(*node.admin, node.token);
+    if (got && got->status == 401)
+        return no_answer("--admin " + node.admin->text() +
+                             (node.token.empty() ? ": this port needs the node's token: give --token FILE, or omit "
+                                                   "--admin to use the node's socket"
+                                                 : ": the file of --token does not hold this node's token"),
+                         /*is_hopeless=*/true);
     if (got) return std::move(*got);
     return no_answer("--admin " + node.admin->text() + ": " + got.error().message() +
                      ". Is a node running with this --admin address?");
@@ -180,6 +187,7 @@ std::string unexpected_answer_text(const node_target& node, const answer& got) {
     if (got.status == 200) return start + "the server at this address is not a lockstep node";
     const bool has_reason = has(got.body, "error", boost::json::kind::string);
     if (has_reason && (!node.admin || got.status == 409)) return text_of(got.body, "error");
+    if (has_reason && got.status == 503) return start + text_of(got.body, "error");
     return start + "unexpected answer with HTTP status " + std::to_string(got.status) +
            (has_reason ? ": " + text_of(got.body, "error") : "");
 }

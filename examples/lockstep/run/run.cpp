@@ -79,9 +79,8 @@ public:
           state_(is_apart_ ? options.state_directory : options.directory + "/.lockstep"), log_(log), notice_(notice),
           node_(
               lockstep::make_folder_node<lockstep::tls_policies>(rt_, options, [this](const auto& r) { observe(r); })),
-          admin_(rt_.context(), hooks_with_members(*node_, directory_, settings.insecure)),
-          signals_(rt_.context(), SIGTERM, SIGINT), timer_(rt_.context()), end_(rt_.context()),
-          notice_timer_(rt_.context()), first_copy_(state_) {}
+          admin_(rt_.context(), admin_hooks()), signals_(rt_.context(), SIGTERM, SIGINT), timer_(rt_.context()),
+          end_(rt_.context()), notice_timer_(rt_.context()), first_copy_(state_) {}
 
     /// Returns the exit status.
     int run() {
@@ -115,6 +114,17 @@ private:
     using level = lockstep::report::level;
     /// A failed node has this long to send its last answers, such as that to its own removal.
     static constexpr std::chrono::milliseconds last_answers_max{100};
+
+    lockstep::admin_hooks admin_hooks() {
+        lockstep::admin_hooks hooks = hooks_with_members(*node_, directory_, settings_.insecure);
+        // Until a node knows its members, only its options and its state tell whether they have keys.
+        const bool starts_open = settings_.node.id != lockstep::no_node && !holds_key(state_);
+        hooks.is_open_cluster = [this, starts_open] {
+            const lockstep::members_status members = node_->status().members;
+            return members.list.empty() ? starts_open : !members.encrypted;
+        };
+        return hooks;
+    }
 
     /// Checks the ports before the node creates any files. Returns an error message, or nothing.
     std::string open_ports() {
@@ -183,7 +193,7 @@ private:
         if (auto token = provide_token(state_, was_token_private_)) admin_.set_token(std::move(*token));
         else
             write(level::warning, "cannot write " + state_ + "/token: " + token.error().message() +
-                                      ". Only the Unix socket answers requests for history");
+                                      ". Only the Unix socket answers the requests that need it");
         if (auto listening = admin_.listen_in(state_); !listening) {
             const std::string why = "cannot create a socket in " + state_ + ": " + listening.error().message();
             if (!settings_.admin)

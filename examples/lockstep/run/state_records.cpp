@@ -1,10 +1,14 @@
 #include "state_records.hpp"
 
 #include <lockstep/folder/mirror/local/root.hpp>
+#include <lockstep/os/file_error.hpp>
 #include <lockstep/os/new_secret.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
 #include <sys/stat.h>
+
+#include <cerrno>
+#include <fstream>
 
 namespace program {
 namespace {
@@ -46,6 +50,15 @@ lockstep::result<std::string> provide_token(const std::string& state, bool was_p
     auto fresh = lockstep::os::new_secret();
     if (fresh) LOCKSTEP_TRY(write_record(state, token_name, *fresh + "\n"));
     return fresh;
+}
+
+std::string read_token(const std::string& path, std::string& token) {
+    const std::string expected = "expected the name of a file with a node's token";
+    std::ifstream file(path);
+    if (!file.is_open()) return lockstep::os::file_error(errno).message() + ": " + expected;
+    file.width(token_digits + 1);
+    file >> token;
+    return is_token(token) ? "" : expected;
 }
 
 }  // namespace program

@@ -18,4 +18,8 @@ bool has_private_token(const std::string& state);
 /// holds the state's lock.
 lockstep::result<std::string> provide_token(const std::string& state, bool was_private);
 
+/// Reads a copy of a token's file. Returns an error message, or nothing. The message does not repeat `path`, since the
+/// user may have given the token itself.
+std::string read_token(const std::string& path, std::string& token);
+
 }  // namespace program

@@ -43,6 +43,9 @@ struct admin_hooks {
         open_barrier_at{};
     /// Without it, POST /announce-rights is refused.
     unique_function<result<>(const std::string& path, std::optional<sync::rights_announcement>)> announce_rights{};
+    /// Whether the cluster has no keys. Only then does a port answer the status, barriers and decisions about held
+    /// removals without the token. Without it, the cluster counts as one with keys.
+    unique_function<bool()> is_open_cluster{};
 };
 
 /// All hooks but `invite`, `invite_as` and `change_members`. `directory` is absolute. Stop the server before the node.
@@ -50,6 +53,10 @@ inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory)
     admin_hooks hooks;
     hooks.directory = directory;
     hooks.kind = [&node] { return node.kind(); };
+    hooks.is_open_cluster = [&node] {
+        const members_status members = node.status().members;
+        return !members.list.empty() && !members.encrypted;
+    };
     hooks.history = &node.history();
     hooks.locks = &node.locks();
     hooks.verify = [&node](const std::string& path) { return node.verify(path); };

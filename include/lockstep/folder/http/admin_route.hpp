@@ -14,10 +14,11 @@ namespace lockstep::detail {
 /// The server checks the method, the token and the names of the parameters before it calls `react`.
 struct admin_route {
     enum class access : std::uint8_t {
-        anybody,
-        token,    ///< on a port, the request needs the token. For every answer with contents or history
-        socket,   ///< no port answers it
-        session,  ///< only a page that has traded its ticket. The token does not count
+        anybody,            ///< only for an answer that names no file, to a request that changes nothing
+        token_unless_open,  ///< like `token`, but free in an open cluster, where anybody can act as a member anyway
+        token,              ///< on a port, the request needs the token. For every answer with contents or history
+        socket,             ///< no port answers it
+        session,            ///< only a page that has traded its ticket. The token does not count
     };
     std::string_view path;
     http_verb method = http_verb::get;  ///< GET also allows HEAD

@@ -15,6 +15,7 @@
 #include <lockstep/folder/http/lock_route.hpp>
 #include <lockstep/folder/http/metrics_text.hpp>
 #include <lockstep/folder/http/page_sessions.hpp>
+#include <lockstep/folder/http/probe_answers.hpp>
 #include <lockstep/folder/http/status_json.hpp>
 #include <lockstep/folder/http/tree_routes.hpp>
 #include <lockstep/folder/http/untrack_route.hpp>
@@ -70,27 +71,19 @@ public:
     reaction react(const http_request& asked, admin_caller caller) {
         using verb = boost::beast::http::verb;
         const auto [path, parameters] = split_target(asked);
-        if (caller == admin_caller::monitor && path != "/metrics" && !is_probe(path))
+        if (caller == admin_caller::monitor && !is_for_monitors(path))
             return admin_answer::failure(http_status::not_found, "no such page; use /metrics, /healthz or /readyz");
         const auto route = std::ranges::find(routes_, path, &admin_route::path);
-        const access needs = route == routes_.end() ? access::anybody : route->needs;
-        if (const std::string why = refusal(asked, path, caller, needs); !why.empty())
-            return admin_answer::failure(http_status::forbidden, why);
-        if (needs == access::socket && caller != admin_caller::owner)
-            return admin_answer::failure(http_status::forbidden, path + " is answered only on the node's Unix socket");
-        if (needs == access::session && !sessions_.has_session(asked["Authorization"]))
-            return admin_answer::failure(http_status::forbidden, "to edit, open a new address from `lockstep page`");
-        if (needs == access::token && caller != admin_caller::owner && !is_authorised(asked))
-            return with_header(admin_answer::failure(http_status::unauthorized,
-                                                     "send the token of this node as Authorization: Bearer TOKEN"),
-                               "WWW-Authenticate", "Bearer");
+        const access needs = route != routes_.end() ? route->needs : access_of_other(path);
+        if (auto refused = guard(asked, path, caller, needs)) return std::move(*refused);
         if (!is_for_kind(path)) return admin_answer::failure(http_status::conflict, refusal_of(node_kind()));
         if (route != routes_.end()) return follow(*route, asked, parameters);
-        if (path == "/status" || is_probe(path) || path == "/metrics") {
+        if (path == "/status" || is_for_monitors(path)) {
             if (!is_method(asked, verb::get)) return wrong_method(verb::get);
-            if (path == "/metrics") return metrics_answer(metrics_text(hooks_.status()));
-            if (path == "/readyz") return readiness();
-            return path == "/status" ? admin_answer{http_status::ok, to_json(hooks_.status())} : health();
+            const node_status now = hooks_.status();
+            if (path == "/metrics") return metrics_answer(metrics_text(now));
+            if (path == "/readyz") return readiness_of(now);
+            return path == "/status" ? admin_answer{http_status::ok, to_json(now)} : health_of(now);
         }
         const bool accepts = path == "/accept-removals", restores = path == "/restore-removals";
         if (path != "/barrier" && !accepts && !restores && !member_routes::has(path))
@@ -127,11 +120,15 @@ private:
         return true;
     }
 
-    /// In an open cluster, every local account can already act as a member. So a loopback port gives it no more rights.
-    bool is_open_cluster() {
-        const members_status members = hooks_.status().members;
-        return !members.list.empty() && !members.encrypted;
+    static bool is_for_monitors(const std::string& path) { return path == "/metrics" || is_probe(path); }
+
+    /// For a path that is not in `routes_`. A port proves nobody's identity, so a path is free only if it is named here.
+    static access access_of_other(const std::string& path) {
+        if (is_for_monitors(path)) return access::anybody;
+        return path == "/invite" ? access::socket : access::token_unless_open;
     }
+
+    bool is_open_cluster() { return hooks_.is_open_cluster && hooks_.is_open_cluster(); }
 
     /// The session of a page stands for the token only in requests that read.
     bool is_authorised(const http_request& asked) const {
@@ -139,21 +136,32 @@ private:
         return has_token(shown, token_) || (is_method(asked, http_verb::get) && sessions_.has_session(shown));
     }
 
-    /// Why this caller may not send this request. Empty if it may.
+    /// The answer to a caller who may not send this request.
+    std::optional<admin_answer> guard(const http_request& asked, const std::string& path, admin_caller caller,
+                                      access needs) {
+        const bool is_owner = caller == admin_caller::owner;
+        if (needs == access::token_unless_open) needs = is_owner || is_open_cluster() ? access::anybody : access::token;
+        if (const std::string why = is_owner ? "" : refusal(asked, path, caller, needs); !why.empty())
+            return admin_answer::failure(http_status::forbidden, why);
+        if (needs == access::session && !sessions_.has_session(asked["Authorization"]))
+            return admin_answer::failure(http_status::forbidden, "to edit, open a new address from `lockstep page`");
+        if (needs == access::token && !is_owner && !is_authorised(asked)) return without_token();
+        return std::nullopt;
+    }
+
+    /// Why a port or another user gets no answer to this request, whatever secret it has. Empty if there is no reason.
     std::string refusal(const http_request& asked, const std::string& path, admin_caller caller, access needs) {
         namespace http = boost::beast::http;
-        if (caller == admin_caller::owner) return {};
         if (caller == admin_caller::other_user) return other_user_refusal;
         const bool is_for_page =
             is_method(asked, http_verb::get) || path == "/page-session" || needs == access::session;
         if (caller == admin_caller::viewer && !is_for_page) return "this port serves the page, and takes no commands";
-        if (path == "/invite") return path + " is answered only on the node's Unix socket";
-        // /secure changes nothing in a cluster with keys. Its sender repeats it until every member has switched.
-        if (change_at(path) && (caller != admin_caller::loopback || (path != "/secure" && !is_open_cluster())))
+        if (needs == access::socket) return path + " is answered only on the node's Unix socket";
+        if (change_at(path) && (caller != admin_caller::loopback || !port_takes_change(path)))
             return path + " is answered only on the node's Unix socket, and on a loopback port in an open cluster";
         const std::string host(asked[http::field::host]), origin(asked[http::field::origin]);
         const bool is_local = caller == admin_caller::loopback || caller == admin_caller::viewer;
-        const bool needs_secret = needs == access::token || needs == access::session;
+        const bool needs_secret = needs != access::anybody;
         const bool checks_host = needs_secret || (is_local && !is_probe(path));
         if (checks_host && is_foreign_host(host, host_names_))
             return "the Host " + host +
@@ -164,17 +172,18 @@ private:
         return {};
     }
 
-    admin_answer health() {
-        const node_status s = hooks_.status();
-        if (s.leader != no_node && s.works()) return {http_status::ok, R"({"ok":true})"};
-        return admin_answer::failure(http_status::service_unavailable,
-                                     s.waiting_for.empty() ? "no leader" : "waiting for " + s.waiting_for);
+    /// /secure changes nothing in a cluster with keys. Its sender repeats it until every member has switched.
+    bool port_takes_change(const std::string& path) {
+        return path == "/secure" || (is_open_cluster() && !hooks_.status().members.list.empty());
     }
 
-    admin_answer readiness() {
-        const node_status s = hooks_.status();
-        if (!s.works() || (s.leader == no_node && s.kind != member_kind::reader)) return health();
-        return probe_answer(s.stand_in_waits_for);
+    /// A node gets its token only with its state. Until then a caller must try again, and not doubt the token.
+    admin_answer without_token() {
+        if (token_.empty() && hooks_.status)
+            if (const node_status now = hooks_.status(); !now.works()) return health_of(now);
+        return with_header(admin_answer::failure(http_status::unauthorized,
+                                                 "send the token of this node as Authorization: Bearer TOKEN"),
+                           "WWW-Authenticate", "Bearer");
     }
 
     admin_answer decide_removals(const std::string& path, removal_choice choice) {

@@ -40,7 +40,7 @@ inline std::vector<admin_route> page_routes(unique_function<std::string()> overv
                           .needs = admin_route::access::anybody,
                           .react = [file](const query&, const http_request&) { return page_answer(file); }});
     routes.push_back({.path = "/overview",
-                      .needs = admin_route::access::anybody,
+                      .needs = admin_route::access::token_unless_open,
                       .react = [json = std::move(overview)](const query&, const http_request&) {
                           return admin_answer{http_status::ok, json()};
                       }});

@@ -20,7 +20,7 @@ import {
   reasonOf,
   SessionEnded,
 } from "./page-requests.js";
-import { showAbsence, showStatus } from "./page-status.js";
+import { showAbsence, showLocked, showStatus } from "./page-status.js";
 import { capitalised } from "./page-text.js";
 
 /** @import { Conflict, Extent, Overview } from "./page-requests.js" */
@@ -37,6 +37,8 @@ const CONFLICTS_EVERY_MS = 10_000;
 let last = null;
 /** @type {Date | null} */
 let absentSince = null;
+/** The node has refused the overview. */
+let isLocked = false;
 let directory = "";
 /** Why the history could not be read. */
 let refusal = "";
@@ -64,6 +66,9 @@ function draw() {
   if (absentSince) {
     showAbsence(last, absentSince);
     hideAttention();
+  } else if (isLocked) {
+    showLocked();
+    hideAttention();
   } else if (last) {
     const { id, machine } = last.status;
     redraw("place", [visible([`Node ${id}`, machine, directory].filter(Boolean).join(" · "))]);
@@ -72,13 +77,20 @@ function draw() {
   }
 }
 
+/** @type {(why: SessionEnded) => void} */
+function lock(why) {
+  [last, absentSince, isLocked, directory] = [null, null, true, ""];
+  if (hasSession()) refusal ||= why.message;
+}
+
 async function followStatus() {
   for (; ; await pause(POLL_MS)) {
     try {
       last = await settledOverview();
-      absentSince = null;
-    } catch {
-      absentSince ??= new Date();
+      [absentSince, isLocked] = [null, false];
+    } catch (error) {
+      if (error instanceof SessionEnded) lock(error);
+      else absentSince ??= new Date();
     }
     queueMicrotask(draw);
   }

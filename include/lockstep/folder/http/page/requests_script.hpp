@@ -81,13 +81,16 @@ async function send(target, options) {
   throw answer.status === 404 ? new NotFound(error) : new Refusal(error);
 }
 
-/** @type {() => Promise<Overview>} */
-export const getOverview = async () => (await send("/overview", { signal: AbortSignal.timeout(ANSWER_MS) })).json();
-
 const sessionHeaders = () => ({ Authorization: `Bearer ${sessionStorage.getItem(SESSION_KEY)}` });
 
 /** @type {(target: string, signal?: AbortSignal) => Promise<Response>} */
 export const getInSession = (target, signal) => send(target, { signal, headers: sessionHeaders() });
+
+/**
+ * Only the node of an open cluster answers this without a session.
+ * @type {() => Promise<Overview>}
+ */
+export const getOverview = async () => (await getInSession("/overview", AbortSignal.timeout(ANSWER_MS))).json();
 
 /** @type {(target: string) => Promise<Response>} */
 export const postInSession = (target) => send(target, { method: "POST", headers: sessionHeaders() });

@@ -155,6 +155,19 @@ export function showStatus(overview) {
   showLocks(status.locks);
 }
 
+export function showLocked() {
+  showVerdict("unknown", "Not logged in", "The status names files, so the node shows it only after a login.");
+  withdrawFigures();
+  byId("nodes-section").hidden = true;
+}
+
+function withdrawFigures() {
+  redraw("figures", []);
+  redraw("node-notes", []);
+  showTransfers(null);
+  showLocks([]);
+}
+
 /**
  * Withdraws everything that the last answer said about the state of the cluster.
  * @type {(last: Overview | null, since: Date) => void}
@@ -166,10 +179,7 @@ export function showAbsence(last, since) {
     `${last ? `Node ${last.status.id}` : "The node"} does not answer`,
     `Since ${timeText(since)}. ${advice}`,
   );
-  redraw("figures", []);
-  redraw("node-notes", []);
-  showTransfers(null);
-  showLocks([]);
+  withdrawFigures();
   if (last)
     redraw(
       "nodes",
