@@ -117,9 +117,10 @@ void add_admin_options(CLI::App& command, command_line& line) {
                     "option once for each name")
         ->type_name("HOST")
         ->allow_extra_args(false);
-    add_text(command, "--admin-group", "GROUP", given.admin_group, "a group whose members may give commands, too");
+    add_text(command, "--admin-group", "GROUP", given.admin_group,
+             "a group, by name or number, whose members may give commands, too");
     add_text(command, "--user-group", "GROUP", given.user_group,
-             "a group whose members may run `barrier` and `lock`, and nothing else");
+             "a group, by name or number, whose members may run `barrier` and `lock`, and nothing else");
     add_text(command, "--metrics", "HOST:PORT", given.metrics,
              "where to answer only /metrics, /healthz and /readyz; it need not be a loopback address");
 }
@@ -539,8 +540,8 @@ std::optional<int> parse(CLI::App& app, const std::vector<std::string>& words) {
 /// Parses the command line again, with the settings of the file that it names.
 std::optional<int> parse_with_file(CLI::App& app, std::vector<std::string> words, command_line& line) {
     options_file file{line.config.value_or("")};
-    if (const std::string wrong = file.read(options_for_file(*app.get_subcommand("run"))); !wrong.empty())
-        return complain(wrong, wrong_usage);
+    if (const file_refusal wrong = file.read(options_for_file(*app.get_subcommand("run"))); !wrong.text.empty())
+        return complain(wrong.text, wrong.is_unreadable ? 1 : wrong_usage);
     for (const options_file::setting& one : file.settings) {
         words.push_back("--" + one.key);
         if (!one.value.empty()) words.push_back(one.value);

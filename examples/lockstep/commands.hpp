@@ -4,8 +4,6 @@
 #include <lockstep/folder/node/options.hpp>
 #include <lockstep/folder/node/status.hpp>
 
-#include <sys/types.h>
-
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -44,8 +42,8 @@ struct run_settings {
     std::optional<address> admin;
     std::optional<address> metrics;
     std::vector<std::string> admin_hosts;
-    std::optional<::gid_t> admin_group;
-    std::optional<::gid_t> user_group;
+    std::optional<std::string> admin_group;  ///< a name or a number, like the next
+    std::optional<std::string> user_group;
     std::string log_level = "info";
     bool insecure = false;
     bool found_on_request = false;

@@ -37,6 +37,8 @@ int run_command(const command_line& line, const std::optional<std::string>& dire
     given.reader = given.reader || !given.only.empty();
     run_settings settings;
     if (auto wrong = check_run(given, settings); !wrong.empty()) return misused(line.file.place_of(wrong) + wrong);
+    if (const file_refusal wrong = read_named_files(given, settings); !wrong.text.empty())
+        return complain(line.file.place_of(wrong.text) + wrong.text, wrong.is_unreadable ? 1 : wrong_usage);
     return run(settings);
 }
 

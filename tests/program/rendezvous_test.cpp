@@ -123,11 +123,11 @@ TEST_CASE_METHOD(listed_machines, "the readers' secret admits a reader, and no m
 }
 
 TEST_CASE_METHOD(listed_machines, "wrong names and secrets end with 2, create nothing, and show no secret") {
-    const auto refuses = [&](arguments given, const std::string& word) {
+    const auto refuses = [&](arguments given, const std::string& word, int code = 2) {
         given.insert(given.begin(), {"run", one.home / "new"});
         const outcome got = one.command(given);
         check_refused(got, {word});
-        CHECK(got.code == 2);
+        CHECK(got.code == code);
         CHECK_FALSE(mentions(got.err, secret_text.substr(0, 8)));
         CHECK_FALSE(fs::exists(one.home / "new"));
     };
@@ -142,8 +142,9 @@ TEST_CASE_METHOD(listed_machines, "wrong names and secrets end with 2, create no
         refuses({listen, "--cluster", names(), "--secret", secret, option}, "cannot be combined");
     for (const char* list : {"", ",", "a,,b", "a,A", "a b", "a;b", "a:0", "a:x", "0.0.0.0", "a,b,c,d,e,f,g,h,i,j"})
         refuses({listen, "--secret", secret, "--cluster", list}, "--cluster");
-    for (const std::string& file :
-         arguments{"", "missing", s.path, "/dev/zero", secret_text,
-                   file_with("short", secret_text.substr(0, 31) + "\n"), file_with("long", std::string(4097, 's'))})
+    for (const std::string& file : arguments{"", "/dev/zero", file_with("short", secret_text.substr(0, 31) + "\n"),
+                                             file_with("long", std::string(4097, 's'))})
         refuses({listen, "--cluster", names(), "--secret", file}, "--secret");
+    for (const std::string& unreadable : arguments{"missing", s.path, secret_text})
+        refuses({listen, "--cluster", names(), "--secret", unreadable}, "--secret", 1);
 }

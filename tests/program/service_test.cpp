@@ -40,21 +40,20 @@ TEST_CASE("a file of options may have a byte-order mark, CRLF, quotes, blanks an
 TEST_CASE("a mistake in a file of options is refused with its line") {
     scratch s;
     machine m(s);
-    for (const auto& [line, words] :
-         std::map<std::string, std::string>{{"lisen = :1", "unknown option lisen"},
-                                            {"config = /x", "unknown option config"},
-                                            {"= 1", "expected an option"},
-                                            {"listen", "no value"},
-                                            {"insecure =", "no value"},
-                                            {"insecure = perhaps", "true or false"},
-                                            {"listen = \":1", "quote"},
-                                            {"listen = ':1' id = 2", "one option a line"},
-                                            {"listen = nonsense", "HOST:PORT"},
-                                            {"admin-group = no-such-group", "no such group"},
-                                            {"state = relative", "begins with /"},
-                                            {"state-moved", "one start"},
-                                            {"dir = /other", "twice"},
-                                            {"watcher = polling", "command line"}}) {
+    for (const auto& [line, words] : std::map<std::string, std::string>{{"lisen = :1", "unknown option lisen"},
+                                                                        {"config = /x", "unknown option config"},
+                                                                        {"= 1", "expected an option"},
+                                                                        {"listen", "no value"},
+                                                                        {"insecure =", "no value"},
+                                                                        {"insecure = perhaps", "true or false"},
+                                                                        {"listen = \":1", "quote"},
+                                                                        {"listen = ':1' id = 2", "one option a line"},
+                                                                        {"listen = nonsense", "HOST:PORT"},
+                                                                        {"admin-group = -1", "number of a group"},
+                                                                        {"state = relative", "begins with /"},
+                                                                        {"state-moved", "one start"},
+                                                                        {"dir = /other", "twice"},
+                                                                        {"watcher = polling", "command line"}}) {
         const std::string file = options_file(m, "dir = " + m.dir.string() + "\r\n\r\n" + line + "\n");
         const outcome ended = m.command({"run", "--config", file, "--watcher", "auto"});
         check_refused(ended, {file + ":3: ", words});
@@ -87,7 +86,10 @@ TEST_CASE("a start ends with status 1 for an error that may pass, and with 3 for
     machine m(s);
     const taken_port taken;
     CHECK(m.command({"run", m.dir, "--listen", taken.address()}).code == 1);
-    CHECK(m.command({"run", m.home / "not mounted yet"}).code == 1);
+    const std::string late = m.home / "not mounted yet";
+    CHECK(m.command({"run", late}).code == 1);
+    CHECK(m.command({"run", "--config", late}).code == 1);
+    CHECK(m.command({"run", m.dir, "--join", "@" + late}).code == 1);
     m.start({"--id", "1", "--listen", m.listen});
     m.barrier();
     CHECK(m.command({"run", m.dir, "--id", "1", "--listen", free_address()}).code == 1);  // in use

@@ -104,6 +104,7 @@ TEST_CASE("a directory whose state is gone is refused until it leaves") {
     arguments again{"run", m.dir};
     again.insert(again.end(), options.begin(), options.end());
     check_refused(m.command(again), {"is missing from", "lockstep leave"});
+    CHECK(m.command(again).code == 1);  // its disk may still be mounted
     CHECK(fs::is_empty(state));
     m.ask({"leave", m.dir});
     CHECK(first_run(m, options) != key);

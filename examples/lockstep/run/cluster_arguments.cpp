@@ -45,26 +45,27 @@ bool is_utf16(std::string_view text) {
            3 * static_cast<std::size_t>(std::ranges::count(text, '\0')) > text.size();
 }
 
-std::string read_secret(const std::string& option, const std::optional<std::string>& path, std::string& out) {
+file_refusal read_secret(const std::string& option, const std::optional<std::string>& path, std::string& out) {
     if (!path) return {};
-    if (path->empty()) return option + " is empty: name the file that holds the secret";
+    if (path->empty()) return {option + " is empty: name the file that holds the secret"};
     std::ifstream file(*path, std::ios::binary);
     std::string content(secret_file_bytes_max + 1, '\0');
     file.read(content.data(), static_cast<std::streamsize>(content.size()));
     const std::string place = option + " " + *path + ": ";
     if (!file.is_open() || file.bad()) {
         const std::string why = lockstep::os::file_error(errno).message();
-        return may_be_secret(*path) ? option + ": " + why + ". Expected the name of a file, not the secret itself"
-                                    : place + why;
+        return {may_be_secret(*path) ? option + ": " + why + ". Expected the name of a file, not the secret itself"
+                                     : place + why,
+                /*is_unreadable=*/true};
     }
     content.resize(static_cast<std::size_t>(file.gcount()));
-    if (content.size() > secret_file_bytes_max) return place + rendezvous::check_secret(content) + secret_advice;
-    if (is_utf16(content)) return place + "the file is UTF-16 text: save it as UTF-8";
+    if (content.size() > secret_file_bytes_max) return {place + rendezvous::check_secret(content) + secret_advice};
+    if (is_utf16(content)) return {place + "the file is UTF-16 text: save it as UTF-8"};
     constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
     if (content.starts_with(byte_order_mark)) content.erase(0, byte_order_mark.size());
     out = trimmed(content);
     const std::string wrong = rendezvous::check_secret(out);
-    return wrong.empty() ? wrong : place + wrong + secret_advice;
+    return {wrong.empty() ? wrong : place + wrong + secret_advice};
 }
 
 bool is_name(const std::string& name) {
@@ -105,14 +106,17 @@ std::string check_cluster_usage(const run_arguments& given) {
 }
 
 std::string read_cluster_arguments(const run_arguments& given, run_settings& out) {
+    return given.cluster ? read_names(*given.cluster, out.node) : "";
+}
+
+file_refusal read_secrets(const run_arguments& given, run_settings& out) {
     lockstep::node_options& node = out.node;
-    if (auto wrong = given.cluster ? read_names(*given.cluster, node) : ""; !wrong.empty()) return wrong;
-    if (auto wrong = read_secret("--secret", given.secret, node.secret); !wrong.empty()) return wrong;
-    if (auto wrong = read_secret("--reader-secret", given.reader_secret, node.reader_secret); !wrong.empty())
+    if (auto wrong = read_secret("--secret", given.secret, node.secret); !wrong.text.empty()) return wrong;
+    if (auto wrong = read_secret("--reader-secret", given.reader_secret, node.reader_secret); !wrong.text.empty())
         return wrong;
     if (!given.reader_secret || node.reader_secret != node.secret) return {};
-    return "--reader-secret " + *given.reader_secret +
-           ": must differ from --secret, or a reader could join as a member";
+    return {"--reader-secret " + *given.reader_secret +
+            ": must differ from --secret, or a reader could join as a member"};
 }
 
 }  // namespace program

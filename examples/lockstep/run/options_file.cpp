@@ -104,15 +104,15 @@ std::string add_setting(options_file::setting one, bool is_flag, std::vector<opt
     return {};
 }
 
-std::string read_options_text(const std::string& path, std::string& text) {
+file_refusal read_options_text(const std::string& path, std::string& text) {
     std::ifstream file(path, std::ios::binary);
     text.resize(options_file::bytes_max + 1);
     file.read(text.data(), static_cast<std::streamsize>(text.size()));
-    if (!file.is_open() || file.bad()) return lockstep::os::file_error(errno).message();
+    if (!file.is_open() || file.bad()) return {lockstep::os::file_error(errno).message(), /*is_unreadable=*/true};
     text.resize(static_cast<std::size_t>(file.gcount()));
     if (text.size() > options_file::bytes_max)
-        return "a file of options has at most " + std::to_string(options_file::bytes_max) + " bytes";
-    if (text.find('\0') != std::string::npos) return "the file is not UTF-8 text: save it as UTF-8, not as UTF-16";
+        return {"a file of options has at most " + std::to_string(options_file::bytes_max) + " bytes"};
+    if (text.find('\0') != std::string::npos) return {"the file is not UTF-8 text: save it as UTF-8, not as UTF-16"};
     constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
     if (text.starts_with(byte_order_mark)) text.erase(0, byte_order_mark.size());
     return {};
@@ -120,9 +120,10 @@ std::string read_options_text(const std::string& path, std::string& text) {
 
 }  // namespace
 
-std::string options_file::read(const known_options& known) {
+file_refusal options_file::read(const known_options& known) {
     std::string text;
-    if (auto wrong = read_options_text(path, text); !wrong.empty()) return "--config " + path + ": " + wrong;
+    if (auto wrong = read_options_text(path, text); !wrong.text.empty())
+        return {"--config " + path + ": " + wrong.text, wrong.is_unreadable};
     std::set<std::string> seen;
     std::string_view rest = text;
     for (std::size_t number = 1; !rest.empty(); ++number) {
@@ -132,7 +133,7 @@ std::string options_file::read(const known_options& known) {
         std::string wrong = read_setting(line, one);
         if (wrong.empty()) wrong = check_key(one.key, known, seen);
         if (wrong.empty()) wrong = add_setting(one, known.at(one.key).is_flag, settings);
-        if (!wrong.empty()) return path + ":" + std::to_string(number) + ": " + wrong;
+        if (!wrong.empty()) return {path + ":" + std::to_string(number) + ": " + wrong};
     }
     return {};
 }

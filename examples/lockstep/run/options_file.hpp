@@ -8,6 +8,13 @@
 
 namespace program {
 
+/// Why a file that an option names cannot be used.
+struct file_refusal {
+    std::string text{};  ///< empty if it can
+    /// A disk that is mounted late, or an agent that delivers secrets, may still bring the file.
+    bool is_unreadable = false;
+};
+
 struct known_option {
     bool is_flag = false;
     bool repeats = false;
@@ -24,8 +31,8 @@ struct options_file {
         std::string value;  ///< empty only for a flag
     };
 
-    /// Fills `settings`, without the flags that are set to false. Returns an error message, or nothing.
-    std::string read(const known_options& known);
+    /// Fills `settings`, without the flags that are set to false.
+    file_refusal read(const known_options& known);
     /// "FILE:LINE: " of the setting with which `message` begins, as in "--listen x: …". Empty if there is none.
     std::string place_of(const std::string& message) const;
 

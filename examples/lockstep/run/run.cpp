@@ -6,6 +6,7 @@
 #include "../state_place.hpp"
 #include "describe_entry.hpp"
 #include "first_copy.hpp"
+#include "named_group.hpp"
 #include "page_commands.hpp"
 #include "process_limits.hpp"
 #include "run_log.hpp"
@@ -123,6 +124,12 @@ private:
             const lockstep::members_status members = node_->status().members;
             return members.list.empty() ? starts_open : !members.encrypted;
         };
+        hooks.status = [this, of_node = std::move(hooks.status)]() mutable {
+            lockstep::node_status status = of_node();
+            for (const named_group* group : {&admin_group_, &user_group_})
+                if (group->is_awaited()) status.warnings.push_back(group->warning());
+            return status;
+        };
         return hooks;
     }
 
@@ -199,9 +206,10 @@ private:
             if (!settings_.admin)
                 return fail(why + ". Give the node an --admin address, or move its state to another disk");
             write(level::warning, why + ". Commands reach this node only with --admin, and cannot invite");
-        } else if (settings_.admin_group) {
-            allow_group(*settings_.admin_group);
         }
+        for (const named_group* group : {&admin_group_, &user_group_})
+            if (group->is_awaited()) write(level::warning, group->warning());
+        serve_admins();
         serve_users();
         if (settings_.found_on_request) std::remove(founding_request(state_).c_str());
         if (joins_with_files_) tell_fate_of_files();
@@ -217,7 +225,9 @@ private:
         write(level::info, serving_text());
     }
 
-    void allow_group(::gid_t group) {
+    void serve_admins() {
+        if (!admin_group_.number()) return;
+        const ::gid_t group = *admin_group_.number();
         admin_.allow_users([group](int connection) { return is_from_group(connection, group); });
         if (auto shared = share_socket(state_, group); !shared)
             write(level::warning, "--admin-group: cannot give the socket to that group: " + shared.error().message());
@@ -225,14 +235,21 @@ private:
     }
 
     void serve_users() {
-        if (settings_.user_group) {
-            const auto listening = users_.emplace(rt_, *node_, directory_, *settings_.user_group).listen();
+        if (user_group_.is_awaited()) return remove_user_socket(directory_);  // as of a run that was killed
+        if (const auto group = user_group_.number()) {
+            const auto listening = users_.emplace(rt_, *node_, directory_, *group).listen();
             if (listening) return;
             write(level::warning, "--user-group: cannot give that group a socket in " + directory_ +
                                       "/.lockstep: " + listening.error().message() +
                                       ". The node's user must be root, be a member of the group, or have CAP_CHOWN");
         }
         close_to_users(directory_);
+    }
+
+    bool has_appeared(named_group& group) {
+        if (!group.look_again()) return false;
+        write(level::info, group.option_text() + ": the group is known now");
+        return true;
     }
 
     /// The group loses its way to the socket whenever the node narrows `.lockstep`, or makes it again.
@@ -275,7 +292,9 @@ private:
         const lockstep::node_status status = node_->status();
         for (const lockstep::report& change : changes_.update(status, rt_.now())) observe(change);
         for (const lockstep::report& progress : first_copy_.update(status, rt_.now())) observe(progress);
-        if (settings_.admin_group) share_again(*settings_.admin_group);
+        if (has_appeared(admin_group_)) serve_admins();
+        if (has_appeared(user_group_)) serve_users();
+        if (const auto group = admin_group_.number()) share_again(*group);
         if (users_) users_->repair();
         const lockstep::time_point next = lockstep::next_multiple(rt_.now(), std::chrono::seconds(1));
         timer_.expires_at(std::chrono::steady_clock::time_point(next.time_since_epoch()));
@@ -338,6 +357,8 @@ private:
     std::string state_;
     run_log& log_;
     start_notice& notice_;
+    named_group admin_group_{"--admin-group", settings_.admin_group};
+    named_group user_group_{"--user-group", settings_.user_group};
     lockstep::asio_runtime rt_;
     std::unique_ptr<lockstep::any_folder_node> node_;
     spare_memory memory_{rt_};
@@ -360,6 +381,11 @@ private:
     int code_ = 0;
     bool is_stopping_ = false;
 };
+
+/// A disk that is mounted late may still bring a state that is missing.
+bool lacks_state(const std::string& directory, const lockstep::node_options& options) {
+    return find_state(directory).kind == found_state::what::gone && !holds_state(options.state_directory);
+}
 
 int run_to_end(const run_settings& settings, lockstep::node_options options, const std::string& directory,
                run_log& log) {
@@ -389,7 +415,7 @@ int run(run_settings settings) {
         return complain(option_prefix(lockstep::start_option::directory, options) + options.directory + ": " +
                         directory.error().message());
     if (const std::string problem = place_state(*directory, options); !problem.empty())
-        return complain(problem, needs_person);
+        return complain(problem, lacks_state(*directory, options) ? 1 : needs_person);
     if (settings.found_on_request && founds_unasked(options))
         return complain("this node belongs to no cluster. Give it an invitation with --join, or let it found a new "
                         "cluster: touch " +

@@ -1,12 +1,11 @@
 #include "run_arguments.hpp"
 
 #include "cluster_arguments.hpp"
+#include "named_group.hpp"
 
 #include <lockstep/folder/rendezvous/settings.hpp>
 #include <lockstep/folder/tree/tree_part.hpp>
 #include <lockstep/os/file_error.hpp>
-
-#include <grp.h>
 
 #include <algorithm>
 #include <fstream>
@@ -41,15 +40,16 @@ std::string read_address(const std::string& option, const std::optional<std::str
 }
 
 /// Reads the value of --join. A file holds an invitation, or the whole command that `lockstep invite` printed.
-std::string read_invitation(const std::string& text, std::string& out) {
+file_refusal read_invitation(const std::string& text, std::string& out) {
     constexpr std::size_t file_bytes_max = 4096;
-    if (text.empty()) return "--join is empty: expected the invitation that `lockstep invite` prints";
+    if (text.empty()) return {"--join is empty: expected the invitation that `lockstep invite` prints"};
     out = text;
     if (!text.starts_with('@')) return {};
     std::ifstream file(text.substr(1));
     std::string content(file_bytes_max + 1, '\0');
     file.read(content.data(), static_cast<std::streamsize>(content.size()));
-    if (!file.is_open() || file.bad()) return "--join " + text + ": " + lockstep::os::file_error(errno).message();
+    if (!file.is_open() || file.bad())
+        return {"--join " + text + ": " + lockstep::os::file_error(errno).message(), /*is_unreadable=*/true};
     content.resize(static_cast<std::size_t>(file.gcount()));
     std::vector<std::string> words;
     std::istringstream split(content);
@@ -58,7 +58,7 @@ std::string read_invitation(const std::string& text, std::string& out) {
     out = words.size() == 1 || is_command ? words.back() : "";
     std::erase(out, '\'');
     if (out.empty() || content.size() > file_bytes_max)
-        return "--join " + text + ": expected a file with the invitation that `lockstep invite` prints";
+        return {"--join " + text + ": expected a file with the invitation that `lockstep invite` prints"};
     return {};
 }
 
@@ -126,17 +126,13 @@ std::string check_peers(const run_arguments& given, run_settings& out) {
     return {};
 }
 
-std::string find_group(const char* option, const std::optional<std::string>& name, std::optional<::gid_t>& out) {
-    if (!name) return {};
-    const auto* const found = ::getgrnam(name->c_str());
-    if (!found) return option + (" " + *name) + ": there is no such group";
-    out = found->gr_gid;
+std::string check_groups(const run_arguments& given, run_settings& out) {
+    for (const auto& [option, text] :
+         {std::pair{"--admin-group ", given.admin_group}, std::pair{"--user-group ", given.user_group}})
+        if (text && !is_group(*text)) return option + *text + ": expected the name or the number of a group";
+    out.admin_group = given.admin_group;
+    out.user_group = given.user_group;
     return {};
-}
-
-std::string check_group(const run_arguments& given, run_settings& out) {
-    const std::string wrong = find_group("--admin-group", given.admin_group, out.admin_group);
-    return wrong.empty() ? find_group("--user-group", given.user_group, out.user_group) : wrong;
 }
 
 std::string check_election_timeout(const run_arguments& given, run_settings& out) {
@@ -257,7 +253,7 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     if (given.id && !parse_id(*given.id, out.node.id))
         return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
     for (const auto check :
-         {check_addresses, check_peers, check_group, check_election_timeout, check_preferred_leader, check_history,
+         {check_addresses, check_peers, check_groups, check_election_timeout, check_preferred_leader, check_history,
           check_spares, check_upload_limit, check_part, check_tuning, read_cluster_arguments})
         if (auto wrong = check(given, out); !wrong.empty()) return wrong;
     out.node.directory = *given.directory;
@@ -269,7 +265,12 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     out.node.hide_conflicts = given.hide_conflicts;
     out.insecure = given.insecure;
     out.found_on_request = given.found_on_request;
-    return given.join ? read_invitation(*given.join, out.node.join) : "";
+    return {};
+}
+
+file_refusal read_named_files(const run_arguments& given, run_settings& out) {
+    if (auto wrong = read_secrets(given, out); !wrong.text.empty()) return wrong;
+    return given.join ? read_invitation(*given.join, out.node.join) : file_refusal();
 }
 
 }  // namespace program

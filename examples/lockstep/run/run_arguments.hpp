@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../commands.hpp"
+#include "options_file.hpp"
 
 #include <optional>
 #include <string>
@@ -21,7 +22,10 @@ struct run_arguments {
     bool xattrs = false, hide_conflicts = false;
 };
 
-/// Returns an error message, or nothing. Changes no file.
+/// Returns an error message, or nothing. Reads no file.
 std::string check_run(const run_arguments& given, run_settings& out);
+
+/// Reads the secrets and the invitation. Call it after check_run().
+file_refusal read_named_files(const run_arguments& given, run_settings& out);
 
 }  // namespace program

@@ -3,9 +3,10 @@ import contextlib
 import os
 import socket
 from collections.abc import Iterator
+from pathlib import Path
 
 from nodes import PATIENCE_S, until
-from rights.host import TEAM_ID, Host, User, admin, ann, main, root
+from rights.host import SERVICE_ID, TEAM_ID, Host, User, admin, ann, main, root
 
 bob = User(62004, TEAM_ID)
 stranger = User(62005)
@@ -82,7 +83,29 @@ class Members(Host):
         self.start_unit("shared")
         ann.is_refused("lockstep barrier shared", "permission denied")
         self.assertFalse(os.path.exists(SOCKET))
-        root.is_refused("lockstep run anns --user-group taem", "--user-group taem: there is no such group", 2)
+
+    def test_groups_that_are_unknown_at_the_start_are_served_once_they_are_known(self) -> None:
+        groups = Path("group")
+        groups.write_text("root:x:0:\n")
+        self.mount("mount --bind group", "/etc/group")
+        node = self.start_unit("shared", OPTION)
+        for option in ("--admin-group lockstep", OPTION):
+            self.assertIn(f"{option}: there is no such group", node.said())
+            self.assertIn(f"{option}: there is no such group", root.does("lockstep status shared"))
+        self.assertNotEqual(ann.tries("lockstep barrier shared --timeout 0").returncode, 0)
+        self.assertNotEqual(admin.tries("lockstep status shared").returncode, 0)
+        groups.write_text(f"lockstep:x:{SERVICE_ID}:\nteam:x:{TEAM_ID}:\n")
+        until("the team is served", lambda: ann.tries("lockstep barrier shared --timeout 1").returncode == 0)
+        until("the admins are served", lambda: admin.tries("lockstep status shared").returncode == 0)
+        self.assertNotIn("no such group", root.does("lockstep status shared"))
+
+    def test_a_group_may_be_a_number_without_a_name(self) -> None:
+        root.does("install -d -m 700 home0")
+        self.start(root, f"shared --id 1 {self.listen()} --user-group 62100 --admin-group 62101")
+        User(62006, 62100).does("lockstep barrier shared")
+        User(62007, 62101).does("lockstep status shared")
+        for wrong in ("''", "-1", "4294967295"):
+            root.is_refused(f"lockstep run anns --user-group={wrong}", "--user-group", 2)
 
     def test_answers_name_no_path(self) -> None:
         root.does("mkdir other; install -d -m 700 shared/private")
