@@ -268,12 +268,15 @@ void add_history_commands(CLI::App& app, command_line& line) {
     CLI::App& restore = add_listing(app, "restore", "undo the latest removals, or go back to a moment with --at", line);
     add_operand(restore, "PATH", "a file, or a directory with all below it");
     add_moment(restore, line);
+    add_text(restore, "--removals", "FIRST-LAST", given.removals,
+             "undo the removals between these two indexes, not the latest ones; this replaces no file");
     add_text(restore, "--to", "DIR", given.to,
              "write the files below this directory, and leave the replicated one as it is");
     restore.add_flag("--delete", given.deletes, "with --at: also remove the files that are newer; ignored files stay");
     add_text(restore, "--unchanged-since", "INDEX", given.unchanged_since,
              "do nothing if PATH has changed since this index");
-    restore.add_flag("--dry-run", given.is_dry, "list what would be restored and removed, and change nothing");
+    restore.add_flag("--dry-run", given.is_dry,
+                     "list what would be restored, replaced and removed, and change nothing");
 
     CLI::App& history = add_listing(app, "history", "show the range, gaps and size of the node's history", line);
     add_operand(history, "[DIR]", directory_help);

@@ -15,7 +15,7 @@ constexpr int wrong_usage = 2;  ///< an exit status
 
 /// The options of the commands in history_commands.hpp.
 struct history_arguments {
-    std::optional<std::string> at, limit, to, after, cursor, keep, unchanged_since;
+    std::optional<std::string> at, limit, to, after, cursor, keep, unchanged_since, removals;
     std::optional<std::vector<std::string>> program;  ///< the words after --
     bool follows = false, deletes = false, is_dry = false, counts_own = false, merges = false;
 };

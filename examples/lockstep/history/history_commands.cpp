@@ -38,6 +38,15 @@ constexpr history_command all_history_commands[] = {
     {"untrack", untrack_paths, "PATH"},
 };
 
+/// Reads "FIRST-LAST", or a single index.
+std::optional<index_range> parse_range(std::string_view text) {
+    const std::size_t dash = text.find('-');
+    const auto first = lockstep::detail::parse_number(text.substr(0, dash));
+    const auto last = dash == text.npos ? first : lockstep::detail::parse_number(text.substr(dash + 1));
+    if (!first || !last || *first > *last) return std::nullopt;
+    return index_range{*first, *last};
+}
+
 /// Returns what is wrong with the options, or nothing.
 std::string check_history_options(const command_line& line) {
     const history_arguments& given = line.history;
@@ -48,6 +57,9 @@ std::string check_history_options(const command_line& line) {
     if (given.unchanged_since && !lockstep::detail::parse_number(*given.unchanged_since))
         return "--unchanged-since " + *given.unchanged_since + ": expected an index, as `lockstep log` shows it";
     if (given.unchanged_since && given.to) return "--unchanged-since and --to exclude each other";
+    if (given.removals && !parse_range(*given.removals))
+        return "--removals " + *given.removals + ": expected indexes of `lockstep log`, such as 219-418";
+    if (given.removals && given.at) return "--removals and --at exclude each other";
     if (given.at && given.follows) return "--at and --follow exclude each other";
     if (given.to == "") return "--to is empty: name a directory";
     if (given.cursor == "") return "--cursor is empty: name a file";
@@ -119,7 +131,8 @@ std::optional<int> run_history_command(const command_line& line, node_target tar
                                 .counts_own = given.counts_own,
                                 .keeps_copy = given.keep == "copy",
                                 .merges = given.merges,
-                                .takes_all = line.all};
+                                .takes_all = line.all,
+                                .removals = parse_range(given.removals.value_or(""))};
     node_connection node(*place);
     const int code = given.follows ? follow_file(node, asked) : command->run(node, asked);
     return std::fflush(stdout) == 0 && std::ferror(stdout) == 0 ? code : complain("cannot write the output");

@@ -4,6 +4,7 @@
 
 #include "../command_line.hpp"
 #include "../commands.hpp"
+#include "removal_run.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -25,6 +26,7 @@ struct history_request {
     std::vector<std::string> program;  ///< with its arguments
     bool json = false, deletes = false, is_dry = false, counts_own = false, keeps_copy = false;
     bool merges = false, takes_all = false;
+    std::optional<index_range> removals{};
 };
 
 /// Returns nothing if `line` has another command.

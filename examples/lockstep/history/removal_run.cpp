@@ -25,9 +25,11 @@ std::map<std::string, std::string> removals_in(const lockstep::history::record& 
 }  // namespace
 
 void removal_run::add(const lockstep::history::record& record) {
-    if (first_ && first_->time_ms - record.time_ms > pause_max_ms) is_complete_ = true;
+    if (is_before_run(record)) is_complete_ = true;
     if (is_complete_) return;
     names_.go_before(record);
+    const std::uint64_t earliest = record.gap_from ? record.gap_from->value + 1 : record.index.value;
+    if (within_ && earliest > within_->last) return;
     auto paths = removals_in(record, names_);
     if (record.gap_from) {
         is_before_gap_ = is_before_gap_ || !first_;
@@ -41,6 +43,11 @@ void removal_run::add(const lockstep::history::record& record) {
     first_ = lockstep::history::record{record.index, record.time_ms, record.node};
     for (const auto& [path, present] : paths) edited_at_.emplace(path, 0);
     present_.merge(paths);
+}
+
+bool removal_run::is_before_run(const lockstep::history::record& record) const {
+    if (within_) return record.index.value < within_->first;
+    return first_ && first_->time_ms - record.time_ms > pause_max_ms;
 }
 
 void removal_run::note_edit(const lockstep::history::change& change, std::uint64_t index) {

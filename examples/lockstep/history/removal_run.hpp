@@ -1,4 +1,4 @@
-// Finds the latest run of removals in records: those of one node, with no long pause between them.
+// Finds a run of removals in records: those of one node, with no long pause between them.
 #pragma once
 
 #include <lockstep/folder/history/path_names.hpp>
@@ -10,12 +10,19 @@
 
 namespace program {
 
+/// Includes both ends.
+struct index_range {
+    std::uint64_t first = 0, last = 0;
+};
+
 class removal_run {
 public:
     static constexpr std::int64_t pause_max_ms = 10'000;
 
     /// Counts the removals at or below `path`, under all its names. `self` is the node whose records these are.
-    removal_run(std::string path, lockstep::node_id self) : names_(std::move(path)), self_(self) {}
+    /// Finds the latest run. With `within`, finds the latest one in that range instead, whatever its pauses.
+    removal_run(std::string path, lockstep::node_id self, std::optional<index_range> within = std::nullopt)
+        : names_(std::move(path)), self_(self), within_(within) {}
 
     /// Takes the records of the path, newest first, until is_complete().
     void add(const lockstep::history::record& record);
@@ -33,10 +40,12 @@ public:
     bool is_before_gap() const { return is_before_gap_; }
 
 private:
+    bool is_before_run(const lockstep::history::record& record) const;
     void note_edit(const lockstep::history::change& change, std::uint64_t index);
 
     lockstep::history::path_names names_;
     lockstep::node_id self_;
+    std::optional<index_range> within_;
     /// For each removed path, the index of the last edit before its removal; 0 if none was seen.
     std::map<std::string, std::uint64_t> edited_at_;
     std::map<std::string, std::string> present_;

@@ -63,11 +63,20 @@ std::string earlier_removals_text(const removal_run& run) {
            ". Name such a path, or use --at " + std::to_string(index);
 }
 
-int plan_removals(node_connection& node, const std::string& top, restore_plan& plan) {
+int read_run(node_connection& node, const std::string& path, removal_run& run) {
+    const answer got = read_log_while(node, path, [&run](const lockstep::history::record& record) {
+        run.add(record);
+        return !run.is_complete();
+    });
+    return got.problem.empty() && got.status == 200 ? 0 : complain_of(got);
+}
+
+int plan_removals(node_connection& node, const history_request& asked, restore_plan& plan) {
+    const std::string& top = asked.path;
     const auto self = own_id(node);
     if (!self) return 1;
-    removal_run run(top, *self), earlier(top, *self);
-    if (const int code = read_runs(node, top, run, earlier)) return code;
+    removal_run run(top, *self, asked.removals), earlier(top, *self);
+    if (const int code = asked.removals ? read_run(node, top, run) : read_runs(node, top, run, earlier)) return code;
     plan.earlier_removals = earlier_removals_text(earlier);
     std::map<std::uint64_t, std::vector<std::string>> by_index;
     for (const auto& [path, index] : run.removed()) by_index[index].push_back(path);
@@ -79,7 +88,7 @@ int plan_removals(node_connection& node, const std::string& top, restore_plan& p
                         version_gone);
     if (by_index.empty())
         return complain("the history of this node has no removal at or below " + shown_path(top) +
-                        ". To go back to an older version, use --at");
+                        (asked.removals ? " at those indexes" : "") + ". To go back to an older version, use --at");
     for (const auto& [index, paths] : by_index) {
         std::string common = paths.front();
         for (const std::string& path : paths)
@@ -128,7 +137,7 @@ void drop_paths_below_files(restore_plan& plan) {
 }  // namespace
 
 int plan_restore(node_connection& node, const history_request& asked, restore_plan& plan) {
-    const int code = asked.at.empty() ? plan_removals(node, asked.path, plan) : plan_moment(node, asked, plan);
+    const int code = asked.at.empty() ? plan_removals(node, asked, plan) : plan_moment(node, asked, plan);
     if (code != 0) return code;
     drop_paths_below_files(plan);
     return add_parents(node, plan);

@@ -143,6 +143,7 @@ bool restorer::replace(const std::string& path, const wanted_item& wanted, const
 }
 
 bool restorer::create(const std::string& path, const wanted_item& wanted, std::optional<old_entry> old) {
+    const action what = old ? action::replace : action::restore;
     const bool is_same_entry = old && current_.at(path).type == wanted.item.type;
     const auto chosen = rights_for(path, wanted.item, is_same_entry ? &current_.at(path) : nullptr);
     if (!chosen || (!wanted.item.is_directory() && !fetch(path, wanted, chosen->first.mode))) {
@@ -159,7 +160,7 @@ bool restorer::create(const std::string& path, const wanted_item& wanted, std::o
         return wanted.item.is_directory() ? disk_.make_directory(path, rights) : disk_.install(path, old, rights);
     });
     if (is_made && wanted.item.is_directory()) directories_[path] = {chosen->in_cluster};
-    return is_made && done("restore", path, tally_.restored);
+    return is_made && done(what, path);
 }
 
 bool restorer::restore_directory_rights(const std::string& path, const wanted_item& wanted,
@@ -172,7 +173,7 @@ bool restorer::restore_directory_rights(const std::string& path, const wanted_it
     const auto set = [&](const path_rights& rights) { return disk_.set_directory_rights(path, rights); };
     if (!chosen || !set_rights(path, *chosen, set)) return false;
     directories_[path] = {chosen->in_cluster};
-    return done("restore", path, tally_.restored);
+    return done(action::restore, path);
 }
 
 bool restorer::keep_directory(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen) {
@@ -295,7 +296,7 @@ bool restorer::remove(const std::string& path) {
         complain(shown_path(path) + " stays, since it holds files that are not in the history");
         return false;
     }
-    return check(path, removed) && done("remove", path, tally_.removed);
+    return check(path, removed) && done(action::remove, path);
 }
 
 bool restorer::move_over(const std::string& from, const std::string& to, const lockstep::file_status& seen) {
@@ -371,14 +372,21 @@ bool restorer::fail(const std::string& path, const std::string& why) {
     return false;
 }
 
-bool restorer::done(const char* action, const std::string& path, std::uint64_t& count) const {
-    ++count;
+/// A newer file may be somebody else's work, so the output names each one that goes.
+bool restorer::done(action what, const std::string& path) {
+    const bool removes = what == action::remove;
+    ++(removes ? tally_.removed : tally_.restored);
     if (asked_.json) {
-        boost::json::object line{{"action", action}};
+        boost::json::object line{{"action", removes ? "remove" : "restore"}};
         lockstep::detail::put_path(line, "path", path);
+        if (what == action::replace) line["replaces"] = true;
         print_line(boost::json::serialize(line));
+    } else if (what == action::replace) {
+        print_line((asked_.is_dry ? "would replace" : "replaced") + (" the newer version of " + printable(path)));
     } else if (asked_.is_dry) {
-        print_line("would " + (action + (" " + printable(path))));
+        print_line((removes ? "would remove " : "would restore ") + printable(path));
+    } else if (removes && asked_.deletes) {
+        print_line("removed " + printable(path));
     }
     return true;
 }

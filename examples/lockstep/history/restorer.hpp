@@ -46,6 +46,7 @@ public:
 private:
     using old_entry = guarded_directory::old_entry;
     using path_set = std::set<std::string, std::less<>>;
+    enum class action : std::uint8_t { restore, replace, remove };
 
     void restore_existing_directories(const restore_plan& plan);
     void remove_newer(const restore_plan& plan, path_set missing);
@@ -74,7 +75,8 @@ private:
     bool holds_unknown(const std::string& top);
     bool remove(const std::string& path);
     bool fail(const std::string& path, const std::string& why);
-    bool done(const char* action, const std::string& path, std::uint64_t& count) const;
+    /// Counts and prints. Returns true.
+    bool done(action what, const std::string& path);
     bool is_stopped() const;
 
     node_connection& node_;
