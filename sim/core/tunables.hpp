@@ -22,7 +22,7 @@ namespace lockstep::sim {
 struct tunables {
     tunables() {
         node.collect_first_after = duration::zero();   // runs are too short for the default delay
-        node.barrier_files_max = 0;                    // checking every file would hide bugs in event handling
+        node.barriers_search = false;                  // checking every file would hide bugs in event handling
         node.reserve_bytes = 0;                        // a reserve of the real size would slow every run down
         node.state_check_interval = duration::zero();  // needed only where users remove `.lockstep`
         node.history.age = std::chrono::days(10);      // a scenario cannot express a month

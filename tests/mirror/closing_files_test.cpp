@@ -116,7 +116,7 @@ TEST_CASE("a file that stays open gets ten quick looks") {
 TEST_CASE("a barrier covers a mapped write whose close was reported early") {
     closing_world w;
     if (!w.has_leases) return report_skip("no lease can be taken here");
-    w[1].options.barrier_files_max = 0;
+    w[1].options.barriers_search = false;
     w.restart(1);
     w[1].watch.everything = [] {};
     const int fd = ::open(w.path(1, "f").c_str(), O_RDWR);

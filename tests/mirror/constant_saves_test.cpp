@@ -18,9 +18,9 @@ void hint(world& w, const std::string& name) {
     w[1].sync->hinted({lockstep::hint{lockstep::hint::kind::name, name, false}});
 }
 
-/// Makes a barrier begin at once and scan nothing but the root, as with kernel events in a large tree.
+/// Makes a barrier begin at once and scan nothing but the root, as with kernel events and `search=false`.
 void rely_on_hints(world& w) {
-    w[1].options.barrier_files_max = 0;
+    w[1].options.barriers_search = false;
     w.restart(1);
     w[1].watch.everything = [] {};
 }

@@ -35,8 +35,8 @@ public:
             begin(std::move(done), std::move(until), path);
         };
         auto look = [this, edits, then = std::move(scan)]() mutable {
-            const bool small = context_.tracker.local().size() <= context_.options.barrier_files_max;
-            if (!edits.searches || !small || context_.watcher.counters().polling) then();
+            // A polling watcher has just asked for a scan of everything.
+            if (!edits.searches || !context_.options.barriers_search || context_.watcher.counters().polling) then();
             else reader_.find_unseen_changes(edits.path, std::move(then));
         };
         context_.watcher.flush(alive_.guard(

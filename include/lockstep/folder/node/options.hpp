@@ -51,9 +51,9 @@ struct node_options {
     duration kept_for = std::chrono::hours(24);
     /// Pause between scans of the whole directory; 0 turns them off. It grows with the tree beyond 20,000 entries.
     duration rescan_interval = std::chrono::seconds(60);
-    /// A barrier calls stat() on every file, to find changes that caused no watcher event. With more files and
-    /// directories than this limit, the barrier relies on events instead.
-    std::size_t barrier_files_max = 50'000;
+    /// Barriers and locks call stat() on every file of their path, to find changes that caused no watcher event.
+    /// Only tests turn this off, since the search would hide a bug in the handling of events.
+    bool barriers_search = true;
     duration resend_after = std::chrono::milliseconds(1500);  ///< time before uncommitted commands are resent
     duration retry_after = std::chrono::milliseconds(1000);   ///< time before a failed write is tried again
     /// Interval of the node's periodic work, such as querying peers while the cluster forms.

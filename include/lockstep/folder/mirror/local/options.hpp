@@ -24,7 +24,7 @@ struct mirror_options {
     duration racy{};
     duration unreadable{};
     duration rescan_interval{};
-    std::size_t barrier_files_max = 0;
+    bool barriers_search = false;
 
     // files that programs have open
     duration open_file_interval{};

@@ -1,4 +1,5 @@
-// Runs unseen_changes.hpp off the event loop, one pass at a time, and queues scans of the paths that it finds.
+// Runs unseen_changes.hpp off the event loop, and queues scans of the paths that it finds. The passes of different paths
+// take their steps in turns, so a barrier for one file does not wait for a pass through a million.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -7,7 +8,8 @@
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/scan/unseen_changes.hpp>
 
-#include <set>
+#include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,34 +22,46 @@ class unseen_passes {
 public:
     explicit unseen_passes(Context& context) : context_(context) {}
 
-    /// Calls that arrive during a pass share the next one, which covers all their paths.
+    /// Calls that arrive during a pass of their path share the next one.
     void request(const std::string& path, unique_function<void()> done) {
-        paths_.insert(path);
-        waiting_.push_back(std::move(done));
-        if (!is_running_) begin();
+        const auto [at, is_new] = passes_.try_emplace(path);
+        at->second.waiting.push_back(std::move(done));
+        if (is_new) begin(path);
     }
 
 private:
-    void begin() {
-        is_running_ = true;
+    struct pass {
+        std::vector<unique_function<void()>> callers;
+        std::vector<unique_function<void()>> waiting;  ///< for the next pass
+    };
+
+    void begin(const std::string& path) {
+        pass& next = passes_.at(path);
+        next.callers = std::exchange(next.waiting, {});
+        step(path,
+             std::make_shared<sync::unseen_changes>(context_.tracker.local(), path, sync::scan_request{}.racy_ns));
+    }
+
+    void step(const std::string& path, const std::shared_ptr<sync::unseen_changes>& search) {
         offload(
             context_.rt, lane::scan,
-            [&fs = context_.fs, root = context_.root, known = context_.tracker.local(),
-             paths = std::exchange(paths_, {})] {
-                return sync::unseen_changes(fs, root, known, sync::scan_request{}.racy_ns, paths);
-            },
-            alive_.guard([this, callers = std::exchange(waiting_, {})](std::vector<sync::scan_target> scans) mutable {
-                is_running_ = false;
+            [&fs = context_.fs, root = context_.root, search] { return search->step(fs, root); },
+            alive_.guard([this, path, search](std::vector<sync::scan_target> scans) {
                 for (auto& target : scans) context_.scans.add(std::move(target), context_.generation);
-                for (auto& done : callers) done();
-                if (!waiting_.empty() && !is_running_) begin();
+                if (search->is_done()) end(path);
+                else step(path, search);
             }));
     }
 
+    void end(const std::string& path) {
+        auto callers = std::exchange(passes_.at(path).callers, {});
+        if (passes_.at(path).waiting.empty()) passes_.erase(path);
+        else begin(path);
+        for (auto& done : callers) done();
+    }
+
     Context& context_;
-    std::vector<unique_function<void()>> waiting_;
-    std::set<std::string> paths_;  ///< of `waiting_`
-    bool is_running_ = false;
+    std::map<std::string, pass> passes_;  ///< the running ones, by path
     lifetime alive_;
 };
 

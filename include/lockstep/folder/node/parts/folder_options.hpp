@@ -65,7 +65,7 @@ inline mirror_options mirror_options_of(const node_options& o) {
     m.racy = o.racy;
     m.unreadable = o.unreadable;
     m.rescan_interval = o.rescan_interval;
-    m.barrier_files_max = o.barrier_files_max;
+    m.barriers_search = o.barriers_search;
     m.open_file_interval = o.open_file_interval;
     m.open_file_rate = o.open_file_rate;
     m.changing_scans_max = o.unsettled_looks_max;
