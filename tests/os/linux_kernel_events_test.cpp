@@ -97,7 +97,8 @@ TEST_CASE("a hint says that a file is still open for writing") {
     std::ofstream writer(w.at("tree/f"));
     writer << "x" << std::flush;
     w.flush();
-    CHECK(std::count(w.hints.begin(), w.hints.end(), hint{hint::kind::name, "f", true}) == 1);
+    const hint written{.what = hint::kind::name, .path = "f", .open_for_write = true, .written = true};
+    CHECK(std::count(w.hints.begin(), w.hints.end(), written) == 1);
     writer.close();
     w.flush();
     const hint closed{.what = hint::kind::name, .path = "f", .closed_write = true};

@@ -72,7 +72,9 @@ struct world {
     unique_function<void()> told;
 };
 
-hint name(std::string path, bool open = false) { return {hint::kind::name, std::move(path), open}; }
+hint name(std::string path, bool open = false) {
+    return {.what = hint::kind::name, .path = std::move(path), .open_for_write = open, .written = open};
+}
 hint inside(std::string path) { return {hint::kind::directory, std::move(path), false}; }
 const hint everything{};
 using hints_t = std::vector<hint>;
@@ -121,9 +123,24 @@ TEST_CASE("events of one path in a batch are merged into one hint") {
     const auto a = w.add("a", "a");
     for (const auto kind : {event_kind::created, event_kind::modified, event_kind::modified, event_kind::closed_write})
         w.give(a, kind, "f");
-    CHECK(w.delivered() == hints_t{closed(name("a/f"))});
+    hint saved = closed(name("a/f"));
+    saved.written = true;
+    CHECK(w.delivered() == hints_t{saved});
     for (const auto kind : {event_kind::closed_write, event_kind::modified}) w.give(a, kind, "f");
     CHECK(w.delivered() == hints_t{closed(name("a/f", true))});
+}
+
+TEST_CASE("the hint of a rename names the former path, also if the two events are read apart") {
+    world w;
+    w.start();
+    const auto a = w.add("a", "a");
+    const auto b = w.add("b", "b");
+    w.kernel.give({a, event_kind::moved_from, false, 7, "f"});
+    CHECK(w.delivered().at(0).came_from.empty());
+    w.kernel.give({b, event_kind::moved_to, false, 7, "g"});
+    CHECK(w.delivered().at(0).came_from == std::vector<std::string>{"a/f"});
+    w.kernel.give({b, event_kind::moved_to, false, 8, "h"});
+    CHECK(w.delivered().at(0).came_from.empty());
 }
 
 TEST_CASE("the events of a burst are read together, and the first one after it at once") {

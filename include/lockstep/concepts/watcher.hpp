@@ -28,6 +28,8 @@ struct hint {
     bool moved_here = false;      ///< kind `name` only: a program renamed something to this path. false if not known
     bool changed_again = false;   ///< with `moved_here`: the hint also stands for a later change of the path
     bool closed_write = false;    ///< a program closed the file, and could write to it until then; false if not known
+    bool written = false;         ///< a program wrote to the file; false if not known
+    std::vector<std::string> came_from{};  ///< with `moved_here`: the former paths, as far as they are known
     friend bool operator==(const hint&, const hint&) = default;
 };
 

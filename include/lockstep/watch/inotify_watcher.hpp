@@ -159,6 +159,10 @@ private:
     static constexpr std::size_t burst_events_min = 16;
     static constexpr duration burst_interval = std::chrono::milliseconds(5);
 
+    struct begun_rename {
+        std::uint32_t cookie = 0;
+        std::string from;
+    };
     struct pending_flush {
         unique_function<void(error_code)> done;
         timer_id timer = 0;
@@ -243,6 +247,8 @@ private:
             hints[at->second].by_file |= h.by_file;
             hints[at->second].moved_here |= h.moved_here;
             hints[at->second].closed_write |= h.closed_write;
+            hints[at->second].written |= h.written;
+            for (std::string& from : h.came_from) hints[at->second].came_from.push_back(std::move(from));
         };
         for (const auto& event : events) {
             ++counters_.events;
@@ -277,6 +283,7 @@ private:
     static hint from_file_watch(const std::string& path, event_kind last = event_kind::ignored) {
         hint h{hint::kind::name, path, last == event_kind::modified};
         h.closed_write = last == event_kind::closed_write;
+        h.written = last == event_kind::modified;
         h.by_file = true;
         return h;
     }
@@ -296,7 +303,10 @@ private:
             other_paths_.erase(event.watch);
             return add_hint(hint{hint::kind::directory, where});
         }
-        add_hint(to_hint(event, path->second));
+        hint h = to_hint(event, path->second);
+        if (event.kind == event_kind::moved_from) last_rename_ = {event.cookie, h.path};
+        if (h.moved_here && event.cookie != 0 && event.cookie == last_rename_.cookie) h.came_from = {last_rename_.from};
+        add_hint(std::move(h));
     }
 
     /// Converts an event of the watched directory at `path` to a hint.
@@ -307,6 +317,7 @@ private:
         hint h{hint::kind::name, name, event.kind == event_kind::modified, removed};
         h.moved_here = event.kind == event_kind::moved_to;
         h.closed_write = event.kind == event_kind::closed_write;
+        h.written = event.kind == event_kind::modified;
         return h;
     }
 
@@ -386,6 +397,7 @@ private:
     Runtime& rt_;
     FileSystem& fs_;
     KernelEvents& kernel_;
+    begun_rename last_rename_;
     inotify_watcher_options options_;
     watcher_callbacks callbacks_;
     watcher_counters counters_;
