@@ -346,6 +346,14 @@ mapped_writes mapped_writes_in(F& fs, const typename F::directory& dir) {
     if constexpr (requires { fs.mapped_writes_in(dir); }) return fs.mapped_writes_in(dir);
     else return mapped_writes::unknown;
 }
+
+/// Optional: a `file_system` may name the mount of the volume of a directory, by a word that changes whenever unsynced
+/// writes to it may have been lost without a boot. Empty if that is unknown.
+template <class F>
+std::string mount_id(F& fs, const typename F::directory& dir) {
+    if constexpr (requires { fs.mount_id(dir); }) return fs.mount_id(dir);
+    else return {};
+}
 }  // namespace detail
 
 /// A file that a program has open, by the numbers of its file_status.

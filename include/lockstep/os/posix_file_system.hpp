@@ -40,6 +40,8 @@ public:
     LOCKSTEP_DECL result<> set_directory_mode_at(const directory& dir, std::string_view name, std::uint32_t mode);
     LOCKSTEP_DECL std::string sharing(const directory& dir) const;
     LOCKSTEP_DECL mapped_writes mapped_writes_in(const directory& dir) const;
+    /// Equal for all bind mounts of a file system, so the restart of a container does not change it. Read from /sys.
+    LOCKSTEP_DECL std::string mount_id(const directory& dir) const;
     /// Whether the file system itself owns this name. That applies to fsck's `lost+found` at the top of a mount, and to
     /// the names under which FUSE and NFS keep removed files that are still open.
     LOCKSTEP_DECL bool is_own_name(const directory& dir, std::string_view name) const;

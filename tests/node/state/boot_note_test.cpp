@@ -13,7 +13,7 @@ TEST_CASE("a boot note is read as it was written") {
 }
 
 TEST_CASE("a boot note has one line for each field") {
-    CHECK(boot_note{"a", "b", false, true, false, 7, 8}.text() == "a\nb\n0\n1\n0\n7\n8");
+    CHECK(boot_note{"a", "b", false, true, false, 7, 8, "9 "}.text() == "a\nb\n0\n1\n0\n7\n8\n9 ");
 }
 
 TEST_CASE("the boot note of an older version promises no durable proposals") {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/os/boot_clock.hpp>
+#include <lockstep/os/impl/mount_id.hpp>
 #include <lockstep/os/impl/posix_calls.hpp>
 #include <lockstep/os/mount_points.hpp>
 #include <lockstep/os/posix_file_system.hpp>
@@ -112,6 +113,10 @@ LOCKSTEP_DECL result<std::uint64_t> posix_file_system::allocated_bytes_at(const 
 
 LOCKSTEP_DECL std::string posix_file_system::sharing(const directory& dir) const {
     return std::string(detail::sharing_of(dir.native_handle()));
+}
+
+LOCKSTEP_DECL std::string posix_file_system::mount_id(const directory& dir) const {
+    return detail::mount_id_of(dir.native_handle());
 }
 
 LOCKSTEP_DECL mapped_writes posix_file_system::mapped_writes_in(const directory& dir) const {

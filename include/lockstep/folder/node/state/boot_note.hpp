@@ -21,11 +21,12 @@ struct boot_note {
     bool has_lost_records = false;       ///< the journal was damaged or missing, and no recovery has followed
     std::uint64_t stop_mark = 0;         ///< see stop_marks.hpp; 0: none
     std::uint64_t journal_bytes = 0;     ///< the size of the journal at a clean stop
+    std::string mounts{};                ///< the mount ids of the volumes at the last start, each followed by a space
 
     std::string text() const {
         std::string lines = recovered_in + "\n" + running_in;
         for (const bool flag : {was_cut, has_durable_proposals, has_lost_records}) lines += flag ? "\n1" : "\n0";
-        return lines + "\n" + std::to_string(stop_mark) + "\n" + std::to_string(journal_bytes);
+        return lines + "\n" + std::to_string(stop_mark) + "\n" + std::to_string(journal_bytes) + "\n" + mounts;
     }
 
     /// Missing lines count as empty.
@@ -42,7 +43,8 @@ struct boot_note {
             return value;
         };
         return {
-            std::string(line()), std::string(line()), number() != 0, number() != 0, number() != 0, number(), number()};
+            std::string(line()), std::string(line()), number() != 0, number() != 0, number() != 0, number(), number(),
+            std::string(line())};
     }
     friend bool operator==(const boot_note&, const boot_note&) = default;
 };

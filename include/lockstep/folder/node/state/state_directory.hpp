@@ -23,6 +23,7 @@
 #include <lockstep/folder/node/state/known_root.hpp>
 #include <lockstep/folder/node/state/state_locks.hpp>
 #include <lockstep/folder/node/state/stop_marks.hpp>
+#include <lockstep/folder/node/state/volume_mounts.hpp>
 #include <lockstep/storage/durable_file.hpp>
 #include <lockstep/storage/journal.hpp>
 
@@ -500,6 +501,7 @@ private:
 
     /// Tells `disk` how the last run has ended, and whether a power failure may have followed.
     void check_boot(directory& root, sync::journal_state& disk) {
+        detail::note_mounts(fs_, root, home(), disk.synced, note_);
         const std::string boot = fs_.boot_id();
         const auto is_other_boot = [&boot](const std::string& id) { return boot.empty() || id != boot; };
         const bool has_stopped = note_.running_in.empty();

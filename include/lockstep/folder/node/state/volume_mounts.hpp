@@ -1,0 +1,35 @@
+// A disk that was pulled out, or has failed, loses its unsynced writes as in a power failure. So a start that finds a
+// volume mounted anew counts as one after a boot. Blocking.
+#pragma once
+
+#include <lockstep/folder/mirror/local/local_tree.hpp>
+#include <lockstep/folder/node/state/boot_note.hpp>
+
+#include <set>
+#include <string>
+#include <utility>
+
+namespace lockstep::detail {
+
+/// Puts the present mounts of the state and of all volumes into `note`. If one is new, the note forgets its boots.
+template <file_system FileSystem>
+void note_mounts(FileSystem& fs, typename FileSystem::directory& root, typename FileSystem::directory& state,
+                 const sync::local_tree& records, boot_note& note) {
+    std::set<std::string> ids{mount_id(fs, root), mount_id(fs, state)};
+    records.for_each_mount_or_held([&](const sync::local_record& record, const std::string& path) {
+        if (record.disk.mount != mount_point::yes) return;
+        if (const auto top = fs.open_directory_at(root, path)) ids.insert(mount_id(fs, *top));
+    });
+    ids.erase(std::string());
+    const std::string before = " " + std::exchange(note.mounts, {});
+    bool has_new_mount = false;
+    for (const std::string& id : ids) {
+        note.mounts += id + " ";
+        has_new_mount = has_new_mount || before.find(" " + id + " ") == std::string::npos;
+    }
+    if (!has_new_mount || before == " ") return;  // version 0.6 has noted no mounts
+    note.recovered_in.clear();
+    if (!note.running_in.empty()) note.running_in = boot_note::unknown_boot;
+}
+
+}  // namespace lockstep::detail
