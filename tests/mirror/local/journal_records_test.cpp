@@ -182,7 +182,7 @@ TEST_CASE("a record is refused if it is truncated, has trailing bytes or has a n
         bytes.push_back(std::byte{0});
         CHECK(sync::decode_record(bytes).error() == errc::corrupt);
         bytes.pop_back();
-        bytes[0] = std::byte{7};
+        bytes[0] = std::byte{8};
         CHECK(sync::decode_record(bytes).error() == errc::newer_format);
     }
     byte_buffer unknown = sync::encode_record(sync::erased_record{id(5)});

@@ -16,9 +16,13 @@ public:
     /// The bytes that are left to read. Files that scans have read count until the check passes them.
     std::uint64_t bytes_left() const noexcept { return is_over_ ? 0 : bytes_left_; }
 
+    /// Call when further files have become unverified.
+    void begin_again() noexcept { must_list_ = true; }
+
     void turn() {
-        if (is_over_ || is_reading_ || !context_.mirror.works()) return;
-        if (!listed_) list();
+        if (is_reading_ || !context_.mirror.works()) return;
+        if (std::exchange(must_list_, false)) list();
+        if (is_over_) return;
         const time_point now = context_.now();
         if (now < rests_until_) return;
         if (works_since_ == never) works_since_ = now;
@@ -36,6 +40,10 @@ private:
     static constexpr unsigned skips_at_once = 1024;
 
     void list() {
+        is_over_ = false;
+        check_.reset();
+        last_ = root_entry;
+        bytes_left_ = 0;
         listed_ = context_.mirror.local();
         listed_->visit_unverified(last_, [this](const sync::local_record& file) {
             bytes_left_ += file.size;
@@ -86,13 +94,14 @@ private:
 
     context& context_;
     damaged_files& damaged_;
-    std::optional<sync::local_tree> listed_;  ///< the records when the mirror began to work
+    std::optional<sync::local_tree> listed_;  ///< the records when the check began
     entry_id last_ = root_entry;              ///< the check goes by ids
     std::shared_ptr<file_check> check_;       ///< of `last_`, until it has ended
     std::uint64_t listed_bytes_ = 0;          ///< the part of `bytes_left_` that belongs to `check_`
     std::uint64_t bytes_left_ = 0;
     time_point works_since_ = never;
     time_point rests_until_{};
+    bool must_list_ = true;
     bool is_reading_ = false;
     bool is_over_ = false;
 };

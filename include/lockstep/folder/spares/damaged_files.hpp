@@ -16,6 +16,8 @@ public:
     /// Call with the result of each file_check. The mirror itself reads a file whose timestamps are not trusted.
     void checked(const sync::local_record& record, error_code why) {
         if (!why && files_.erase(record.id) != 0) has_changed_ = true;
+        // No event reports a new hard link, so no scan may be due.
+        if (why == errc::busy && context_.mirror.local().find(record.id) == record) context_.mirror.distrust(record);
         if (!shows_damage(why) || !record.stamps_trusted) return;
         const bool is_damage = context_.mirror.distrust(record);
         if (is_damage || why == errc::io_error) add(record, why);
@@ -35,9 +37,6 @@ public:
     }
 
     bool contains(entry_id id) const { return files_.contains(id); }
-    bool contains(const sync::local_record& good) const {
-        return contains(good.id) && files_.at(good.id).hash == good.hash;
-    }
     /// What a person must do about a file that gives I/O errors. Empty for any other file.
     std::string remedy(entry_id id) const {
         return contains(id) && files_.at(id).why == errc::io_error ? explain(files_.at(id).why) : std::string();
@@ -84,7 +83,7 @@ private:
     };
 
     static std::string explain(error_code why) {
-        if (why == errc::corrupt) return "its bytes differ, although its timestamps do not";
+        if (why == errc::corrupt) return "its bytes differ, although nothing shows a write";
         return why.message() + ". Write the output of `lockstep cat` to a new file, and rename that over this one";
     }
     std::string path_of(entry_id id) const {

@@ -18,7 +18,7 @@ struct options {
     /// Missing spares are made after this time without a new large file. So an import writes one budget extra at most.
     duration refill_after = std::chrono::seconds(60);
     duration draft_kept_for = std::chrono::seconds(60);  ///< an incomplete draft that nobody waits for
-    duration check_every = std::chrono::days(30);        ///< each thin file is read once in this time
+    duration check_every = std::chrono::days(30);        ///< each file is read once in this time
 };
 
 struct status {

@@ -1,7 +1,6 @@
-// Compares files with their hashes: each thin file once in a long time, and any file soon after a failed read.
+// Compares the files of a large content with their hashes, soon after a read of one has failed.
 #pragma once
 
-#include <lockstep/base/byte_reader.hpp>
 #include <lockstep/folder/spares/damaged_files.hpp>
 #include <lockstep/folder/spares/reads.hpp>
 
@@ -13,11 +12,9 @@ class thin_check {
 public:
     thin_check(context& shared, damaged_files& damaged) : context_(shared), damaged_(damaged) {}
 
-    /// `is_quiet`: no large file is arriving.
-    void turn(bool is_quiet) {
+    void turn() {
         if (is_working_ || !context_.mirror.works()) return;
         if (queue_.empty() && !context_.suspects.empty() && suspects_at_ <= context_.now()) queue_suspects();
-        if (queue_.empty() && is_quiet && !known_.by_age().empty()) queue_next();
         while (!is_working_ && !queue_.empty()) {
             const auto next = queue_.back();
             queue_.pop_back();
@@ -27,13 +24,7 @@ public:
     }
 
 private:
-    static constexpr std::string_view file_name = "checked";
     static constexpr duration suspects_pause = std::chrono::seconds(2);
-
-    struct position {
-        log_index version;       ///< the contents up to this version are checked
-        std::int64_t at_ms = 0;  ///< when the last of them was due, by the wall clock
-    };
 
     void queue_suspects() {
         suspects_at_ = context_.now() + suspects_pause;
@@ -48,47 +39,6 @@ private:
                 if (ids.contains(file.record.id) || catalog::has_failed(*c, file.at))
                     queue_.emplace_back(manifest, file.record.id);
         }
-    }
-
-    /// A node that was switched off makes up for that time, by one round at most.
-    void queue_next() {
-        if (!position_) return recall();
-        const auto& all = known_.by_age();
-        const std::int64_t now_ms = context_.node.wall_ms();
-        const std::int64_t round_ms = std::chrono::ceil<std::chrono::milliseconds>(context_.limits.check_every).count();
-        const std::int64_t pause_ms = 1 + round_ms / std::ssize(all);
-        position_->at_ms = std::clamp(position_->at_ms, now_ms - round_ms - 1, now_ms);
-        if (now_ms < position_->at_ms + pause_ms) return;
-        auto next = all.lower_bound({position_->version + 1, {}});
-        if (next == all.end()) next = all.begin();
-        position_ = position{next->first, position_->at_ms + pause_ms};
-        const known_content& c = *known_.find(next->second);
-        if (c.is_packed) return;
-        for (const catalog::user_file& file : known_.user_files(c.hash))
-            queue_.emplace_back(c.manifest, file.record.id);
-        remember();
-    }
-
-    void recall() {
-        is_working_ = true;
-        context_.run(
-            lane::reads, [](files& disk) { return disk.read_note(file_name); },
-            [this](const result<byte_buffer>& bytes) {
-                is_working_ = false;
-                byte_reader in(bytes ? byte_view(*bytes) : byte_view());
-                position_ = position{log_index(in.number<std::uint64_t>()), in.signed_number()};
-                if (in.finished()) return;
-                position_ = position{{}, context_.node.wall_ms()};
-                remember();
-            });
-    }
-
-    void remember() {
-        byte_buffer bytes;
-        append_le(bytes, position_->version.value);
-        append_le(bytes, static_cast<std::uint64_t>(position_->at_ms));
-        context_.run(
-            lane::chunks, [bytes](files& disk) { return disk.write_note(file_name, bytes); }, [](const result<>&) {});
     }
 
     /// Needs no list of chunks, which a content loses with its new spare.
@@ -140,7 +90,6 @@ private:
     damaged_files& damaged_;
     /// Manifests, each with a user's file or an extra file.
     std::vector<std::pair<content_hash, std::variant<entry_id, place>>> queue_;
-    std::optional<position> position_;
     time_point suspects_at_{};
     bool is_working_ = false;
 };

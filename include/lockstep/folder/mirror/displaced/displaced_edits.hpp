@@ -310,7 +310,7 @@ private:
         if (sync::has_other_mode(found, read)) read.mode = found.disk.mode & 0777;
         read.mtime_ns = found.disk.mtime_ns;
         read.disk = found.disk;
-        read.stamps_trusted = read.doubted = false;
+        read.stamps_trusted = read.doubted = read.suspect = false;
         if (!tracker_.find_displaced(file.item, std::move(found), file.generation)) return false;
         // The program may write again, so later checks must compare the file with the state just proposed. release()
         // fills in the version numbers after the commit.

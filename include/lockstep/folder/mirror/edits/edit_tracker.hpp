@@ -267,8 +267,9 @@ public:
     /// a difference is an edit. Returns false if that was so already.
     bool may_be_written(entry_id file) {
         known_record record = local_.find(file);
-        if (!record || record->type != folder::entry_type::file || !record->stamps_trusted) return false;
-        record->stamps_trusted = record->unverified = false;
+        if (!record || record->type != folder::entry_type::file) return false;
+        if (!record->stamps_trusted && (!record->suspect || record->doubted)) return false;
+        record->stamps_trusted = record->unverified = record->suspect = false;
         local_.put(*record);
         return true;
     }
@@ -279,6 +280,20 @@ public:
         record->unverified = false;
         local_.put(*record);
         if (!drifted_.contains(read.id)) rerecorded_.push_back(read.id);
+    }
+    /// Whether an earlier run has taken these bytes for an edit, and could not propose it.
+    bool has_read_before(const finding& found, const local_record& known) const {
+        return torn_.is_whole(found, known, local_);
+    }
+    /// Takes a record from scan_result::doubted, unless the file has got a newer one meanwhile.
+    void doubt(const local_record& file) {
+        known_record record = local_.find(file.id);
+        if (!record || record->disk != file.disk) return;
+        record->stamps_trusted = file.stamps_trusted;
+        record->doubted = file.doubted;
+        record->unverified = file.unverified;
+        local_.put(*record);
+        torn_.cut();
     }
     /// Call for a damaged file that needs no repair.
     void end_suspicion(entry_id file) { set_suspect(file, false); }
@@ -481,6 +496,7 @@ private:
     /// Why new bytes at the path of `old` must not replace the committed version.
     enum class flaw : std::uint8_t { none, damaged, torn };
     LOCKSTEP_DECL flaw flaw_of(const finding& found, const local_record& old) const;
+    LOCKSTEP_DECL void keep_off_the_name(folder::command& command, folder::version base) const;
     entry_id next_id() const { return {session_, next_sequence_}; }
     static LOCKSTEP_DECL folder::command describe(const finding& found, folder::operation what);
     /// The command that moves an entry of the local or committed tree to `where`.
@@ -510,7 +526,7 @@ private:
     void set_suspect(entry_id file, bool is_suspect) {
         known_record record = local_.find(file);
         if (!record) return;
-        record->suspect = is_suspect;
+        record->suspect = is_suspect && writes_leave_trace(*record);
         local_.put(*record);
     }
     void scan_again(scan_target target, duration after, std::uint64_t generation) {

@@ -28,6 +28,9 @@ public:
         for (const auto& [entry, read] : state.read) whole_[{read.inode, read.hash}] = read.mtime_ns;
     }
 
+    /// Call when a volume was mounted anew under the running node.
+    void cut() noexcept { was_cut_ = true; }
+
     /// Call before a record is erased, or gets another inode. A scan may still find the old one elsewhere.
     void replaced(const local_record& old) {
         if (old.doubted && old.content_version != log_index{}) whole_[{old.disk.inode, old.hash}] = old.disk.mtime_ns;

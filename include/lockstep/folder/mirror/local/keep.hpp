@@ -26,6 +26,7 @@ displaced_item keep_unchanged(FileSystem& fs, typename FileSystem::directory& st
     // then describe content that was never read. In that case distrust them, so that the next check reads the file.
     const bool same = same_state_but_ctime(*now, known.disk);
     known.stamps_trusted = known.stamps_trusted && same && is_far_from_now(now->mtime_ns, fs.clock_ns(), kept_grain_ns);
+    known.suspect = known.suspect && same;
     known.doubted = false;
     known.disk = *now;
     item.kept = true;

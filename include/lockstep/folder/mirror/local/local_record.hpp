@@ -38,7 +38,7 @@ struct local_record : folder::local_entry {
     /// For the top directory of a volume: the number that identifies the volume (volume_identity.hpp). 0: unknown.
     std::uint64_t volume = 0;
     bool subvolume = false;  ///< `volume` identifies a Btrfs subvolume, not a mounted file system
-    /// The next scan reads the file even if its timestamps are trusted, to look for damage. Not stored in the journal.
+    /// The next scan reads the file, and other bytes are damage unless something shows a write.
     bool suspect = false;
     /// The metadata that the disk had, in this machine's numbers. Only a difference from it is an edit. An unknown part
     /// was never compared, and yields to the cluster.
@@ -63,6 +63,18 @@ inline std::uint32_t mode_on_disk(const local_record& record) noexcept {
 /// Call when the file has just been read or written.
 inline void forget_doubts(local_record& record) noexcept {
     record.doubted = record.suspect = record.unverified = false;
+}
+
+/// Whether a write since the file was last read would show in its inode, size or mtime, unless a program hides it. That
+/// is not so for a file that was read while it was open, or within the clock tick of its last write.
+inline bool writes_leave_trace(const local_record& record) noexcept {
+    return record.stamps_trusted || record.suspect || record.doubted;
+}
+
+/// Call when a file has got a new ctime, as by chmod or rename. That could hide a write, but is no sign of one.
+inline void demand_read(local_record& record) noexcept {
+    record.suspect = record.type == folder::entry_type::file && writes_leave_trace(record);
+    record.stamps_trusted = false;
 }
 
 /// Whether the directory has a sticky bit that is not sent yet, because a member's program is too old for it.

@@ -266,6 +266,16 @@ public:
         by_id_.for_each([&](const packed_record& record) { f(record.unpacked()); });
     }
 
+    /// The record with the lowest id above `after`, if any.
+    known_record first_after(entry_id after) const {
+        known_record next;
+        by_id_.visit_from(after, [&](const packed_record& r) {
+            if (r.id() != after) next = r.unpacked();
+            return !next;
+        });
+        return next;
+    }
+
     /// Like for_each(), for the unverified files with ids above `after`, until f returns false.
     template <class F>
     void visit_unverified(entry_id after, F f) const {

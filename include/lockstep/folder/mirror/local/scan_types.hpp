@@ -80,6 +80,7 @@ struct scan_request {
     std::int64_t quiet_ns = 500'000'000;
     bool is_reader = false;  ///< see mirror_options
     replicated_rights rights{};
+    std::map<entry_id, std::string> mount_ids{};  ///< of the volumes that were listed in this run, by top directory
 };
 
 /// The metadata of a finding. All parts that the node does not replicate are unknown.
@@ -148,10 +149,9 @@ struct finding {
     /// the disk was rolled back to an older copy, and the difference is not an edit. Also set for a new file at the
     /// path of one that is hold::stranded.
     bool older = false;
-    bool was_damaged = false;  ///< an earlier read has found damage in the file, which is not repaired yet
-    bool moved_here = false;   ///< for a directory that appeared: it was renamed to its path, maybe with content
-    bool incomplete = false;   ///< for a moved directory: earlier edits inside it have not been scanned yet
-    unsigned changing = 0;     ///< copied from the scan_target, like the next field
+    bool moved_here = false;  ///< for a directory that appeared: it was renamed to its path, maybe with content
+    bool incomplete = false;  ///< for a moved directory: earlier edits inside it have not been scanned yet
+    unsigned changing = 0;    ///< copied from the scan_target, like the next field
     content_hash changing_since{};
     /// For `vanished`: the reason not to propose a removal, if any. For a directory that has a new inode: the reason
     /// not to propose the removal of its former children.
@@ -165,6 +165,14 @@ struct finding {
 
     found_metadata metadata{};
     bool sends_sticky_bit = false;
+
+    // See damage_watch.hpp.
+    std::uint64_t events_before = 0;  ///< write_events::count() when the scan began
+    bool was_written = false;         ///< something other than the stat result shows a write
+    /// This is a new name of a damaged file. `hash` and `content` have been replaced by the good ones.
+    bool has_committed_content = false;
+    bool brings_damage = false;  ///< likewise, but the good content is gone
+
     inode_sync sync{};       ///< empty if the scan has kept no descriptor
     bool is_synced = false;  ///< for a large file: it was fsynced after it was read
 
@@ -199,14 +207,15 @@ inline void compare_with(finding& found, const local_record& known, bool content
     if (!content_changed && !link) found.content = {};  // link_targets.hpp may lack the target
 }
 
-/// Whether the file's bytes differ from `known` without a sign of a write.
+/// Whether the bytes that were read differ from `known`, although nothing shows a write: no other inode, size or mtime,
+/// and no event. A new ctime is no such sign, since chmod, link and rename cause one too.
 inline bool is_damage(const finding& found, const local_record& known) noexcept {
-    if (found.what != finding::kind::changed || !found.content_changed || found.size != known.size) return false;
-    if (found.hash == known.hash) return false;  // a scan may report an edit twice, and `known` has it by then
-    // After a chmod or a rename, known damage is the likelier cause than an edit that keeps size and mtime.
-    if (found.was_damaged || known.unverified)
-        return same_inode(known.disk, found.disk) && found.disk.mtime_ns == known.disk.mtime_ns;
-    return (known.stamps_trusted || known.doubted) && same_state(known.disk, found.disk);
+    // A scan may report an edit twice, and `known` has it by then.
+    if (found.hash.empty() || found.hash == known.hash) return false;
+    if (found.was_written || !writes_leave_trace(known)) return false;
+    // A new link may get the inode number of the old one, and no event of a write tells of that.
+    if (known.type == folder::entry_type::symlink && found.disk.ctime_ns != known.disk.ctime_ns) return false;
+    return same_inode(known.disk, found.disk) && found.size == known.size && found.disk.mtime_ns == known.disk.mtime_ns;
 }
 
 /// Whether another known file was moved over `known`. `mv a b` must count as an edit of `b` even if the contents are
@@ -267,9 +276,12 @@ struct scan_result {
     /// Volumes seen in this scan that seem to store timestamps in whole seconds only.
     std::set<std::string> coarse_volumes;
     std::map<std::string, mapped_writes> volumes;  ///< those whose top directory was listed
-    std::optional<rule_file> rules;                ///< set if the scan has looked at `.lockstepignore`
-    bool was_blind = false;                        ///< see ignore_view::is_blind
-    std::map<std::string, std::string> renamed;    ///< for renamed_paths::withheld
+    std::map<entry_id, std::string> mount_ids;     ///< of the same
+    /// The records on those of them that were mounted anew (remounts.hpp). If there are any, the findings are invalid.
+    std::vector<local_record> doubted;
+    std::optional<rule_file> rules;              ///< set if the scan has looked at `.lockstepignore`
+    bool was_blind = false;                      ///< see ignore_view::is_blind
+    std::map<std::string, std::string> renamed;  ///< for renamed_paths::withheld
     /// Whether a directory holds ignored names, by path. Only for directories that the committed tree lacks.
     std::map<std::string, bool> holds_ignored;
     std::vector<std::string> moved_to_ignored;  ///< old paths of directories that were renamed to an ignored name

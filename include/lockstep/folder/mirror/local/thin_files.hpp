@@ -97,8 +97,8 @@ public:
     virtual void staging_changed() = 0;
     /// Call when a file of any size differs from `good`, although nobody has written to it.
     virtual void found_damage(const local_record& good) = 0;
-    /// Whether damage was found in this version of the file, and is not repaired yet.
-    virtual bool is_damaged(const local_record& good) const = 0;
+    /// Call when further files have become local_record::unverified.
+    virtual void check_unverified() = 0;
     virtual bool reaches_all_members() const = 0;
 
 protected:

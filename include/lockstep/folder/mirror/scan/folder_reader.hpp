@@ -14,6 +14,7 @@
 #include <lockstep/folder/mirror/scan/absent_entries.hpp>
 #include <lockstep/folder/mirror/scan/account_watch.hpp>
 #include <lockstep/folder/mirror/scan/closing_files.hpp>
+#include <lockstep/folder/mirror/scan/damage_watch.hpp>
 #include <lockstep/folder/mirror/scan/ignore_keeper.hpp>
 #include <lockstep/folder/mirror/scan/incomplete_moves.hpp>
 #include <lockstep/folder/mirror/scan/later_findings.hpp>
@@ -65,6 +66,7 @@ public:
 
     /// Queues scans of the paths that the watcher reported.
     void hinted(const std::vector<hint>& hints) {
+        damage_.hinted(hints);
         for (const auto& h : hints) {
             if (h.what != hint::kind::everything)
                 list_later(h.what == hint::kind::directory ? h.path : sync::split_path(h.path).parent);
@@ -176,6 +178,7 @@ public:
         scan_closing_files(context_.now());
         absent_.turn();
         accounts_.turn();
+        if (large_.idle()) damage_.turn();
         queue_.turn(context_.now(), context_.flushes.hurry());
     }
     time_point next_due() const {
@@ -225,6 +228,7 @@ public:
         request.open_max = open_max_;
         request.is_reader = options_.is_reader;
         request.rights = context_.rights;
+        damage_.scan_begins(request);
         (void)tracker_.take_filled();
         read_since_scan_.clear();
         auto targets = request.targets;
@@ -359,6 +363,7 @@ private:
             }
             return {.root_error = why};
         }
+        if (damage_.voids(result, targets, on_the_way)) return {};
         drop_outdated_listings(result.complete);
         if (context_.now() >= open_more_at_) open_max_ = std::min(open_max_ + 1, sync::open_directories_max);
         context_.reports.root_read();
@@ -376,6 +381,7 @@ private:
             queue_.add({.path = path}, generation);
         for (const auto& target : result.rest) told.insert(target.path);
         told.insert(result.widened.begin(), result.widened.end());
+        damage_.found_as_known(targets, result.unreachable, told);
         for (auto& target : result.rest) queue_.add(std::move(target), on_the_way);
         for (const std::string& path : result.beyond_limits) queue_.restore_place(path);
         files_read_ += result.files_read;
@@ -571,17 +577,12 @@ private:
     }
 
     void tell_tracker(sync::finding found, std::uint64_t generation) {
+        if (!damage_.admits(found, generation)) return;
+        pass_on(found, generation);
+        damage_.told(found, generation);
+    }
+    void pass_on(sync::finding& found, std::uint64_t generation) {
         const sync::known_record known = tracker_.local().find(found.entry);
-        found.was_damaged = known && context_.node.thin && context_.node.thin->is_damaged(*known);
-        if (known && sync::is_damage(found, *known) && unstamped_.explains(found.path)) {
-            found.was_damaged = false;
-            tracker_.may_be_written(known->id);
-        } else if (known && sync::is_damage(found, *known)) {
-            // An edit wins against a removal. Damage must not.
-            if (known->stamps_trusted && known->suspect && !known->unverified && !committed_.find(known->id))
-                return tracker_.end_suspicion(known->id);
-            if (context_.node.thin) context_.node.thin->found_damage(*known);
-        }
         context_.rights_log.found(found, known, context_.rights.metadata);
         if (options_.is_reader) {
             for (auto& target : context_.set_back.find(found, generation, context_.now()))
@@ -634,6 +635,7 @@ private:
     scan_records<Context> records_{context_};
     sync::stale_listings listings_;
     sync::detail::unstamped_writes unstamped_{tracker_, queue_};
+    detail::damage_watch<Context> damage_{context_, unstamped_};
     error_code why_unwatched_;  ///< of the root
     sync::detail::closing_files closing_;
     sync::open_file_pace open_files_{options_.open_file_rate};

@@ -37,10 +37,6 @@ public:
             if (!still || !tracker.may_be_recorded(id) || context_.unconfirmed.contains(id)) return;
             sync::local_record known = *record;
             if (!listed) known.listed_ns = 0;
-            if (known.suspect) {  // the next start reads the file, as after a reboot
-                known.stamps_trusted = false;
-                known.doubted = true;
-            }
             records.push_back(sync::encode_record(known));
         };
         for (entry_id id : tracker.take_rerecorded()) add(id, /*listed=*/false);

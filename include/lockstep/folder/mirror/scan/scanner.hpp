@@ -11,6 +11,7 @@
 #include <lockstep/folder/mirror/scan/metadata_reader.hpp>
 #include <lockstep/folder/mirror/scan/new_mounts.hpp>
 #include <lockstep/folder/mirror/scan/read_content.hpp>
+#include <lockstep/folder/mirror/scan/remounts.hpp>
 #include <lockstep/folder/mirror/scan/removal_evidence.hpp>
 #include <lockstep/folder/mirror/scan/rename_evidence.hpp>
 #include <lockstep/folder/mirror/scan/scan_handles.hpp>
@@ -183,8 +184,10 @@ private:
         const std::shared_ptr<directory>& here = *opened;
         const auto before = fs_.status(*here);
         if (before && target.path.empty()) check_time_grain(target.path, *before);
-        if (volume_of(request_.local, target.path) == target.path)
+        if (volume_of(request_.local, target.path) == target.path) {
             out_.volumes[target.path] = lockstep::detail::mapped_writes_in(fs_, *here);
+            if (!target.names_only) detail::check_mount(fs_, *root_, *here, target.path, request_, out_);
+        }
         auto items = handles_.checked(fs_.list(*here));
         if (!items) return note_directory(target.path);
         ignored_.listed();

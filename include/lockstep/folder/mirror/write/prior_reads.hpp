@@ -1,5 +1,6 @@
-// Has a file read before a step of this node changes its ctime. Until then, a scan can tell that differing bytes are
-// damaged or torn. After the step, it would have to take them for a user's edit. Does no I/O.
+// Has a file read before a step of this node would hide what its bytes mean. Does no I/O. There are two such steps:
+// - A new mtime is a sign of a write, so earlier damage would count as an edit afterwards.
+// - A file that nobody has read since the boot may hold the only copy of a write, so it is not replaced unread.
 #pragma once
 
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
@@ -62,25 +63,19 @@ private:
         std::optional<std::string> path;  ///< a file in staging has none, and cannot be scanned
     };
 
-    /// The files whose timestamps are trusted, and will not be after the entry's steps. A moved file stays trusted, but
-    /// its other hard links do not. A file that was not read since the boot may hold the only copy of a write.
     std::vector<sync::local_record> exposed_by(entry_id id, const folder::tree& wanted) const {
         const sync::known_record here = local_.find(id);
         if (!here || here->type != folder::entry_type::file || here->size == 0) return {};
-        if (context_.options.is_reader && !here->unverified) return {};
         const folder::entry* const e = wanted.find(id);
         const bool keeps_content = e && e->hash == here->hash;
-        const bool gets_attributes =
-            keeps_content && (e->mode != here->mode || e->mtime_ns != here->mtime_ns || here->has_outdated_rights ||
-                              context_.rights.metadata.outdated(here->metadata, e->metadata) != 0);
-        const bool leaves_path = !keeps_content || e->where != here->where;
+        const bool gets_mtime = keeps_content && e->mtime_ns != here->mtime_ns && !context_.options.is_reader;
         std::vector<sync::local_record> files;
-        if (gets_attributes || (here->unverified && !keeps_content)) files.push_back(*here);
-        if ((gets_attributes || leaves_path) && here->disk.links <= links_max)
+        if (gets_mtime || (here->unverified && !keeps_content)) files.push_back(*here);
+        if (gets_mtime && here->disk.links <= links_max)
             for (const std::string& path : local_.other_paths_of(*here))
                 if (const sync::known_record other = local_.find_path(path)) files.push_back(*other);
         std::erase_if(files, [this](const sync::local_record& file) {
-            return !(file.stamps_trusted || file.doubted) || context_.tracker.is_busy(file.id);
+            return !sync::writes_leave_trace(file) || context_.tracker.is_busy(file.id);
         });
         return files;
     }

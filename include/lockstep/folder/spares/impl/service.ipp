@@ -5,6 +5,7 @@
 #include <lockstep/folder/spares/arrivals.hpp>
 #include <lockstep/folder/spares/boot_check.hpp>
 #include <lockstep/folder/spares/content_files.hpp>
+#include <lockstep/folder/spares/periodic_check.hpp>
 #include <lockstep/folder/spares/service.hpp>
 #include <lockstep/folder/spares/thin_check.hpp>
 #include <lockstep/folder/spares/verify_run.hpp>
@@ -103,7 +104,7 @@ public:
         return std::shared_ptr<verification>(run);
     }
     void found_damage(const sync::local_record& good) override { damaged_.add(good, errc::corrupt); }
-    bool is_damaged(const sync::local_record& good) const override { return damaged_.contains(good); }
+    void check_unverified() override { boot_check_.begin_again(); }
     named_paths damaged() const override { return damaged_.unrepaired(); }
     std::uint64_t damage_found() const override { return damaged_.found(); }
 
@@ -250,7 +251,8 @@ private:
         if (drafts_.are_growing()) keeper_.postpone_refill();
         keeper_.turn();
         files_.turn();
-        if (context_.is_active) check_.turn(/*is_quiet=*/!drafts_.are_growing());
+        if (context_.is_active) check_.turn();
+        if (!drafts_.are_growing()) periodic_check_.turn();
     }
 
     void turn_verifications() {
@@ -280,6 +282,7 @@ private:
     content_files files_{context_, inventory_};
     damaged_files damaged_{context_};
     boot_check boot_check_{context_, damaged_};
+    periodic_check periodic_check_{context_, damaged_};
     thin_check check_{context_, damaged_};
     std::vector<std::weak_ptr<verify_run>> verifications_;
     time_point doubt_edits_at_ = never;

@@ -240,6 +240,7 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
     put(record);
     sync_found(found, record, /*has_new_name=*/true);
     if (arrived) made_up_.insert(command.entry);
+    if (found.brings_damage) keep_off_the_name(command, {});
     scan_once_trusted(found, generation);
     propose(std::move(command), generation);
 }
@@ -267,6 +268,7 @@ LOCKSTEP_DECL bool edit_tracker::recognise(const finding& found, std::uint64_t g
 }
 
 LOCKSTEP_DECL edit_tracker::flaw edit_tracker::flaw_of(const finding& found, const local_record& old) const {
+    if (found.brings_damage) return flaw::damaged;
     if (!found.content_changed || (old.doubted && torn_.is_whole(found, old, local_))) return flaw::none;
     if (old.doubted && torn_.may_be_torn(found, old)) return flaw::torn;
     // No user has written a doubted file that has its recorded ctime and size. Content on a rolled-back disk (`older`)
@@ -277,6 +279,17 @@ LOCKSTEP_DECL edit_tracker::flaw edit_tracker::flaw_of(const finding& found, con
     return maybe_damage || is_damage(found, old) ? flaw::damaged : flaw::none;
 }
 
+/// Makes the command that brings damaged bytes a conflict copy. If another node has removed the file, the cluster puts
+/// them at the command's place instead. So that place gets the name of a conflict copy too.
+LOCKSTEP_DECL void edit_tracker::keep_off_the_name(folder::command& command, folder::version base) const {
+    command.content_base = {};
+    std::string name = folder::conflict_name(command.where.name, session_.node, base, /*counter=*/0);
+    std::string path = folder::join(split_path(command.path).parent, name);
+    if (!folder::is_within_limits(path)) return;
+    command.where.name = std::move(name);
+    command.path = std::move(path);
+}
+
 LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_t generation,
                                               const folder::tree& committed) {
     const local_record old = *local_.find(found.entry);
@@ -284,6 +297,10 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     const bool leaves_parent = delayed_.contains(old.id) && delayed_.place(old.id).parent != old.where.parent;
     if (leaves_parent && same_inode(old.disk, found.disk) && !changes_before_move(found, old, old.where))
         return scan_when_decided(old.id, found.path, generation);
+    const bool is_damaged = is_damage(found, old);
+    // The repair would undo a user's chmod or chown, which the command for the conflict copy cannot carry.
+    if (is_damaged && (found.disk.mode != old.disk.mode || !detail::changes_since(old, found.metadata).empty()))
+        return propose_rights_first(found, old, generation);
     scan_other_names(old, generation);
     folder::command command = describe(found, found.content_changed ? operation::write : operation::set_attributes);
     command.entry = old.id;
@@ -302,6 +319,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     if (found.older) scan_again(whole_directory(), {}, generation);
     command.content_base = why == flaw::none ? version_seen(old) : log_index{};  // base 0 makes a conflict copy
     command.placement_base = found.content_changed ? old.placement_version : log_index{};
+    if (is_damaged || found.brings_damage) keep_off_the_name(command, old.content_version);
     set_what_changed(command, old);
     local_record record = old;
     if (!same_inode(old.disk, found.disk)) record.volume = 0;
@@ -366,7 +384,7 @@ LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t gen
     if (found.metadata.sends_late_names || !detail::changes_since(record, found.metadata).empty())
         return find_changed(found, generation);
     if (detail::take_as_seen(record, found.metadata)) unconfirmed_.insert(record.id);
-    const bool was_trusted = record.stamps_trusted;
+    const bool was_trusted = record.stamps_trusted && !record.suspect;
     const bool same = same_state(record.disk, found.disk);
     // A new inode, as after `rmdir a; mkdir a`, must be fsynced with its parent directory. Otherwise a power failure
     // could lose the new name, which would look like a removal.
@@ -386,7 +404,7 @@ LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t gen
     // A changed stat result may not be durable, so it must stay out of the journal until the file is fsynced.
     if (!same) drifted_.insert(record.id);
     else if (!was_trusted && record.stamps_trusted && !drifted_.contains(record.id)) rerecorded_.push_back(record.id);
-    // With the old ctime in the journal, each start would read the file, and take any later damage for an edit.
+    // With the old ctime in the journal, each start would read the file.
     const bool is_trusted_file = record.type == folder::entry_type::file && record.stamps_trusted;
     if (is_trusted_file && drifted_.contains(record.id)) unconfirmed_.insert(record.id);
     scan_once_trusted(found, generation);
@@ -410,6 +428,7 @@ LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, find
     local_record read = record_of(found, command.entry, command.where);
     if (command.type == item.expected.type) command.metadata = read.metadata = item.expected.metadata;
     read.stamps_trusted = false;
+    if (is_damage(found, item.expected)) keep_off_the_name(command, item.expected.content_version);
     notes_.emplace_back(proposed_edit{session_, next_sequence_, command.what, command.entry, command.content_base,
                                       command.placement_base, std::move(read), item.staged});
     const std::string staging = folder::join(folder::join(item.volume, control_directory), staging_name);

@@ -44,7 +44,7 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         if (same) record.disk = found.disk;
         else scan_again({.path = found.path}, {}, generation);  // for note_read(), since the move may wait for long
         drifted_.insert(old.id);                                // the new ctime may also hide a chmod and its reversal
-        record.stamps_trusted = false;
+        demand_read(record);
         scan_target there{.path = found.path, .grace_over = true};
         // If the file was moved by link() and unlink(), a program may have it open under its old name.
         there.by_other_name = true;
@@ -90,7 +90,7 @@ LOCKSTEP_DECL void edit_tracker::propose_rights_first(const finding& found, cons
     local_record record = old;
     if (found.disk.mode != old.disk.mode || found.metadata.fit) record.mode = found.mode();
     record.disk.mode = found.disk.mode;
-    if (old.type == folder::entry_type::file) record.stamps_trusted = false;
+    if (old.type == folder::entry_type::file) demand_read(record);
 
     folder::command command = describe(found, folder::operation::set_attributes);
     command.entry = old.id;

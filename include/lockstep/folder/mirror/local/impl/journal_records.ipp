@@ -12,7 +12,7 @@
 namespace lockstep::sync {
 namespace detail {
 
-inline constexpr std::uint8_t journal_version = 6;
+inline constexpr std::uint8_t journal_version = 7;
 enum class tag : std::uint8_t {
     record = 1,
     erased = 2,
@@ -29,6 +29,7 @@ enum class tag : std::uint8_t {
 
 /// The lowest format version that can hold the record.
 inline std::uint8_t version_of(const local_record& r) noexcept {
+    if (r.suspect) return 7;
     if (r.fit) return 6;
     if (r.metadata || r.seen) return 5;
     if (r.volume != 0) return is_subvolume(r) ? 4 : 3;
@@ -123,6 +124,7 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     append_le(to, static_cast<std::uint8_t>(r.held));
     append_le(to, static_cast<std::uint64_t>(r.listed_ns));
     if (version >= 3) append_le(to, r.volume);
+    if (version >= 7) append_le(to, static_cast<std::uint8_t>(r.suspect ? 1 : 0));
     if (r.fit) write(to, *r.fit);
     if (!r.metadata && !r.seen) return;
     folder::append_metadata(to, *r.metadata);
@@ -156,6 +158,9 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     r.held = static_cast<hold>(held);
     r.listed_ns = from.signed_number();
     if (version >= 3) r.volume = from.number<std::uint64_t>();
+    const std::uint8_t more_flags = version >= 7 ? from.number<std::uint8_t>() : std::uint8_t{0};
+    if (more_flags > 1) from.fail();
+    r.suspect = more_flags != 0;
     r.owes_names = (flags & 32) != 0;
     if (r.owes_names && (flags & 16) == 0) from.fail();
     if ((flags & 64) != 0) r.fit = read_fit(from);

@@ -69,9 +69,7 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     else if (is_written) now->mtime_ns = action.record.mtime_ns;
     step.done(*now);
     step.outcome.rights_dropped = (before->mode & set_id_bits) != 0 && (mode & set_id_bits) == 0;
-    step.outcome.record.stamps_trusted = !needs_read(*action.expected, *before) && is_unwritten(*now);
-    // No scan could read the file before this step (prior_reads.hpp), so it may have been damaged all along.
-    if (action.expected->suspect && action.expected->stamps_trusted) step.outcome.record.doubted = true;
+    if (needs_read(*action.expected, *before) || !is_unwritten(*now)) demand_read(step.outcome.record);
 }
 
 template <file_system FileSystem, class Journal>

@@ -75,7 +75,7 @@ void confirm(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     if (!now || !same_thing(*now, action.record.disk)) {
         // A user has changed the file again. The local record may still go to the journal, since the durable content is
         // at least as new as the committed one. But its stat result is out of date, so a scan must read the file.
-        step.outcome.record.stamps_trusted = false;
+        demand_read(step.outcome.record);
         step.outcome.scan_again = true;
     } else if (now->mount == mount_point::yes && now->type == file_type::directory) {
         detail::identify_volume(batch, step, **parent, at.name);

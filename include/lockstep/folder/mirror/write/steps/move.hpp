@@ -50,8 +50,10 @@ void finish_moved(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
                            batch.rights.mode_of(step.action.path, *now) == expected.disk.mode;
     step.done(unchanged ? *now : expected.disk);
     step.outcome.record.disk.mode = expected.disk.mode;  // without the temporary permissions of this batch
-    step.outcome.record.stamps_trusted = expected.stamps_trusted && unchanged;
-    if (!unchanged) step.outcome.scan_again = true;
+    step.outcome.record.stamps_trusted = expected.stamps_trusted;
+    if (unchanged) return;
+    demand_read(step.outcome.record);
+    step.outcome.scan_again = true;
 }
 
 /// Undoes park() after it moved the wrong file: a user replaced the file between the stat and the rename. Scans do not

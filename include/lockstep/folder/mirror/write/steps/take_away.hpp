@@ -32,12 +32,13 @@ void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step, con
     item.parent_modes = action.parent_modes;
     item.volume = batch.request.volume;
     item.volume_number = batch.request.volume_number;
+    if (action.expected->unverified || action.expected->doubted) demand_read(item.expected);
     // For a file in staging, `doubted` means that it was moved there before a reboot, and so cannot be open. This file
     // was moved just now.
-    item.expected.doubted = false;
+    item.expected.doubted = item.expected.unverified = false;
     // The writer may have a mapping, and no event reports a close in staging.
-    if (state == displaced_state::written || action.expected->unverified) item.expected.stamps_trusted = false;
-    item.expected.unverified = false;
+    const bool is_in_memory = lockstep::detail::mapped_writes_in(batch.fs, *batch.staging) == mapped_writes::unstamped;
+    if (state == displaced_state::written || is_in_memory) item.expected.stamps_trusted = item.expected.suspect = false;
     if (keeps) item = keep_unchanged(batch.fs, *batch.staging, std::move(item));
     step.outcome.displaced = std::move(item);
 }
