@@ -129,7 +129,8 @@ with cluster() as nodes:
     assert port.startswith("127.0.0.1:")
     assert request(port, "/accept-removals", "POST")[0] == 403
     assert request(port, "/status", Host="other.invalid")[0] == 403
-    assert request(port, "/log")[0] == 401
+    for target in ("/log", "/status", "/overview"):
+        assert request(port, target)[0] == 401
     assert request(admin, "/open-page", "POST")[0] == 403
     browser.call("Page.navigate", url=address)
     shows("#files", "site")
@@ -137,11 +138,11 @@ with cluster() as nodes:
     print("an address works once")
     assert request(port, "/page-session", "POST", Authorization=f"Bearer {address.split('=')[1]}")[0] == 403
 
-    print("with a wrong ticket, the page shows the status and no history")
+    print("with a wrong ticket, the page shows neither the status nor the history")
     browser.call("Page.navigate", url=f"http://{admin}/#ticket=0123")
     shows("#locked", "used before, or has expired")
     shows("#locked", "lockstep page")
-    agrees_with_status("In sync")
+    shows("h1", "Not logged in")
     assert "site" not in browser.text("body")
     inspect("locked")
 
@@ -165,12 +166,16 @@ with cluster() as nodes:
     browser.press("#changes button", "Removed on node 3")
     shows("#files", "index.html")
     assert download("index.html") == "second\n"
-    browser.press("#changes button", "site/index.html\nCreated")
-    shows("#files", "6 bytes")
-    assert download("index.html") == "first\n"
     inspect("past")
     run_copied_command("#restore", "restore")
-    assert (viewed.directory / "site/index.html").read_text() == "first\n"
+    assert (viewed.directory / "site/index.html").read_text() == "second\n"
+
+    print("a row leads to the moment before it, and the command for that moment changes nothing")
+    browser.press("#changes button", "site/index.html\nChanged")
+    shows("#files", "6 bytes")
+    assert download("index.html") == "first\n"
+    run_copied_command("#restore", "restore")
+    assert (viewed.directory / "site/index.html").read_text() == "second\n"
 
     print("the slider and the clock choose a moment")
     choose("#index", browser.value("document.querySelector('#index').min"))
@@ -187,8 +192,10 @@ with cluster() as nodes:
     for name in (MARKUP, "photo\u202egnp.exe", "two\nlines", os.fsdecode(b"caf\xe9")):
         second.save(name)
     for text in (MARKUP, r"photo\u{202e}gnp.exe", r"two\x0alines", r"caf\xe9"):
-        shows("#changes", text)
         shows("#files", text)
+    second.barrier()
+    second.save(MARKUP, "again\n")
+    shows("#changes", MARKUP)
     assert browser.value("document.querySelectorAll('main img').length") == 0
     agrees_with_status("Not in sync: node 3 is unreachable")
     shows("#nodes li:nth-child(3)", "Unreachable")
@@ -228,7 +235,7 @@ with cluster() as nodes:
     browser.call("Page.navigate", url="about:blank")
     browser.call("Page.navigate", url=f"http://{admin}/#token={token}")
     press("#changes", "site/index.html\nChanged")
-    shows("#files", "7 bytes")
+    shows("#files", "6 bytes")
     assert browser.value("location.hash") == "" and "Restore" not in browser.text("#files")
 
     print("only a session edits, and only from the page's own origin")
@@ -251,7 +258,7 @@ with cluster() as nodes:
     assert edited.read_text() == "third\n"
 
     print("a restore is refused if the file changes while the page asks")
-    press("#changes", "site/index.html\nChanged on node 2")
+    press("#changes", "site/index.html\nChanged on node 1")
     press("#files", "Restore")
     shows("#question", "replaces the present one")
     inspect("restore")
@@ -336,6 +343,39 @@ with cluster() as nodes:
     shows("#toast", "Merged plan.txt")
     assert (viewed.directory / "plan.txt").read_text() == "ONE\n\nTWO\n"
     open_page(viewed)
+
+    print("a copy and a removal of a directory are one row each, also beside another node's edits and after a reload")
+    second.save("report.txt", "old\n")
+    second.save("draft.txt")
+    second.barrier()
+    for number in range(200):
+        third.save(f"../project/{number}")
+    shutil.copytree(third.directory / "../project", third.directory / "project")
+    third.barrier()
+    shutil.rmtree(third.directory / "project")
+    second.save("report.txt", "new\n")
+    (second.directory / "draft.txt").unlink()
+    third.barrier()
+    second.barrier()
+    for _ in ("live", "reloaded"):
+        shows("#changes", "project/\nRemoved on node 3, with 200 more paths")
+        shows("#changes", "project/\nCreated on node 3")
+        assert browser.text("#changes").count("project/") == 2
+        open_page(viewed)
+
+    print("that row leads to all the files, and its command brings back nothing else")
+    press("#changes", "project/\nRemoved")
+    press("#files", "project")
+    shows("#files", "199")
+    assert browser.value("document.querySelectorAll('#files .row').length") == 200
+    inspect("removal")
+    second.save("project/7", "written since\n")
+    second.barrier()
+    expected = viewed.texts() | {f"project/{number}": "text\n" for number in range(200) if number != 7}
+    run_copied_command("#restore", "restore")
+    assert viewed.texts() == expected and expected["report.txt"] == "new\n" and "draft.txt" not in expected
+    browser.press("#now")
+    browser.press("#crumbs button", "shared")
 
     print("long lists are cut")
     (second.directory / "many").mkdir()

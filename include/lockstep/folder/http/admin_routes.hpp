@@ -122,7 +122,7 @@ private:
 
     static bool is_for_monitors(const std::string& path) { return path == "/metrics" || is_probe(path); }
 
-    /// For a path that is not in `routes_`. A port proves nobody's identity, so a path is free only if it is named here.
+    /// For a path that is not in `routes_`. A port proves nobody's identity, so only the named paths are free.
     static access access_of_other(const std::string& path) {
         if (is_for_monitors(path)) return access::anybody;
         return path == "/invite" ? access::socket : access::token_unless_open;

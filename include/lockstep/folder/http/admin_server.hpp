@@ -87,8 +87,8 @@ public:
     /// example that of a proxy. The name given to listen() is always allowed.
     void allow_host(std::string name) { routes_->allow_host(std::move(name)); }
 
-    /// On a port, all requests must have this token, except for the probes, the metrics and the page's own files. Without
-    /// one, only the socket answers them. admin_hooks::is_open_cluster frees some more.
+    /// On a port, all requests must have this token, except for the probes, the metrics and the page's own files.
+    /// Without one, only the socket answers them. admin_hooks::is_open_cluster frees some more.
     void set_token(std::string token) { routes_->set_token(std::move(token)); }
 
     /// The port in use. After listening on port 0, the port that the system chose. Precondition:

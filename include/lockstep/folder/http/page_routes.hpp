@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/folder/http/admin_route.hpp>
+#include <lockstep/folder/http/page/acts_script.hpp>
 #include <lockstep/folder/http/page/attention_script.hpp>
 #include <lockstep/folder/http/page/changes_script.hpp>
 #include <lockstep/folder/http/page/dom_script.hpp>
@@ -33,9 +34,10 @@ inline admin_answer page_answer(const page::asset& file) {
 
 inline std::vector<admin_route> page_routes(unique_function<std::string()> overview) {
     std::vector<admin_route> routes;
-    for (const page::asset& file : {page::markup, page::logo, page::style, page::layout, page::main_script,
-                                    page::attention_script, page::changes_script, page::dom_script, page::edits_script,
-                                    page::files_script, page::requests_script, page::status_script, page::text_script})
+    for (const page::asset& file :
+         {page::markup, page::logo, page::style, page::layout, page::main_script, page::acts_script,
+          page::attention_script, page::changes_script, page::dom_script, page::edits_script, page::files_script,
+          page::requests_script, page::status_script, page::text_script})
         routes.push_back({.path = file.path,
                           .needs = admin_route::access::anybody,
                           .react = [file](const query&, const http_request&) { return page_answer(file); }});

@@ -8,8 +8,8 @@
 
 namespace lockstep::detail {
 
-/// What a node that does not work waits for. node_status::waiting_for would name the place of a disk's trouble, so only a
-/// node that still looks for its cluster passes that text on.
+/// What a node that does not work waits for. node_status::waiting_for would name the place of a disk's trouble, so
+/// only a node that still looks for its cluster passes that text on.
 inline std::string awaited_in_state(const node_status& s) {
     const auto is = [&s](node_state state) { return s.state == to_string(state); };
     if (is(node_state::waiting) && !s.waiting_for.empty()) return s.waiting_for;

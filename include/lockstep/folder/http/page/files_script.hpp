@@ -9,9 +9,10 @@ inline constexpr asset files_script{
     "/page-files.js",
     R"asset(import { button, byId, command, element, icon, note, redraw, visible } from "./page-dom.js";
 import { askToRestore, download } from "./page-edits.js";
-import { getInSession, mayEdit, objectsOf, Refusal, reasonOf } from "./page-requests.js";
+import { getInSession, mayEdit, NotFound, objectsOf, Refusal, reasonOf } from "./page-requests.js";
 import {
   capitalised,
+  counted,
   grouped,
   nameOf,
   pathText,
@@ -22,6 +23,7 @@ import {
   timeText,
 } from "./page-text.js";
 
+/** @import { Removals } from "./page-acts.js" */
 /** @import { Entry, Extent, LogRecord } from "./page-requests.js" */
 /** @import { RawPath } from "./page-text.js" */
 /** @typedef {number | Date | null} Moment An index, a time, or null for now. */
@@ -34,6 +36,11 @@ const clock = /** @type {HTMLInputElement} */ (byId("time"));
 
 /** @type {{path: RawPath, moment: Moment}} */
 let view = { path: "", moment: null };
+/**
+ * The removals of the chosen row. They are offered for as long as the view stays at `before`.
+ * @type {{before: number, removals: Removals | null} | null}
+ */
+let chosen = null;
 let topName = "";
 /** The replicated directory as a word of a shell. A restore must not depend on where it is pasted. */
 let topWord = "";
@@ -125,6 +132,38 @@ async function showMoment(signal) {
   redraw("moment", [`As they were at ${record ? `${timeText(new Date(record.time))}, ` : ""}index ${moment}`]);
 }
 
+/**
+ * The index at which `path` was seen to be absent, or null if it exists now.
+ * @type {(path: RawPath, signal: AbortSignal) => Promise<string | null>}
+ */
+async function absentAt(path, signal) {
+  const now = (await getInSession("/tree?depth=0", signal)).headers.get("Lockstep-Index");
+  try {
+    await getInSession(`/tree?depth=0&path=${percentEncoded(path)}&at=${now}`, signal);
+    return null;
+  } catch (error) {
+    if (error instanceof NotFound) return now;
+    throw error;
+  }
+}
+
+/**
+ * Newer files may be other people's work, and a command may be run much later. So none of these can replace a file.
+ * @type {(path: RawPath, moment: Moment, signal: AbortSignal) => Promise<HTMLElement[]>}
+ */
+async function restoreCommands(path, moment, signal) {
+  if (moment === null) return [];
+  const restore = (/** @type {RawPath} */ what) => `lockstep -C ${topWord} restore ${shellWord(what)}`;
+  if (chosen?.removals && chosen.before === moment) {
+    const { path: top, first, last, count } = chosen.removals;
+    return [command(`${restore(top)} --removals ${first}-${last}`, `Bring back the ${counted(count, "removed path")}`)];
+  }
+  const words = `${restore(path)} --at ${whenText(moment)}`;
+  const seen = await absentAt(path, signal);
+  if (seen !== null) return [command(`${words} --unchanged-since ${seen}`, "Bring this directory back")];
+  return [command(`${words} --dry-run`, "List the newer files that going back to this moment would replace")];
+}
+
 async function load() {
   request.abort();
   request = new AbortController();
@@ -135,16 +174,16 @@ async function load() {
   showMoment(signal);
   /** @type {HTMLElement[]} */
   let rows;
-  const words = `lockstep -C ${topWord} restore ${shellWord(path)}`;
-  let restore = moment === null ? [] : [command(`${words} --at ${whenText(moment)}`, "Bring this directory back")];
+  /** @type {HTMLElement[]} */
+  let restore = [];
   try {
     // One line is the directory itself, and one more shows that the list is cut.
     rows = listing(await objectsOf(`/tree?${query(path)}&depth=1`, ENTRIES_MAX + 2, signal));
+    restore = await restoreCommands(path, moment, signal);
   } catch (error) {
     if (signal.aborted) return;
     if (moment === null || !(error instanceof Refusal)) readAt = -1;
     rows = [note(capitalised(reasonOf(error)))];
-    restore = [];
   }
   isLoading = false;
   redraw("crumbs", crumbs());
@@ -163,11 +202,12 @@ function show(path, moment) {
 }
 
 /**
- * Shows a directory as it was at an index.
- * @type {(path: RawPath, index: number) => void}
+ * Shows a directory as it was before an act.
+ * @type {(path: RawPath, before: number, removals: Removals | null) => void}
  */
-export function visit(path, index) {
-  show(path, index);
+export function visit(path, before, removals) {
+  chosen = { before, removals };
+  show(path, before);
   byId("browser").scrollIntoView({ block: "nearest" });
 }
 

@@ -28,8 +28,9 @@ inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
  * @typedef {{tone: import("./page-dom.js").Tone, text: string}} NodeLine
  * @typedef {{in_sync: boolean, headline: string, detail: string, catching_up: boolean, offline: boolean,
  *   nodes: Record<string, NodeLine>, notes: string[], status: Status}} Overview
- * @typedef {Named & {what: string, type: string, old_path?: string, conflict_of?: string}} Change
- * @typedef {{index: number, time: string, node: number, changes: Change[]}} LogRecord
+ * @typedef {Named & {what: string, type: string, old_path?: string, old_path_base64?: string,
+ *   conflict_of?: string}} Change
+ * @typedef {{index: number, time: string, node: number, gap_from?: number, changes: Change[]}} LogRecord
  * @typedef {{oldest: number, directory: string}} Extent
  * @typedef {Named & {type: string, size: number, mtime_ns: number}} Entry
  */

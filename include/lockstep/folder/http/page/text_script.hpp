@@ -47,6 +47,12 @@ export const parentOf = (path) => path.slice(0, Math.max(0, path.lastIndexOf("/"
 export const nameOf = (path) => path.slice(path.lastIndexOf("/") + 1);
 
 /**
+ * The deepest path that has both at or below it.
+ * @type {(a: RawPath, b: RawPath) => RawPath}
+ */
+export const commonPath = (a, b) => (a === "" || `${b}/`.startsWith(`${a}/`) ? a : commonPath(parentOf(a), b));
+
+/**
  * Quotes a path as one word of a shell command that is no option. The result has only visible characters.
  * @type {(path: RawPath) => string}
  */
