@@ -70,8 +70,7 @@ public:
         if (!directory_) return false;
         const auto bytes = lockstep::storage::read_file(files_, *directory_, lockstep::ignore_rules_file_name);
         if (!bytes) return false;
-        const auto stored = lockstep::sync::decode_rules(lockstep::as_text(lockstep::byte_view(*bytes)));
-        return !stored.lost.empty() || !stored.renamed.withheld.empty();
+        return lockstep::sync::decode_rules(lockstep::as_text(lockstep::byte_view(*bytes))).withheld.outlasts_rules();
     }
 
 private:

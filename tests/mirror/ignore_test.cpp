@@ -43,6 +43,8 @@ path_state state_of(world& w, std::size_t i, const std::string& path) {
     return state.value();
 }
 
+std::size_t release(world& w, std::size_t i, const std::string& path) { return w[i].sync->ignore().release(path); }
+
 /// Node 2 has the ignored `app/sub/main.o` in a replicated directory.
 struct project : world {
     project() : world(2) {
@@ -181,14 +183,109 @@ TEST_CASE("renames on another node reveal no ignored file, until a person acts")
     w.write(2, "top/new.o", "never ignored");
     w.settle();
     CHECK(contents(w, 1) == std::multiset<std::string>{"source", "replicated", "never ignored"});
-    CHECK(status_of(w, 2).skipped.text().starts_with("top/main.o: it was ignored"));
-    if (GENERATE(true, false)) w.write(1, rules, "");
+    CHECK(status_of(w, 2).skipped.text().starts_with("top/main.o: withheld"));
+    if (GENERATE(true, false)) CHECK(release(w, 2, "top") == 1);
     else native::rename(w.path(2, "top/main.o"), w.path(2, "top/sent.o"));
     w.settle();
     CHECK(w.same());
 }
 
-TEST_CASE("rules that lose a conflict count on their node, until a person takes them back") {
+TEST_CASE("no edit of the rules on another node sends an ignored file") {
+    project w;
+    const std::string edit = GENERATE("remove", "rename", "empty", "exception", "directory", "with a move");
+    const std::string arrival = GENERATE("log", "snapshot", "start", "kill", "kill without a store");
+    CAPTURE(edit, arrival);
+    if (edit == "rename") native::rename(w.path(1, rules), w.path(1, "old rules"));
+    else if (edit == "empty") w.write(1, rules, "");
+    else if (edit == "exception") w.write(1, rules, "/app/**/*.o\n!main.*\n");
+    else native::remove(w.path(1, rules));
+    if (edit == "directory") native::create_directory(w.path(1, rules));
+    if (edit == "with a move") native::rename(w.path(1, "app"), w.path(1, "web"));
+    for (int round = 0; round < 3; ++round) {
+        w.look(1);
+        w.deliver(1);
+        w.pass_seconds(1);
+    }
+    const std::string stored = w[2].ignore_rules;
+    if (arrival == "snapshot") w.install(2);
+    if (arrival.starts_with("kill")) w.deliver(2);
+    if (arrival == "kill without a store" && edit != "with a move") w[2].ignore_rules = stored;
+    if (arrival == "start" || arrival.starts_with("kill")) w.restart(2);
+    w.settle();
+    if (edit == "directory") native::remove(w.path(1, rules));
+    for (int start = 0; start < 2; ++start) {
+        w.settle();
+        w.restart(2);
+    }
+    w.settle();
+    CHECK_FALSE(contents(w, 1).contains("object"));
+    const std::string path = edit == "with a move" ? "web/sub/main.o" : "app/sub/main.o";
+    CHECK(state_of(w, 2, path) == path_state::skipped);
+    CHECK(release(w, 2, path) == 1);
+    w.settle();
+    CHECK(w.read(1, path) == "object");
+}
+
+TEST_CASE("a rule that an edit from elsewhere has kept can still be removed here") {
+    project w;
+    w.write(1, rules, "*.tmp\n/app/**/*.o\n");
+    w.look(1);
+    w.deliver(2);
+    w.write(2, "unrelated", "text");
+    w.look(2);
+    w.write(2, rules, "*.tmp\n");
+    w.look(2);
+    if (GENERATE(true, false)) w.restart(2);
+    w.settle();
+    CHECK(w.read(1, "app/sub/main.o") == "object");
+}
+
+TEST_CASE("a withheld file is ignored again once it has a rule") {
+    project w;
+    for (const char* text : {"", "*.o\n"}) {
+        w.write(1, rules, text);
+        w.settle();
+    }
+    CHECK(state_of(w, 2, "app/sub/main.o") == path_state::ignored);
+    CHECK(status_of(w, 2).skipped.count == 0);
+    const std::size_t editor = GENERATE(1u, 2u);
+    w.write(editor, rules, "");
+    w.settle();
+    CHECK(w.read(1, "app/sub/main.o") == (editor == 2 ? "object" : missing));
+}
+
+TEST_CASE("a withheld file stays withheld while users work around it") {
+    world w(2);
+    w.write(1, rules, "*.key\n*~\n");
+    w.write(1, "app/source", "source");
+    w.settle();
+    w.write(2, "app/a.key", "secret");
+    native::remove(w.path(1, rules));
+    w.settle();
+    SECTION("an editor moves it to a backup") {
+        native::rename(w.path(2, "app/a.key"), w.path(2, "app/a.key~"));
+        w.settle();
+        w.restart(2);
+        w.write(2, "app/a.key", "secret");
+    }
+    SECTION("an editor renames a file over it that a scan has sent") {
+        w.write(2, "app/draft", "unfinished");
+        w.settle();
+        native::rename(w.path(2, "app/draft"), w.path(2, "app/a.key"));
+        w.settle();
+        w.write(2, "app/a.key", "secret");
+    }
+    SECTION("its directory is renamed") {
+        const std::size_t node = GENERATE(1u, 2u);
+        native::rename(w.path(node, "app"), w.path(node, "web"));
+    }
+    w.write(2, "new.key", "never ignored");
+    w.settle();
+    CHECK(contents(w, 1) == std::multiset<std::string>{"source", "never ignored"});
+    CHECK(contents(w, 2).contains("secret"));
+}
+
+TEST_CASE("rules that lose a conflict withhold new files too, for as long as the conflict copy exists") {
     world w(2);
     if (GENERATE(true, false)) w.write(1, rules, "common\n");
     w.settle();
@@ -200,25 +297,26 @@ TEST_CASE("rules that lose a conflict count on their node, until a person takes 
     w.write(2, "b.key", "secret");
     w.settle();
     REQUIRE(w.read(2, rules) == "*.o\n");
-    CHECK(contents(w, 1).empty());
-    CHECK(status_of(w, 2).warnings.size() == 1);
-    std::string copy;
-    for (const auto& item : native::directory_iterator(w[2].root))
-        if (lockstep::folder::is_copy_of(item.path().filename(), rules)) copy = item.path().filename();
-
-    SECTION("by removing the copy on that node") { native::remove(w.path(2, copy)); }
-    SECTION("in the cluster's file") {
-        native::remove(w.path(1, copy));
-        for (const char* text : {"*.key\n!a.*\n", "*.key\n"}) {
-            w.write(1, rules, text);
-            w.settle();
-        }
-        CHECK(contents(w, 1).empty());
-        w.write(1, rules, "");
-    }
+    const std::size_t node = GENERATE(1u, 2u);
+    for (const auto& item : native::directory_iterator(w[node].root))
+        if (lockstep::folder::is_copy_of(item.path().filename(), rules)) native::remove(item.path());
+    w.settle();
+    w.write(2, "c.key", "never ignored");
+    w.settle();
+    CHECK(contents(w, 1) == std::multiset<std::string>{"never ignored"});
+    CHECK(release(w, 2, "") == 2);
     w.settle();
     CHECK(w.same());
-    CHECK(status_of(w, 2).warnings.empty());
+}
+
+TEST_CASE("what version 0.6 has withheld stays withheld") {
+    using namespace std::string_literals;
+    world w(2);
+    w[2].ignore_rules = "\0lost\0*.key\n\0\0withheld\0password\0app/password\0"s;
+    for (const char* path : {"a.key", "password", "notes"}) w.write(2, path, path);
+    w.restart(2);
+    w.settle();
+    CHECK(contents(w, 1) == std::multiset<std::string>{"notes"});
 }
 
 TEST_CASE("with an unusable file and no earlier rules, a node sends no new path and no removal") {
@@ -287,7 +385,7 @@ TEST_CASE("a removed directory stays where it holds ignored files, until they ar
         CHECK(w.read(2, "app/sub/main.o") == "object");
     }
     SECTION("the rule goes") {
-        native::remove(w.path(1, rules));
+        native::remove(w.path(2, rules));
         w.settle();
         CHECK(w.read(1, "app/sub/main.o") == "object");
     }
@@ -416,7 +514,11 @@ TEST_CASE("under random edits and restarts, no ignored file is lost or replicate
     expected.insert(objects.begin(), objects.end());
     CHECK(contents(w, 2) == expected);
     w[2].sync->check_invariants();
+    const auto shared = contents(w, 1);
     native::remove(w.path(1, rules));
+    w.settle();
+    CHECK(contents(w, 1) == shared);
+    release(w, 2, "");
     w.settle();
     CHECK(contents(w, 1) == expected);
 }

@@ -275,18 +275,6 @@ TEST_CASE("resolve keeps one version, and leaves the other in the history") {
     CHECK(u.said({"cat", "c/inner", "--at", before}) == "original");
 }
 
-TEST_CASE("resolve takes no ignore rule back") {
-    const undoing u;
-    const std::string copy = ".lockstepignore.conflict-n2-5";
-    u.save(".lockstepignore", ".env\n");
-    u.save(copy, "private/\n");
-    check_refused(u.ask({"resolve", copy, "--keep", "copy"}), {"`.env`"});
-    check_refused(u.ask({"resolve", copy, "--keep", "original"}), {"`private/`"});
-    u.save(".lockstepignore", ".env\nprivate/\n");
-    u.said({"resolve", copy, "--keep", "original"});
-    CHECK(u.said({"conflicts"}).empty());
-}
-
 TEST_CASE("a small limit without a unit gets a warning, and spares the history from before the start") {
     const arguments limit = GENERATE(arguments{"--history-age", "0.001"}, arguments{"--history-max", "10"});
     undoing u;

@@ -6,8 +6,6 @@
 
 #include <lockstep/folder/http/history_json.hpp>
 #include <lockstep/folder/http/wording/json_fields.hpp>
-#include <lockstep/folder/mirror/scan/lost_rules.hpp>
-#include <lockstep/folder/tree/ignore_rules.hpp>
 #include <lockstep/folder/tree/path.hpp>
 
 #include <algorithm>
@@ -23,32 +21,6 @@ struct conflict {
     std::string original{};
     std::string or_original{};  ///< if the node cannot tell which of two removed files it is
 };
-
-/// Reads a version of `.lockstepignore` into `rules`, unless it has none that a node can use. Returns the exit status.
-int read_rules(node_connection& node, const past_listing& version, lockstep::sync::shared_rules& rules) {
-    if (version.items.empty()) return 0;
-    const auto& [path, item] = *version.items.begin();
-    if (item.type != lockstep::folder::entry_type::file || item.size > lockstep::folder::ignore_file_bytes_max)
-        return 0;
-    std::string bytes;
-    const answer got = read_content(node, path, "", [&](std::string_view piece) { bytes += piece; });
-    if (!got.problem.empty() || got.status != 200) return complain_of(got);
-    rules = lockstep::sync::rules_of(lockstep::folder::decode_ignore_file(bytes).text);
-    return 0;
-}
-
-/// Either version of the rules may keep files private on some node. Returns the exit status, or 0 to go on.
-int check_no_rule_ends(node_connection& node, const past_listing& kept, const past_listing& dropped) {
-    lockstep::sync::shared_rules staying, going;
-    if (const int code = read_rules(node, kept, staying)) return code;
-    if (const int code = read_rules(node, dropped, going)) return code;
-    lockstep::sync::lost_rules ending;
-    ending.add(going);
-    if (staying) ending.drop_those_in(*staying);
-    if (ending.all().empty()) return 0;
-    return complain("without the rules of the other version, such as `" + ending.all().front()->patterns().front() +
-                    "`, nodes would send ignored files. First add them to the end of the version that you keep");
-}
 
 /// The first conflict copy of `original` that was made after `index`. Empty if there is none.
 std::string conflict_since(node_connection& node, const std::string& original, std::uint64_t index) {
@@ -113,8 +85,6 @@ int keep_version(node_connection& node, const history_request& asked, const conf
     if (!won.is_known()) return complain_of(won.got);
     if (const int code = check_unchanged(node, asked, loser, lost)) return code;
     if (const int code = check_unchanged(node, asked, winner, won)) return code;
-    if (original == lockstep::folder::ignore_file_name)
-        if (const int code = check_no_rule_ends(node, won, lost)) return code;
     guarded_directory disk;
     if (const int code = open_replicated(node.node(), disk)) return code;
     const auto kept = disk.look(winner), dropped = disk.look(loser);

@@ -173,7 +173,7 @@ TEST_CASE("at its first start a reader leaves equal and ignored files alone") {
           kept_versions{{"index.~1~", "older"}, {".lockstepignore.~1~", "*.php\n"}, {"shell.php.~1~", "hidden"}});
 }
 
-TEST_CASE("only the cluster ends an ignore rule on a reader") {
+TEST_CASE("a reader follows the cluster's rules, and withholds what they no longer ignore") {
     served_site w;
     w.write(1, ".lockstepignore", "*.tmp\n");
     w.settle();
@@ -188,6 +188,9 @@ TEST_CASE("only the cluster ends an ignore rule on a reader") {
     CHECK(w.read(2, "a.tmp") == "cached");
     native::remove(w.path(1, ".lockstepignore"));
     w.settle();
+    w.set_back();
+    CHECK(w.read(2, "a.tmp") == "cached");
+    CHECK(w[2].sync->ignore().release("a.tmp") == 1);
     w.set_back();
     CHECK(w.aside() == kept_versions{{"a.tmp.~1~", "cached"}});
 }

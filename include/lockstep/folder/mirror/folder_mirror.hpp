@@ -107,7 +107,7 @@ public:
     }
     /// Whether a scan could send a file that a missed rule ignores. A reader sends nothing.
     bool has_ignore_rules() const noexcept { return ignore_.has_rules() && !context_.options.is_reader; }
-
+    ignore_keeper& ignore() noexcept { return ignore_; }
     /// Those of the file on this disk. Null if it has none.
     sync::shared_rules ignore_rules() const { return ignore_.rules().view().file.rules; }
     bool is_first_scan() const noexcept { return !context_.scanned_once; }
@@ -603,9 +603,9 @@ private:
 
     bool begin_batch() {
         if (rights_.is_comparing() && context_.scanned_once) return false;
-        ignore_.store();
         auto batch = writer_.plan_batch();
         if (batch.empty()) return false;
+        ignore_.writing(batch);
         busy_ = true;
         writer_.write(std::move(batch), [this](batch_done done) { written(done); });
         return true;

@@ -71,6 +71,9 @@ private:
             if (!disk_.status) out.reason += "; this node does not have it";
         } else if (disk_.status && disk_.status->type == file_type::other) {
             out = {path_state::skipped, explain(skip_reason::special)};
+        } else if (disk_.status &&
+                   disk_.ignore.withholds(path_, disk_.status->type == file_type::directory, tracker_.local())) {
+            out = {path_state::skipped, explain(skip_reason::withheld)};
         } else if (disk_.status) {
             out = {path_state::sending, "it is new, and this node has not proposed it yet"};
         }

@@ -160,6 +160,20 @@ public:
         return mirror_->untrack(path);
     }
 
+    /// Stops withholding the paths at and below `path`, and returns their number. A later barrier waits until they are
+    /// sent; a reader sets them aside. Errors: would_block until the node has scanned its directory.
+    result<std::size_t> release(const std::string& path) {
+        if (!replicates() || !mirror_->has_seen_disk()) return make_error_code(errc::would_block);
+        return mirror_->ignore().release(path);
+    }
+    /// Call before you put another version of `.lockstepignore` in place. The node then withholds the files that only
+    /// the present one ignores. Errors: as for release().
+    result<> withhold() {
+        if (!replicates() || !mirror_->has_seen_disk()) return make_error_code(errc::would_block);
+        mirror_->ignore().withhold_on_next_change();
+        return {};
+    }
+
     /// Call before you write `path` with stand-ins. The node then sends its real rights, once. Without `rights`, it forgets
     /// them. Errors: would_block until the node replicates; already_exists if a directory would not change on this disk.
     result<> announce_rights(const std::string& path, std::optional<sync::rights_announcement> rights) {

@@ -3,9 +3,7 @@
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
-#include <lockstep/folder/mirror/local/staging.hpp>
-#include <lockstep/folder/tree/ignore_rules.hpp>
-#include <lockstep/folder/tree/path.hpp>
+#include <lockstep/folder/mirror/local/withheld_paths.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -18,14 +16,6 @@
 
 namespace lockstep::sync {
 
-using shared_rules = std::shared_ptr<const folder::ignore_rules>;
-
-/// Null if the text has no rules.
-inline shared_rules rules_of(std::string text) {
-    auto rules = std::make_shared<const folder::ignore_rules>(std::move(text));
-    return rules->empty() ? nullptr : rules;
-}
-
 /// What was read from `.lockstepignore`.
 struct rule_file {
     shared_rules rules{};  ///< null if the file is missing, has no rules, or cannot be used
@@ -33,46 +23,20 @@ struct rule_file {
     /// The stat result of the file, if any further write is certain to change it.
     std::optional<file_status> disk{};
     std::vector<std::string> doubts{};  ///< see folder::doubtful_rules()
+    content_hash hash{};                ///< of its bytes, if they were read
 };
-
-inline constexpr std::string_view left_over_mark = ".left-over-";
-
-/// The name for a removed directory that still holds ignored files, once the cluster needs its name for another entry.
-/// NAME is cut to 200 bytes, as in temporary_name().
-inline std::string left_over_name(std::string_view name, entry_id id) {
-    return std::string(name.substr(0, 200)) + std::string(left_over_mark) + std::to_string(id.session.node.value) +
-           "-" + std::to_string(id.session.number) + "-" + std::to_string(id.sequence);
-}
-
-/// `path` with the names that users gave its directories. A rule such as `/app/*.o` must still match while the node has
-/// given `app` a name of its own making.
-inline std::string with_users_names(std::string_view path) {
-    std::string out;
-    for (auto slash = path.find('/'); slash != path.npos; slash = path.find('/')) {
-        std::string_view name = path.substr(0, slash);
-        const auto mark = name.rfind(left_over_mark);
-        if (mark != name.npos && name.find_first_not_of("-0123456789", mark + left_over_mark.size()) == name.npos)
-            name = name.substr(0, mark);
-        out += name_before_temporary(name).value_or(std::string(name)) + "/";
-        path.remove_prefix(slash + 1);
-    }
-    return out.append(path);
-}
-
-struct renamed_paths;
 
 struct ignore_view {
     rule_file file{};
     std::vector<shared_rules> former{};
     std::vector<shared_rules> awaited{};                     ///< committed, and not on this disk yet
-    std::vector<shared_rules> lost{};                        ///< see lost_rules.hpp
-    std::shared_ptr<const renamed_paths> renamed{};          ///< may be null
+    std::shared_ptr<const withheld_paths> withheld{};        ///< may be null
     std::shared_ptr<const std::set<std::string>> removed{};  ///< see recent_removals.hpp; may be null
     bool is_blind = false;                                   ///< some rules cannot be read, so any path may be ignored
     bool is_committed = false;                               ///< on a reader: `file` is not from this disk
 
     bool has_rules() const noexcept {
-        return file.rules || !former.empty() || !awaited.empty() || !lost.empty() || is_blind;
+        return file.rules || !former.empty() || !awaited.empty() || withheld || is_blind;
     }
 
     /// Call with a newer state of the file. Its earlier rules go on counting.
@@ -92,12 +56,20 @@ struct ignore_view {
         for (auto at = awaited.begin(); !rule && at != awaited.end(); ++at) rule = (*at)->find(named, is_directory);
         return rule;
     }
-    /// Like find(), but lost rules count too.
-    bool matches(std::string_view path, bool is_directory) const {
-        const auto has_match = [&](const shared_rules& rules) {
-            return rules->find(with_users_names(path), is_directory) != nullptr;
+    /// Whether a path that the file does not ignore stays on this node for an edit from elsewhere.
+    bool withholds(std::string_view path, bool is_directory, const local_tree& local) const {
+        if (!withheld) return false;
+        const std::string named = with_users_names(path);
+        if (withheld->is_released(named)) return false;
+        const auto was_kept = [&](const std::string& name) {
+            return name != named && (find(name, is_directory) || withheld->covers(name, is_directory));
         };
-        return find(path, is_directory) || std::ranges::any_of(lost, has_match);
+        return withheld->covers(named, is_directory) ||
+               std::ranges::any_of(withheld->former_names(path, local), was_kept);
+    }
+    /// Whether the path is ignored or withheld, not counting moves that scans have yet to follow.
+    bool matches(std::string_view path, bool is_directory) const {
+        return find(path, is_directory) || (withheld && withheld->covers(with_users_names(path), is_directory));
     }
 };
 

@@ -279,9 +279,10 @@ struct scan_result {
     std::map<entry_id, std::string> mount_ids;     ///< of the same
     /// The records on those of them that were mounted anew (remounts.hpp). If there are any, the findings are invalid.
     std::vector<local_record> doubted;
-    std::optional<rule_file> rules;              ///< set if the scan has looked at `.lockstepignore`
-    bool was_blind = false;                      ///< see ignore_view::is_blind
-    std::map<std::string, std::string> renamed;  ///< for renamed_paths::withheld
+    std::optional<rule_file> rules;  ///< set if the scan has looked at `.lockstepignore`
+    bool was_blind = false;          ///< see ignore_view::is_blind
+    /// The paths that the scan has withheld, and with `false` the listed ones that a rule matches again.
+    std::map<std::string, bool> withheld;
     /// Whether a directory holds ignored names, by path. Only for directories that the committed tree lacks.
     std::map<std::string, bool> holds_ignored;
     std::vector<std::string> moved_to_ignored;  ///< old paths of directories that were renamed to an ignored name

@@ -16,8 +16,7 @@ enum class skip_reason : std::uint8_t {
     of_file_system,
     of_node,
     in_use_by_node,
-    ignored_before_rename,
-    ignored_by_lost_rule,
+    withheld,  ///< see withheld_paths.hpp
     ignored_in_the_way,
     rules_unknown,
     mounted_on_reader,
@@ -37,12 +36,12 @@ inline std::string explain(skip_reason why) {
         case skip_reason::of_file_system: return "reserved by the file system";
         case skip_reason::of_node: return "the state directory of a node";
         case skip_reason::in_use_by_node: return "another running node replicates this directory";
-        case skip_reason::ignored_before_rename:
-            return "it was ignored before another node moved its directory. Adapt its rule, or rename it to send it";
-        case skip_reason::ignored_by_lost_rule: return "it is ignored by a rule that has lost a conflict";
+        case skip_reason::withheld:
+            return "withheld: it was ignored until its rule went or its directory moved. Add a rule for it, or send it "
+                   "with `lockstep release PATH`";
         case skip_reason::ignored_in_the_way:
-            return "it is ignored here, but the cluster has another file at this path. Move it away, or remove that "
-                   "file on another node";
+            return "it is ignored or withheld here, but the cluster has another file at this path. Move it away, or "
+                   "remove that file on another node. `lockstep release PATH` sends a withheld one";
         case skip_reason::rules_unknown: return "it waits until .lockstepignore can be used";
         case skip_reason::mounted_on_reader:
             return "it is a mount point that the cluster lacks, so this node leaves it";

@@ -427,11 +427,11 @@ private:
 
     /// Takes what a scan has learned about ignore rules. Call before its findings change the local tree.
     void take_ignored(sync::scan_result<directory>& result, std::uint64_t generation) {
+        ignore_.scanned(result.withheld, result.findings);
         if (!result.rules && result.holds_ignored.empty()) return;
         const bool had_rules = ignore_.rules().has_rules();
         // The file may have changed before any of the open barriers began.
         const std::uint64_t oldest = std::min(generation, context_.flushes.oldest().value_or(context_.generation));
-        ignore_.withheld(result.renamed);
         const auto rules_before = ignore_.rules().of_this_disk();
         if (result.rules && !options_.is_reader)
             ignore_.read(std::move(*result.rules), result.was_blind, context_.now(), oldest);

@@ -1,25 +1,24 @@
 // Keeps what a running node knows about ignore rules, and stores it for the next start. An ignored file may leave its
-// node only by a person's act. Besides the rules in force, this holds those that have lost a conflict, and the former
-// names of directories that other nodes have moved.
+// node only through an act on that node. So this tells withheld_keeper.hpp of each edit from elsewhere that may end a
+// path's match, before that edit is written.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 #include <lockstep/folder/mirror/local/callbacks.hpp>
+#include <lockstep/folder/mirror/local/disk_types.hpp>
 #include <lockstep/folder/mirror/local/status.hpp>
-#include <lockstep/folder/mirror/scan/lost_rules.hpp>
 #include <lockstep/folder/mirror/scan/recent_removals.hpp>
 #include <lockstep/folder/mirror/scan/rules_in_force.hpp>
 #include <lockstep/folder/mirror/scan/stored_rules.hpp>
-#include <lockstep/folder/tree/conflict_mark.hpp>
+#include <lockstep/folder/mirror/scan/withheld_keeper.hpp>
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -35,14 +34,14 @@ public:
         : committed_(committed), tracker_(tracker), local_(tracker.local()), callbacks_(callbacks),
           is_reader_(is_reader) {}
 
-    /// `ready` is called whenever scans no longer wait for the committed rules to be read.
+    /// `ready` is called whenever turn() has work, or scans no longer wait for the committed rules to be read.
     void start(std::string stored, unique_function<void()> ready) {
         stored_ = std::move(stored);
         ready_ = std::move(ready);
         sync::stored_rules known = sync::decode_rules(stored_);
         rules_.restore(known.in_force);
-        for (const sync::shared_rules& rules : known.lost) lost_.add(rules);
-        renamed_ = std::move(known.renamed);
+        if (known.is_last_in_file && !known.in_force.empty()) last_read_ = known.in_force.back();
+        withheld_.restore(std::move(known.withheld));
     }
 
     /// Call when a node that has worked as a reader begins to send edits. Precondition: may_scan().
@@ -52,17 +51,39 @@ public:
 
     /// Call when an entry of the committed tree has changed, before that is written.
     void changed(const folder::entry& e) {
-        const bool is_directory = e.type == folder::entry_type::directory;
-        if (!is_directory && !is_own_copy(e.where)) return;
-        const sync::known_record here = local_.find(e.id);
-        if (here && here->where == e.where) return;
-        if (!is_directory) {
-            is_losing_ = is_unread_ = true;
-            lose_own_rules();
-        } else if (here) {
-            renamed_.add_move(e.id, local_);
-            renamed_changed();
+        if (e.type != folder::entry_type::directory) return;
+        if (const sync::known_record here = local_.find(e.id); here && here->where != e.where) withheld_.moving(e.id);
+    }
+
+    /// Call before each batch of writes. What this stores is durable before the batch begins.
+    void writing(const std::vector<sync::disk_action>& batch) {
+        for (const sync::disk_action& step : batch) {
+            withheld_.replicating(step.path);
+            if (!is_reader_ && replaces_rules(step)) rules_are_replaced();
         }
+        store();
+    }
+
+    // --- commands ---------------------------------------------------------------------------------------------------
+
+    /// Lets the next change of `.lockstepignore` on this disk count as an edit from elsewhere.
+    void withhold_on_next_change() noexcept { is_next_change_foreign_ = rules_.has_rules(); }
+
+    /// Stops withholding the paths at and below `top`. Returns their number.
+    std::size_t release(const std::string& top) {
+        const auto is_released = [&](const auto& skipped) {
+            const auto& [path, why] = skipped;
+            if (!folder::is_within(path, top)) return false;
+            const bool is_in_the_way = why == sync::skip_reason::ignored_in_the_way;
+            return why == sync::skip_reason::withheld ||
+                   (is_in_the_way && withheld_.paths().covers(sync::with_users_names(path), /*is_directory=*/false));
+        };
+        const auto count = static_cast<std::size_t>(std::ranges::count_if(tracker_.skipped(), is_released));
+        if (count == 0) return 0;
+        withheld_.release(top);
+        store();
+        ready_();
+        return count;
     }
 
     // --- scans ------------------------------------------------------------------------------------------------------
@@ -74,9 +95,15 @@ public:
         else follow_committed();
         removals_.expire(now, tracker_.proposals().empty() ? UINT64_MAX : tracker_.proposals().begin()->first);
         std::vector<std::pair<sync::scan_target, std::uint64_t>> scans;
-        if (is_unread_ && has_rules() && is_written())
+        const bool was_replaced = withheld_.awaits_rules() && rules_.error().empty() && !is_reader_;
+        if (was_replaced || (is_unread_ && has_rules() && is_written()))
             scans.emplace_back(sync::scan_target{}, oldest);  // reads the rules
-        if (const auto generation = expire(now, oldest)) scans.emplace_back(sync::whole_directory(), *generation);
+        if (const auto generation = rules_.expire(now)) {
+            is_unstored_ = true;
+            store();
+            scans.emplace_back(sync::whole_directory(), *generation);
+        }
+        if (withheld_.take_scan()) scans.emplace_back(sync::whole_directory(), oldest);
         return scans;
     }
 
@@ -87,10 +114,7 @@ public:
     }
 
     sync::ignore_view view() {
-        sync::ignore_view all = all_rules();
-        if (!shared_renamed_ && !renamed_.empty() && has_rules())
-            shared_renamed_ = std::make_shared<const sync::renamed_paths>(renamed_);
-        all.renamed = shared_renamed_;
+        sync::ignore_view all = view_without_removals();
         all.removed = removals_.paths();
         all.is_committed = is_reader_;
         return all;
@@ -100,11 +124,19 @@ public:
     void read(sync::rule_file file, bool was_blind, time_point now, std::uint64_t generation) {
         const std::string error_before = rules_.error();
         const std::vector<sync::shared_rules> rules_before = rules_.of_this_disk();
-        if (is_unread_ && is_written()) arrived(file.rules);
+        const bool is_new = sync::text_of(file.rules) != sync::text_of(last_read_) || file.error != error_before;
+        if (is_new && is_foreign(file)) rules_are_replaced();
+        if (is_new) is_next_change_foreign_ = false;
+        if (is_unread_ && is_written()) {
+            is_unread_ = false;
+            rules_.arrived();
+        }
         if (file.doubts != rules_.doubts()) warn(file.doubts);
+        if (file.error.empty()) withheld_.read(file.rules, is_new);
+        has_read_ = true;
+        last_read_ = file.rules;
         rules_.read(std::move(file), was_blind, now, generation);
-        if (is_losing_) lose_own_rules();
-        if (rules_.of_this_disk() != rules_before) is_unstored_ = true;
+        if (is_new || rules_.of_this_disk() != rules_before) is_unstored_ = true;
         store();
         if (rules_.error() == error_before) return;
         const std::string name(folder::ignore_file_name);
@@ -112,10 +144,15 @@ public:
         else warn({name + ": " + error()});
     }
 
-    /// Call with the paths that a scan has withheld for their former paths.
-    void withheld(const std::map<std::string, std::string>& paths) {
-        for (const auto& path : paths)
-            if (!renamed_.is_full() && renamed_.withheld.insert(path).second) renamed_changed();
+    /// Call with the result of each scan, before its findings change the local tree.
+    void scanned(const std::map<std::string, bool>& withheld, const std::vector<sync::finding>& findings) {
+        if (!withheld_.paths().outlasts_rules() && withheld.empty()) return;
+        withheld_.scanned(withheld);
+        for (const sync::finding& found : findings) {
+            if (found.what != sync::finding::kind::moved || found.disk.type != file_type::directory) continue;
+            if (const auto from = local_.path_of(found.entry)) withheld_.moved_here(*from, found.path);
+        }
+        store();
     }
 
     /// A blind node proposes no removal, since the file may have moved to a path that it withholds.
@@ -126,43 +163,27 @@ public:
 
     /// Call when no scan is queued or running.
     void scans_ended() {
-        const auto is_done = [this](const auto& move) { return is_scanned_in_place(move.first); };
-        if (renamed_.is_full() || rules_.is_blind() || is_reading_ || std::erase_if(renamed_.moving, is_done) == 0)
-            return;
-        if (renamed_.moving.empty() && !renamed_.withheld.empty()) forget_without_directory();
-        renamed_changed();
+        if (is_reading_ || rules_.is_blind()) return;
+        withheld_.scans_ended(rules_.is_steady());
         store();
+        if (withheld_.needs_scan()) ready_();
     }
 
     /// Call for each edit that this node proposes.
     void proposed(const folder::command& command) {
+        withheld_.replicating(command.path);
         if (command.what != folder::operation::remove || !has_rules()) return;
         if (tracker_.is_untracking(command.entry)) return removals_.forget(command.path);
-        if (all_rules().matches(command.path, command.type == folder::entry_type::directory))
+        if (view_without_removals().matches(command.path, command.type == folder::entry_type::directory))
             removals_.add(command.path, command.sequence);
-        if (is_own_copy(command.where) && !lost_.all().empty() && !has_own_copy()) {
-            lost_.clear();
-            is_losing_ = false;
-            have_lost_ended_ = true;
-        }
     }
 
     sync::recent_removals& removals() noexcept { return removals_; }
 
-    /// Call before each batch of writes, which may replace the rules or move a directory.
-    void store() {
-        if (!std::exchange(is_unstored_, false) || (stored_.empty() && !has_rules())) return;
-        std::string bytes =
-            sync::encode_rules({rules_.of_this_disk(), lost_.all(), has_rules() ? renamed_ : sync::renamed_paths()});
-        if (bytes == stored_) return;
-        stored_ = bytes;
-        if (callbacks_.store_ignore_rules) callbacks_.store_ignore_rules(std::move(bytes));
-    }
-
     // --- status -----------------------------------------------------------------------------------------------------
 
     const sync::rules_in_force& rules() const noexcept { return rules_; }
-    bool has_rules() const noexcept { return rules_.has_rules() || !lost_.all().empty(); }
+    bool has_rules() const noexcept { return rules_.has_rules() || withheld_.paths().outlasts_rules(); }
     /// Why the file cannot be used, for a person. Empty if it can.
     std::string error() const {
         if (rules_.error().empty()) return {};
@@ -171,17 +192,45 @@ public:
     }
     void fill(mirror_status& status) const {
         status.ignore_error = error();
-        for (const auto& texts : {rules_.doubts(), lost_.warnings()})
-            status.warnings.insert(status.warnings.end(), texts.begin(), texts.end());
+        status.warnings.insert(status.warnings.end(), rules_.doubts().begin(), rules_.doubts().end());
     }
 
 private:
     static constexpr duration read_again_after = std::chrono::seconds(1);
 
-    sync::ignore_view all_rules() const {
+    sync::ignore_view view_without_removals() {
         sync::ignore_view all = rules_.view();
-        all.lost = lost_.all();
+        const sync::withheld_paths& paths = withheld_.paths();
+        if (paths.outlasts_rules() || (!paths.moving.empty() && has_rules())) all.withheld = withheld_.shared();
         return all;
+    }
+
+    void store() {
+        if (withheld_.take_changed()) is_unstored_ = true;
+        if (!std::exchange(is_unstored_, false) || (stored_.empty() && !has_rules())) return;
+        std::string bytes = sync::encode_rules(
+            {rules_.of_this_disk(), last_read_ != nullptr, has_rules() ? withheld_.paths() : sync::withheld_paths()});
+        if (bytes == stored_) return;
+        stored_ = bytes;
+        if (callbacks_.store_ignore_rules) callbacks_.store_ignore_rules(std::move(bytes));
+    }
+
+    static bool replaces_rules(const sync::disk_action& step) {
+        if (sync::changes_nothing(step) || step.what == sync::disk_action::kind::set_attributes) return false;
+        return step.path == folder::ignore_file_name || step.to_path == folder::ignore_file_name;
+    }
+    void rules_are_replaced() {
+        withheld_.replacing(rules_.of_this_disk());
+        withheld_.replacing(rules_.view().awaited);
+    }
+    /// Whether a change of the rules that writing() has not seen is no edit of a user on this node.
+    bool is_foreign(const sync::rule_file& file) const {
+        if (is_reader_ || is_next_change_foreign_) return true;
+        // A user's edit while the node was down differs from its record. Otherwise the last run has written the file,
+        // and could not store that fact, as on a full disk.
+        if (has_read_ || !last_read_) return false;
+        const sync::known_record known = local_.find_path(std::string(folder::ignore_file_name));
+        return file.hash == (known ? known->hash : content_hash{});
     }
 
     const folder::entry* committed_file() const {
@@ -260,74 +309,6 @@ private:
         if (rules_.of_this_disk().empty()) rules_.await_unknown();
     }
 
-    /// `shared` are the rules that a scan has read after the committed ones were written.
-    void arrived(const sync::shared_rules& shared) {
-        is_unread_ = false;
-        rules_.arrived();
-        if (shared && lost_.drop_those_in(*shared)) have_lost_ended_ = true;
-        if (std::exchange(is_losing_, false)) warn(lost_.warnings());
-    }
-
-    /// Like rules_in_force::expire(), and also for lost rules.
-    std::optional<std::uint64_t> expire(time_point now, std::uint64_t oldest) {
-        auto generation = rules_.expire(now);
-        if (std::exchange(have_lost_ended_, false)) generation = std::min(generation.value_or(oldest), oldest);
-        if (!generation) return std::nullopt;
-        std::erase_if(renamed_.withheld, [left = all_rules()](const auto& path) {
-            return !left.matches(path.second, /*is_directory=*/false) &&
-                   !left.matches(path.second, /*is_directory=*/true);
-        });
-        renamed_changed();
-        store();
-        return generation;
-    }
-
-    /// Whether this is the name of a conflict copy of the rules, with an edit of this node.
-    bool is_own_copy(const folder::placement& where) const {
-        if (where.parent != root_entry || !folder::is_copy_of(where.name, folder::ignore_file_name)) return false;
-        return folder::conflict_mark_of(where.name).value_or(folder::conflict_mark{}).node == tracker_.session().node;
-    }
-    bool has_own_copy() const {
-        bool has_one = false;
-        local_.for_each_child(root_entry,
-                              [&](const sync::local_record& r) { has_one = has_one || is_own_copy(r.where); });
-        return has_one;
-    }
-    void lose_own_rules() {
-        if (const auto own = rules_.of_this_disk(); !own.empty()) lost_.add(own.back());
-        is_unstored_ = true;
-    }
-
-    /// Precondition: no scan is queued or running.
-    bool is_scanned_in_place(entry_id directory) const {
-        const sync::known_record here = local_.find(directory);
-        if (!here) return true;
-        const folder::entry* const there = committed_.find(directory);
-        const auto path = local_.path_of(directory);
-        if (!path || (there && there->where != here->where)) return false;
-        const auto hides = [&](const std::string& other) {
-            return folder::is_within(other, *path) || folder::is_within(*path, other);
-        };
-        const auto is_unreadable = [&](const auto& skipped) {
-            return skipped.second == sync::skip_reason::unreadable && hides(skipped.first);
-        };
-        return std::ranges::none_of(tracker_.held(), [&](const auto& held) { return hides(held.second.path); }) &&
-               std::ranges::none_of(tracker_.skipped(), is_unreadable);
-    }
-    /// A withheld path outlasts its file, which editors remove for a moment, but not its directory. A path that scans
-    /// still see may lie in a directory to which the node has given another name.
-    void forget_without_directory() {
-        std::set<std::string> seen;
-        for (const auto& [path, why] : tracker_.skipped()) seen.insert(sync::with_users_names(path));
-        std::erase_if(renamed_.withheld, [&](const auto& path) {
-            return !seen.contains(path.first) && !local_.resolve(folder::split_last(path.first).first);
-        });
-    }
-    void renamed_changed() {
-        shared_renamed_.reset();
-        is_unstored_ = true;
-    }
-
     void warn(const std::vector<std::string>& texts) {
         for (const std::string& text : texts) callbacks_.observe({report::level::warning, text});
     }
@@ -346,13 +327,13 @@ private:
 
     std::optional<content_hash> adopted_hash_;  ///< of the file, at the last adopt_committed()
     time_point read_again_at_ = never;          ///< set if that could not read the file
-    sync::lost_rules lost_;
-    bool is_losing_ = false;        ///< this disk may still hold the version that has lost a conflict
-    bool have_lost_ended_ = false;  ///< since the last expire()
+
+    sync::shared_rules last_read_;  ///< the rules of the file when it was last read, also by an earlier run
+    bool has_read_ = false;         ///< in this run
+    bool is_next_change_foreign_ = false;
 
     sync::recent_removals removals_;
-    sync::renamed_paths renamed_;
-    std::shared_ptr<const sync::renamed_paths> shared_renamed_;  ///< a copy for scans; null after a change
+    sync::withheld_keeper withheld_{committed_, tracker_};
 
     std::string stored_;
     bool is_unstored_ = false;  ///< `stored_` may be outdated

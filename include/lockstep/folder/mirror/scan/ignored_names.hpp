@@ -3,7 +3,6 @@
 #pragma once
 
 #include <lockstep/folder/mirror/local/ignore_view.hpp>
-#include <lockstep/folder/mirror/local/renamed_paths.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/local/time_grain.hpp>
 #include <lockstep/folder/tree/doubtful_rules.hpp>
@@ -30,7 +29,7 @@ rule_file read_rule_file(FileSystem& fs, typename FileSystem::directory& root, c
         return {.error = "it is larger than " + std::to_string(folder::ignore_file_bytes_max >> 10) + " KiB"};
     if (!bytes) return unreadable(bytes.error());
     auto [text, error] = folder::decode_ignore_file(as_text(byte_view(*bytes)));
-    rule_file now{.error = std::move(error), .doubts = folder::doubtful_rules(text)};
+    rule_file now{.error = std::move(error), .doubts = folder::doubtful_rules(text), .hash = sha256(byte_view(*bytes))};
     now.rules = before.rules && before.rules->text() == text ? before.rules : rules_of(std::move(text));
     if (is_trusted) now.disk = *disk;
     return now;
@@ -69,11 +68,11 @@ public:
         // As a conflict copy, a file of unknown rules would no longer protect anything.
         const bool is_rule_file = path == folder::ignore_file_name;
         const bool is_unknown = is_rule_file && view_.is_blind && !view_.file.error.empty();
-        const ignore_verdict verdict = is_rule_file ? ignore_verdict{} : by_rules(path, disk);
+        const ignore_verdict verdict = is_rule_file ? ignore_verdict{} : by_rules(parent, path, disk);
         if (!verdict.stays && !is_unknown) return {};
         const folder::entry* const there = committed_at(path);
         if (!there) return verdict;
-        if (request_.is_reader || is_replicated(path, disk) || is_equal(parent, disk, *there)) return {};
+        if (request_.is_reader || replicated(path, disk) || is_equal(parent, disk, *there)) return {};
         return {true, skip_reason::ignored_in_the_way};
     }
 
@@ -81,33 +80,54 @@ public:
     void fill(scan_result<directory>& out) {
         if (was_read_) out.rules = view_.file;
         out.was_blind = view_.is_blind;
-        out.renamed = std::move(renamed_);
+        out.withheld = std::move(withheld_);
     }
 
 private:
     /// A larger file counts as equal to a committed one if it has the same size and modification time.
     static constexpr std::size_t compared_bytes_max = 1 << 20;
 
-    ignore_verdict by_rules(const std::string& path, const file_status& disk) {
+    ignore_verdict by_rules(directory& parent, const std::string& path, const file_status& disk) {
         const bool is_directory = disk.type == file_type::directory;
-        if (view_.find(path, is_directory)) return {true};
-        if (is_replicated(path, disk)) return {};
-        if (!view_.lost.empty() && view_.matches(path, is_directory)) return {true, skip_reason::ignored_by_lost_rule};
-        if (view_.renamed) {
-            for (const std::string& former : view_.renamed->names_of(path, request_.local)) {
-                if (!view_.matches(former, is_directory)) continue;
-                renamed_.emplace(with_users_names(path), former);
-                return {true, skip_reason::ignored_before_rename};
+        const bool is_ignored = view_.find(path, is_directory) != nullptr;
+        if (view_.withheld) {
+            // Former rules are about to end, so their paths must be listed while they still count.
+            const std::string named = with_users_names(path);
+            const bool has_own_rule = is_ignored && view_.file.rules && view_.file.rules->find(named, is_directory);
+            const bool stays_ignored = has_own_rule || (is_ignored && !view_.file.error.empty());
+            if (has_own_rule && view_.withheld->listed.contains(named)) withheld_[named] = false;
+            if (!stays_ignored && is_withheld(parent, path, disk)) {
+                withheld_[named] = true;
+                return {true, skip_reason::withheld};
             }
         }
-        return view_.is_blind ? ignore_verdict{true, skip_reason::rules_unknown} : ignore_verdict{};
+        if (is_ignored) return {true};
+        return view_.is_blind && !replicated(path, disk) ? ignore_verdict{true, skip_reason::rules_unknown}
+                                                         : ignore_verdict{};
     }
 
-    /// Whether this is a replicated file or directory under a new name.
-    bool is_replicated(const std::string& path, const file_status& disk) const {
+    bool is_withheld(directory& parent, const std::string& path, const file_status& disk) {
+        const bool is_directory = disk.type == file_type::directory;
+        const auto [parent_path, name] = folder::split_last(path);
+        const auto parent_id = request_.local.resolve(parent_path);
+        if (const known_record known = replicated(path, disk)) {
+            // An editor saves the file by a rename, and a scan has sent its temporary file.
+            return parent_id == known->where.parent && view_.withheld->listed.contains(with_users_names(path));
+        }
+        if (view_.withholds(path, is_directory, request_.local)) return true;
+        if (parent_id) return false;
+        // A user has just moved the directory, and the local tree still has it at its old path.
+        const auto status = fs_.status(parent);
+        const known_record moved = status ? request_.local.find_inode(*status, root_entry) : std::nullopt;
+        const auto old_path = moved ? request_.local.path_of(moved->id) : std::nullopt;
+        return old_path && view_.withholds(folder::join(*old_path, name), is_directory, request_.local);
+    }
+
+    /// The record of a replicated file or directory that has got `path` as its new name.
+    known_record replicated(const std::string& path, const file_status& disk) const {
         const auto parent = request_.local.resolve(folder::split_last(path).first);
         const known_record known = request_.local.find_inode(disk, parent.value_or(root_entry));
-        return known && same_thing_but_ctime(known->disk, disk);
+        return known && same_thing_but_ctime(known->disk, disk) ? known : std::nullopt;
     }
 
     /// Equal files merge, and reveal nothing. So do directories, whose names are judged one by one.
@@ -137,7 +157,7 @@ private:
     FileSystem& fs_;
     const scan_request& request_;
     ignore_view view_;
-    std::map<std::string, std::string> renamed_;
+    std::map<std::string, bool> withheld_;
     directory* root_ = nullptr;
     bool is_current_ = false;
     bool was_read_ = false;

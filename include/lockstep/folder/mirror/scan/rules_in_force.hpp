@@ -86,6 +86,8 @@ public:
         return all;
     }
     bool has_rules() const noexcept { return file_.rules || !former_.empty(); }
+    /// Whether only the rules of a usable file count.
+    bool is_steady() const noexcept { return former_.empty() && file_.error.empty(); }
     bool is_blind() const noexcept { return !former_.empty() && is_unknown(former_.front()); }
     /// Why the file cannot be used, or empty.
     const std::string& error() const noexcept { return file_.error; }

@@ -167,6 +167,8 @@ private:
                                                                               : unsent_kind::changed;
             search.add_known(edit.path, kind, proposal.bytes == 0 ? 0 : edit.size);
         }
+        for (const auto& [path, why] : mirror.tracker().skipped())
+            if (why == sync::skip_reason::withheld) search.leave_out(path);
         mirror_status status;
         mirror.fill(status);
         for (const transfer_status& one : status.transfers) {

@@ -43,6 +43,9 @@ public:
         if (known_.insert(path).second) name(path, kind);
     }
 
+    /// Call before the first step with each path that is withheld, and so is no edit.
+    void leave_out(const std::string& path) { withheld_.insert(path); }
+
     bool is_done() const noexcept { return starts_.empty() && places_.empty(); }
 
     void step(FileSystem& fs, directory& root) {
@@ -140,6 +143,7 @@ private:
         const sync::known_record record = id ? local_.find(*id) : std::nullopt;
         if (record ? record->held != sync::hold::none : last == sync::control_directory) return;
         const std::string path = folder::join(here.path, last);
+        if (withheld_.contains(path)) return;
         const auto now = fs.status_at(opened, last);
         if (!now) {
             if (record && now.error() == errc::not_found) add(path, unsent_kind::removed, 0);
@@ -161,6 +165,7 @@ private:
     }
 
     sync::local_tree local_;
+    std::set<std::string> withheld_;
     search_starts starts_;
     std::optional<folder::ignore_rules> rules_;
     std::vector<place> places_;
