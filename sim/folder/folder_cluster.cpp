@@ -215,8 +215,11 @@ private:
         const auto why = [this, id](const std::string& path, const std::function<void(path_state)>& done) {
             if (history_of(id)) program_of(id)->node.why(path, [done](const path_explanation& e) { done(e.state); });
         };
+        const auto release = [this, id] {
+            if (history_of(id)) (void)program_of(id)->node.release("");
+        };
         u.ignored = std::make_unique<ignored_files>(w_, m.disk(), id, root_path, state_path(), damaged);
-        u.privately = std::make_unique<private_user>(w_, m.disk(), id, what_, history_, *u.ignored, why);
+        u.privately = std::make_unique<private_user>(w_, m.disk(), id, what_, history_, *u.ignored, why, release);
         add_checker(*u.ignored);
     }
     void add_feed_client(node_id home, machine_users& u) {

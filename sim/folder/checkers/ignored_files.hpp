@@ -1,7 +1,8 @@
 // Checks that an ignored file stays on its machine: no committed command has its name or its content, and `why` does not
 // call it replicated. This holds for a file that was made while `.lockstepignore` on the same disk had the rule, until
-// that disk loses the rule. If the node has stored the rule, it also holds while `.lockstepignore` cannot be used, and
-// while an editor empties it for a moment, and after it has lost a conflict.
+// a user of that machine takes the rule out, releases the file, or moves it out of the directory. So it outlasts any
+// version that the node writes, an unusable file, and an editor that empties the file for a moment, provided that the
+// node has stored the rule.
 // nothing_lost checks that the file survives.
 // Source: docs/operating/ignore.md.
 #pragma once
@@ -31,6 +32,10 @@ public:
 
     /// Call before a user makes a file or directory that matches the rule. `name` must be part of no other name.
     LOCKSTEP_DECL void making(const std::string& name, byte_view content);
+    /// Call with true before a user of this machine edits the rules, and with false some time after that edit.
+    void set_edited(bool is_edited) noexcept { is_edited_ = is_edited; }
+    /// Call before a user releases all withheld files.
+    void releasing() { kept_.clear(); }
     /// Call for each entry that any node applies.
     LOCKSTEP_DECL void applied(const raft::entry& e);
     /// Call with the node's answer to a `why` that was asked at `asked`.
@@ -41,7 +46,15 @@ private:
     /// Well within the 2 s for which former rules count, on any node's clock.
     static constexpr duration moment = std::chrono::seconds(1);
 
-    LOCKSTEP_DECL bool is_stored(std::string_view mark) const;
+    struct kept_file {
+        content_hash hash;
+        inode_ptr directory{};  ///< where it lay when the node took the rule away
+    };
+
+    LOCKSTEP_DECL void rule_is_missing(bool is_usable);
+    LOCKSTEP_DECL bool is_stored() const;
+    LOCKSTEP_DECL void find_kept(const inode_ptr& directory);
+    LOCKSTEP_DECL bool is_in_root(inode_ptr directory) const;
 
     world& world_;
     const sim_disk& disk_;
@@ -49,13 +62,16 @@ private:
     inode_ptr root_;
     std::string state_;
     std::function<bool()> damaged_;
-    std::map<std::string, content_hash> kept_;  ///< the names that must stay on this machine, with their contents
-    std::string decoded_;                       ///< the text that was last seen
+    std::map<std::string, kept_file> kept_;  ///< the names that must stay on this machine
+    std::string decoded_;                    ///< the text that was last seen
     bool is_well_formed_ = true;
     std::string version_;                  ///< the last text of `.lockstepignore` that had the rule
     std::multiset<std::string> arrivals_;  ///< each such text, once for each time that it appeared
     time_point ruled_since_ = never;       ///< `never` unless the node can read `version_` now
-    time_point ends_at_ = never;           ///< `never` unless the rule was taken out of a usable file
+    time_point ends_at_ = never;           ///< `never` unless a user has taken the rule out of a usable file
+    bool is_edited_ = false;
+    bool was_edited_ = false;   ///< since the file last had the rule
+    bool is_withheld_ = false;  ///< the node itself has taken the rule away
 };
 
 }  // namespace lockstep::sim

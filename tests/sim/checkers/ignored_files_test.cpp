@@ -63,6 +63,7 @@ TEST_CASE("a rule outlasts an emptied file for a moment, if the node has stored 
         for (const int ms : {500, 2000}) {
             ignore_bench b;
             if (is_stored) b.store_rule();
+            b.files.set_edited(true);
             b.set_rules("");
             b.wait(std::chrono::milliseconds(ms));
             b.set_rules(private_rule);
@@ -82,12 +83,19 @@ TEST_CASE("a stored rule counts for as long as the file of rules is unreadable")
     }
 }
 
-TEST_CASE("a rule that has lost a conflict goes on counting") {
-    ignore_bench b;
-    b.write(ignore_rules_file_name, std::string("\0lost\0", 6) + std::string(private_rule) + '\0');
-    b.set_rules("other\n");
-    b.wait(std::chrono::seconds(10));
-    CHECK(b.commit("private-late", "secret") == "ignored_files");
+TEST_CASE("a file outlasts a rule that the node has taken away, until a user releases it") {
+    for (const bool is_released : {false, true}) {
+        ignore_bench b;
+        b.write("private-late", "secret");
+        b.files.making("private-slow", as_bytes("made after the rule"));
+        b.store_rule();
+        b.set_rules("other\n");
+        b.write(ignore_rules_file_name, "other\n");
+        b.wait(std::chrono::seconds(10));
+        if (is_released) b.files.releasing();
+        CHECK(b.commit("private-slow", "made after the rule").empty());
+        CHECK(b.commit("private-late", "secret") == (is_released ? "" : "ignored_files"));
+    }
 }
 
 TEST_CASE("why must not say that an ignored file is being sent") {

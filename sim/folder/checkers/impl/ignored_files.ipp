@@ -11,7 +11,7 @@
 namespace lockstep::sim {
 
 LOCKSTEP_DECL void ignored_files::making(const std::string& name, byte_view content) {
-    if (ruled_since_ != never) kept_.emplace(name, sha256(content));
+    if (ruled_since_ != never) kept_.emplace(name, kept_file{sha256(content)});
 }
 
 LOCKSTEP_DECL void ignored_files::applied(const raft::entry& e) {
@@ -19,8 +19,8 @@ LOCKSTEP_DECL void ignored_files::applied(const raft::entry& e) {
     const auto command = decode_command(e.data);
     if (!command) return;
     world_.judged(checker_id::ignored_files);
-    for (const auto& [name, hash] : kept_)
-        if (command->hash == hash || command->path.find(name) != std::string::npos)
+    for (const auto& [name, file] : kept_)
+        if (command->hash == file.hash || command->path.find(name) != std::string::npos)
             world_.fail(exit_class::correctness,
                         "node " + std::to_string(node_.value) + " must ignore " + name + ", but index " +
                             std::to_string(e.index.value) + " replicates it as " + command->path,
@@ -32,7 +32,7 @@ LOCKSTEP_DECL void ignored_files::explained(const std::string& path, time_point 
     const bool is_right = state == path_state::ignored || state == path_state::unknown ||
                           state == path_state::skipped || state == path_state::held;
     const auto is_in_path = [&](const auto& file) { return path.find(file.first) != path.npos; };
-    if (is_right || ruled_since_ > asked || std::ranges::none_of(kept_, is_in_path)) return;
+    if (is_right || (ruled_since_ > asked && !is_withheld_) || std::ranges::none_of(kept_, is_in_path)) return;
     world_.fail(exit_class::correctness,
                 "node " + std::to_string(node_.value) + " must ignore " + path + ", but `why` calls it replicated",
                 "an ignored file is called replicated");
@@ -55,21 +55,47 @@ LOCKSTEP_DECL void ignored_files::after_event(world&) {
         arrivals_.insert(version_);
         ruled_since_ = world_.now();
         ends_at_ = never;
+        was_edited_ = is_withheld_ = false;
         return;
     }
     ruled_since_ = never;
-    if (is_usable) ends_at_ = std::min(ends_at_, world_.now() + moment);
-    constexpr std::string_view lost("\0lost\0", 6);
-    if (!kept_.empty() && !is_stored(world_.now() >= ends_at_ ? lost : "")) kept_.clear();
+    if (!kept_.empty()) rule_is_missing(is_usable);
+}
+
+LOCKSTEP_DECL void ignored_files::rule_is_missing(bool is_usable) {
+    if (!is_withheld_) {
+        was_edited_ = was_edited_ || is_edited_;
+        if (is_usable && was_edited_) ends_at_ = std::min(ends_at_, world_.now() + moment);
+        if (!is_stored() || world_.now() >= ends_at_) return kept_.clear();
+        if (!is_usable || was_edited_) return;
+        is_withheld_ = true;
+        for (auto& [name, file] : kept_) file.directory = nullptr;
+        find_kept(root_);
+    }
+    if (damaged_()) return kept_.clear();
+    std::erase_if(kept_, [this](const auto& named) { return !is_in_root(named.second.directory); });
 }
 
 /// Whether the node is sure to know `version_`, also after a restart. A text that has appeared twice does not count: the
-/// node may hold it as a former rule that is about to end. `mark` must precede it in the stored file.
-LOCKSTEP_DECL bool ignored_files::is_stored(std::string_view mark) const {
+/// node may hold it as a former rule that is about to end.
+LOCKSTEP_DECL bool ignored_files::is_stored() const {
     const inode_ptr stored = disk_.find(state_ + "/" + std::string(ignore_rules_file_name));
     return stored && !damaged_() && arrivals_.count(version_) == 1 &&
            disk_.is_durable_name(*disk_.find(state_), ignore_rules_file_name) &&
-           as_text(stored->synced_bytes()).find(std::string(mark) + version_ + '\0') != std::string_view::npos;
+           as_text(stored->synced_bytes()).find(version_ + '\0') != std::string_view::npos;
+}
+
+/// A slow user may make a file only after the rule has gone. It then gets no directory.
+LOCKSTEP_DECL void ignored_files::find_kept(const inode_ptr& directory) {
+    for (const auto& [name, inode] : directory->entries) {
+        if (const auto file = kept_.find(name); file != kept_.end()) file->second.directory = directory;
+        else if (inode->is_directory()) find_kept(inode);
+    }
+}
+
+LOCKSTEP_DECL bool ignored_files::is_in_root(inode_ptr directory) const {
+    while (directory && directory != root_) directory = directory->parent.lock();
+    return directory != nullptr;
 }
 
 }  // namespace lockstep::sim

@@ -12,9 +12,11 @@
 namespace lockstep::sim {
 
 LOCKSTEP_DECL private_user::private_user(world& w, sim_disk& disk, node_id node, const scenario& run,
-                                         edit_history& history, ignored_files& promises, ask_function why)
+                                         edit_history& history, ignored_files& promises, ask_function why,
+                                         std::function<void()> release)
     : world_(w), disk_(disk), node_(node), run_(run), promises_(promises), why_(std::move(why)),
-      user_(w, disk, node, history, run.tuned.user), random_(w.fork("private user", node.value)) {}
+      release_(std::move(release)), user_(w, disk, node, history, run.tuned.user),
+      random_(w.fork("private user", node.value)) {}
 
 LOCKSTEP_DECL void private_user::start() {
     const duration pause_max = std::max<duration>(2 * run_.tuned.user.pause_max, std::chrono::seconds(1));
@@ -25,28 +27,32 @@ LOCKSTEP_DECL void private_user::start() {
     });
 }
 
+/// What a power failure leaves of the rules looks like an edit.
+LOCKSTEP_DECL void private_user::power_lost() {
+    user_.power_lost();
+    promises_.set_edited(true);
+}
+
 LOCKSTEP_DECL bool private_user::remove_rules() {
     if (!has_rules_file()) return user_.idle();
-    user_.edit([this] { user_.remove(std::string(folder::ignore_file_name)); });
+    user_.edit([this] { remove_rules_file(); });
     return false;
 }
 
 LOCKSTEP_DECL void private_user::release_withheld(const mirror_status& status) {
     if (!user_.idle()) return;
-    const inode_ptr file = disk_.find(folder::join(run_.tuned.user.root, folder::ignore_file_name));
-    const std::string lost_rule = "such as `" + std::string(private_prefix) + "*`";
-    const auto is_lost = [&](const std::string& warning) { return warning.find(lost_rule) != warning.npos; };
-    const auto is_in_the_way = [](const skipped_path& p) {
-        return p.why == explain(sync::skip_reason::ignored_in_the_way);
+    const auto lists = [&](sync::skip_reason why) {
+        return std::ranges::count(status.skipped.first, explain(why), &skipped_path::why) != 0;
     };
-    if (!status.ignore_error.empty()) {
-        remove_rules();
-    } else if (std::ranges::any_of(status.warnings, is_lost)) {
-        // Once the file has the rule, it goes with the file.
-        if (!file || !as_text(file->content).starts_with(private_rule)) user_.edit([this] { write_rules(true); });
-    } else if (std::ranges::any_of(status.skipped.first, is_in_the_way)) {
-        remove_rules();
-    }
+    const bool is_in_the_way = lists(sync::skip_reason::ignored_in_the_way);
+    if (!status.ignore_error.empty() || is_in_the_way) remove_rules();
+    // Only once the rule is gone for good, so that the checker judges the withheld files for as long as it can.
+    if (!has_rules_file() && (is_in_the_way || lists(sync::skip_reason::withheld))) release();
+}
+
+LOCKSTEP_DECL void private_user::release() {
+    promises_.releasing();
+    release_();
 }
 
 LOCKSTEP_DECL void private_user::act() {
@@ -55,8 +61,11 @@ LOCKSTEP_DECL void private_user::act() {
             promises_.explained(path, asked, state);
         });
     user_.edit([this] {
+        promises_.set_edited(false);
         if (node_.value == 1 && !has_rules_file()) write_rules(true);
         else if (random_.one_in(4 * run_.nodes)) write_rules(!random_.one_in(3));
+        else if (random_.one_in(16 * run_.nodes)) remove_rules_file();
+        else if (random_.one_in(32)) release();
         else write_private();
     });
 }
@@ -66,8 +75,14 @@ LOCKSTEP_DECL void private_user::write_rules(bool is_on) {
     const std::string path(folder::ignore_file_name);
     const std::string text = std::string(is_on ? private_rule : "") + "# VERSION " + next_number() + "\n";
     const bool synced = random_.one_in(run_.tuned.user.synced_one_in);
+    promises_.set_edited(true);
     if (random_.one_in(3)) user_.save_by_rename(path, shared_bytes::copy_of(text), synced);
     else user_.write_file(path, shared_bytes::copy_of(text), /*truncate=*/true, synced);
+}
+
+LOCKSTEP_DECL void private_user::remove_rules_file() {
+    promises_.set_edited(true);
+    user_.remove(std::string(folder::ignore_file_name));
 }
 
 LOCKSTEP_DECL void private_user::write_private() {
