@@ -96,7 +96,8 @@ TEST_CASE("the entry that founds anew follows the log, or a snapshot that the lo
     s.rt.run_until_idle();
     CHECK(continues_from(stored, s.with.snapshot));
     CHECK(stored.runs == s.recovery.log().runs);
-    CHECK(stored.runs.back() == log_run{log_index(expected), term(in_term + 1)});
+    CHECK(stored.runs.back().first == log_index(expected));
+    CHECK(first_term_of_era(stored.runs.back().term) > term(in_term));
 }
 
 TEST_CASE("a state that has lost its log or its key founds nothing anew") {

@@ -234,7 +234,7 @@ private:
     /// Appends the entry that no leader could write. The whole log before it counts as committed.
     void force(const raft::configuration& sole) {
         const log_position snapshot = with_.snapshot;
-        recovered_.term = std::max(recovered_.term, snapshot.term) + 1;
+        recovered_.term = term_of_new_cluster(std::max(recovered_.term, snapshot.term), rt_.random());
         recovered_.voted_for = no_node;
         if (!continues_from(recovered_, snapshot)) {
             // The result can be ignored: if the reset fails, the append below fails too.

@@ -11,6 +11,7 @@
 #include <lockstep/raft/configuration.hpp>
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <span>
 #include <string>
@@ -29,6 +30,23 @@ inline cluster_id named_cluster(cluster_id random, std::string_view name) {
 inline bool founds_anew(const node_identity& stored, std::string_view name) {
     if (name.empty() || !stored.founding) return false;
     return stored.founding->cluster != named_cluster(stored.founding->cluster, name);
+}
+
+/// A cluster that is founded anew begins at a multiple of this term. No cluster has so many elections.
+inline constexpr std::uint64_t terms_per_era = 1'000'000'000;
+
+inline term first_term_of_era(term any) noexcept { return any - any.value % terms_per_era; }
+
+/// The former cluster may have got further than its survivor knows, and users fence with its terms and indexes. So the
+/// new one skips more terms than a log has entries. A random share keeps two clusters from the same backup apart.
+inline term term_of_new_cluster(term former, std::uint64_t random) noexcept {
+    constexpr std::uint64_t eras_skipped = 1000;
+    return first_term_of_era(former) + (eras_skipped + random % eras_skipped) * terms_per_era;
+}
+
+/// A number that rises with the log index, also across a founding anew, after which indexes may be used again.
+inline std::uint64_t fence_of(log_index index, term current) noexcept {
+    return first_term_of_era(current).value + index.value;
 }
 
 /// The configuration in which `self` is the only member. `former` are the configurations that its state holds.

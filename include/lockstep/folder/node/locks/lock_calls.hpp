@@ -10,6 +10,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/cluster/member/member_change.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
+#include <lockstep/cluster/member/start/new_cluster.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/folder/mirror/barrier/left_out.hpp>
 #include <lockstep/folder/node/locks/absent_requesters.hpp>
@@ -108,13 +109,14 @@ public:
         const folder::lock_requests queue = folder::queue_of(committed_.locks(), name);
         if (queue.empty()) return "the lock is not held";
         const folder::lock_request& holder = queue.front();
-        if (fence != 0 && fence != holder.fence.value) return "its holder has another fence";
+        const std::uint64_t held = fence_of(holder.fence, member_.current_term());
+        if (fence != 0 && fence != held) return "its holder has another fence";
         if (std::string sign = sign_of_life(holder); !sign.empty()) return sign;
         if (fence == 0)
             return "the holder on node " + std::to_string(holder.id.session.node.value) +
                    " is out of reach, and its program may still run. Make sure that it has ended, and then add "
                    "--gone " +
-                   std::to_string(holder.fence.value);
+                   std::to_string(held);
         sometimes(probe::lock_eviction_proposed);
         pass_over_absent(queue);
         session_.submit(numbered(expiry_of(holder)));
@@ -310,7 +312,7 @@ private:
             return fail(c, errc::needs_person, "this disk lacks " + missing.text());
         if (!has_caught_up(c)) return fail_if_unwritable(c, now);
         c.at = stage::held;
-        tell(c, {event::granted, queue_of(c).front().fence.value});
+        tell(c, {event::granted, fence_of(queue_of(c).front().fence, member_.current_term())});
     }
 
     /// A path that this node cannot write fails the lock, whoever has edited it.

@@ -3,6 +3,7 @@
 
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/member/members_report.hpp>
+#include <lockstep/cluster/member/start/new_cluster.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/concepts/watcher.hpp>
 #include <lockstep/folder/node/report/peer_disks.hpp>
@@ -103,7 +104,7 @@ void fill_status(node_status& s, const Tree& tree) {
     add_received_files(s, tree);
     folder::for_each_queue(tree.committed().locks(), [&s](folder::lock_requests queue) {
         const folder::lock_request& holder = queue.front();
-        s.locks.push_back({holder.name, holder.id.session.node, holder.fence.value, queue.size() - 1});
+        s.locks.push_back({holder.name, holder.id.session.node, fence_of(holder.fence, s.term), queue.size() - 1});
     });
 }
 
