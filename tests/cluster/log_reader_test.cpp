@@ -202,7 +202,7 @@ TEST_CASE("a log reader refuses a running node, a damaged log and other director
     refuses(errc::corrupt, "neither a node's directory", directory + "/identity");
 
     const std::string folder = copy_of(directory, ".folder");
-    for (const char* const name : {"/machine", "/applied"}) std::filesystem::remove(folder + name);
+    std::filesystem::rename(folder + "/machine", folder + "/synced");
     refuses(errc::wrong_cluster, "shared folder", folder);
 
     const std::string emptied = copy_of(directory, ".emptied");

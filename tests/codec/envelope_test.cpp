@@ -189,7 +189,7 @@ TEST_CASE("a message is accepted only in the lowest version that supports it") {
     const std::string offer = " 0100000000000000" LOCKSTEP_TEST_RAFT "09 0700000000000000 0200000000000000";
     CHECK(decode_envelope(from_hex("02" + offer)).has_value());
     CHECK(decode_envelope(from_hex("01" + offer)).error() == errc::corrupt);
-    CHECK(decode_envelope(from_hex("06" + offer)).error() == errc::newer_format);
+    CHECK(decode_envelope(from_hex("07" + offer)).error() == errc::newer_format);
     CHECK(decode_envelope(from_hex("02 0100000000000000 01")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("01 0100000000000000 0d 0700000000000000 0200000000000000")).error() ==
           errc::corrupt);

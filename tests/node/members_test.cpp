@@ -220,7 +220,7 @@ TEST_CASE("a learner stops if the only voter returns with an older state") {
     c.adjust = [](replicated_options& o) { o.state_moved = true; };
     REQUIRE_FALSE(c.run(1).code);
     REQUIRE(c.rt.run_until([&] { return c.at(2).node->failed(); }, 1min));
-    CHECK(c.at(2).observer.tell("node 1 was restored from a backup, and lacks edits that this node has"));
+    CHECK(c.at(2).observer.tell("the cluster has lost commits that this node has"));
 }
 
 TEST_CASE("the only voter can move with its state") {

@@ -74,7 +74,7 @@ TEST_CASE("no failed call lets a restored state vote, or hides its notes") {
         if (opened.failure.code == errc::io_error || opened.failure.code == errc::too_many_open_files) return;
         REQUIRE(opened.failure.text.empty());
         CHECK(opened.state->identity().disk == request.fresh);
-        CHECK(opened.noted.applied.index == log_index(5));
+        CHECK(opened.noted.last().index == log_index(5));
     });
 }
 

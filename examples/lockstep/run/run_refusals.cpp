@@ -43,6 +43,9 @@ std::string advice_for(lockstep::report_kind kind, const std::string& directory)
         case unknown_peer:
             return ". A node that is new to a running cluster waits for `lockstep member add ID=HOST:PORT`";
         case needs_new_state: return ": run " + leave_command(directory);
+        case lost_commits:
+            return ": run " + leave_command(directory) +
+                   ", and join again with --merge, which sends what the others lack";
         case lost_vote:
         case other: break;
     }

@@ -52,11 +52,12 @@ public:
     /// Valid once the member has started.
     node_id id() const noexcept { return options_.id; }
 
-    /// Stops the member. No callback follows. Durable state stays as it is.
+    /// Stops the member, and syncs the note of how far its log has got. No callback follows.
     void stop() {
         alive_.end();
         start_.stop();
         member_.stop();
+        member_.notes().finish(/*writes=*/!member_.disk().hangs());
     }
 
     /// Proposes a command, which all nodes apply exactly once and in the same order. Without a leader, the command

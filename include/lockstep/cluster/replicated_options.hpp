@@ -31,8 +31,8 @@ struct replicated_options {
     std::size_t proposal_bytes_max = 32 << 20;  ///< limit on bytes not yet applied; a lone command may exceed it
     std::size_t reads_max = 4096;               ///< limit on pending read barriers
     std::uint64_t digest_interval = 1024;       ///< log entries between checks that the members' states agree
-    /// Declares that a moved or restored `directory` is up to date, so that the member keeps its vote. Set it for one
-    /// start only, and only if no other member has newer state.
+    /// Declares that a moved or restored `directory` is up to date, so that the member keeps its vote. Set it only
+    /// if no other member has newer state. It does nothing if the last start had it too.
     bool state_moved = false;
 
     // For a cluster with keys. There, an empty `listen` runs a cluster of one member without a port.

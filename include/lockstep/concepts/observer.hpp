@@ -13,6 +13,7 @@ enum class report_kind : std::uint8_t {
     lost_vote,        ///< this node does not vote until it is promoted, since its state was emptied or restored
     unknown_peer,     ///< a connection was refused because one node does not list the other
     needs_new_state,  ///< this node cannot be a member with its present state directory
+    lost_commits,     ///< this node has stopped, because it has commits that its cluster has lost
 };
 
 /// A message of a node. The library never logs, but passes each report to the report handler. After a `fatal` one, the

@@ -27,13 +27,15 @@ struct peer_address {
 /// Versions of the log format: docs/internals/formats/frames.md, "Log formats". A peer that sends no version reads only
 /// first_log_format.
 inline constexpr std::uint8_t first_log_format = 2;
-inline constexpr std::uint8_t newest_log_format = 6;
+inline constexpr std::uint8_t newest_log_format = 7;
 /// The first format with entries of kind `configuration`.
 inline constexpr std::uint8_t members_log_format = 4;
 /// The first format with readers, witnesses and locks. A cluster uses it once its configuration says so.
 inline constexpr std::uint8_t shapes_log_format = 5;
 /// The first format in which a removed directory returns with its mode. It also has sticky bits and metadata.
 inline constexpr std::uint8_t revival_log_format = 6;
+/// A node that reads this format takes the committed terms of its peers.
+inline constexpr std::uint8_t terms_log_format = 7;
 /// Two nodes that read this format have the channel `urgent`, and may send both ways on each connection.
 inline constexpr std::uint8_t two_way_log_format = 4;
 

@@ -70,6 +70,8 @@ public:
     /// The position of the newest durable snapshot; never after applied_index().
     const log_position& snapshot() const noexcept { return snapshot_; }
     std::optional<lockstep::term> term_at(log_index index) const { return log_.term_at(index); }
+    /// The terms of the entries after base(), in ascending order.
+    const std::vector<term_run>& runs() const noexcept { return log_.runs(); }
 
     /// The newest configuration in the log. It is in force, committed or not. The next step() or take_output()
     /// invalidates references to configurations.

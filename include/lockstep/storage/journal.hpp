@@ -220,6 +220,10 @@ public:
     std::uint64_t bytes() const noexcept { return size_; }
     /// Number of records in the file.
     std::uint64_t records() const noexcept { return records_; }
+    /// How many of them are known to be fsynced.
+    std::uint64_t durable_records() const noexcept { return durable_; }
+    /// Tells the present file from those that were before a rewrite.
+    std::uint64_t salt() const noexcept { return salt_; }
 
 private:
     static constexpr std::size_t salvaged_piece = 512;  ///< size of a sector

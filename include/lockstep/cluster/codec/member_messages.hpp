@@ -6,6 +6,7 @@
 #include <lockstep/base/keys.hpp>
 #include <lockstep/raft/configuration.hpp>
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <variant>
@@ -163,11 +164,23 @@ struct stored_promises {
     friend bool operator==(const stored_promises&, const stored_promises&) = default;
 };
 
+/// Committed entries of one term. The term may have more.
+struct term_span {
+    lockstep::term term{};
+    log_index first{};
+    log_index last{};
+    /// A random number of the term's leader, or 0 if it is unknown. A voter that was rolled back can elect a second one.
+    std::uint64_t nonce = 0;
+    friend bool operator==(const term_span&, const term_span&) = default;
+};
+inline constexpr std::size_t term_spans_max = 64;
+
 /// Sent only to peers whose hello has a `run`: see cluster/member/peer_standings.hpp.
 struct standing_report {
     member_standing sender{};
     stored_promises receiver{};  ///< empty for a receiver that does not vote
     bool wants_answer = false;
+    std::vector<term_span> terms{};  ///< the sender's committed_terms; only to peers that read terms_log_format
     friend bool operator==(const standing_report&, const standing_report&) = default;
 };
 

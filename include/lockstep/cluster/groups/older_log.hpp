@@ -44,7 +44,8 @@ result<proven_loss> find_loss(FileSystem& fs, const std::string& path, const log
     if (!noted) return noted.error();
     // Only a member that restores a backup alone may have a cluster before it has a log.
     const bool lacks_log = is_blank(logged.log) && identity->founding->members.size() > 1;
-    if (!lacks_log && !noted->evidence(*stored).proves_loss_in(logged.log)) return proven_loss::none;
+    const bool lacks_write = noted->note.proves_lost_write(identity->disk, logged.log);
+    if (!lacks_log && !lacks_write && !noted->evidence(*stored).proves_loss_in(logged.log)) return proven_loss::none;
 
     // A directory from elsewhere says nothing about this log.
     if (is_copied_state(fs, *state, *identity)) return proven_loss::none;

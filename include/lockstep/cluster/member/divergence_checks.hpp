@@ -1,7 +1,9 @@
-// Acts on signs that the states of two members have come apart: digests that differ, and entries that a peer has lost.
+// Acts on signs that the states of two members have come apart: digests that differ, logs that have forked, and entries
+// that a peer has lost.
 #pragma once
 
 #include <lockstep/cluster/member/digest_watch.hpp>
+#include <lockstep/cluster/member/fork_watch.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/cluster/member/rollback_watch.hpp>
@@ -15,6 +17,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 namespace lockstep {
 
@@ -22,7 +25,7 @@ namespace lockstep {
 template <class Member>
 class divergence_checks {
 public:
-    explicit divergence_checks(Member& member) : member_(member) {
+    divergence_checks(Member& member, fork_watch& forks) : member_(member), forks_(forks) {
         static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> &&
                       detail::offers_membership<Member> && detail::offers_storage<Member>);
     }
@@ -81,18 +84,27 @@ public:
     /// A restarted peer has lost the state that differed.
     void connected(const hello& peer) {
         std::erase_if(peers_, [this](const auto& known) { return !is_member(known.first); });
-        if (peers_[peer.node].run != peer.run) peers_[peer.node] = {peer.run, std::nullopt};
+        if (peers_[peer.node].run == peer.run) return;
+        peers_[peer.node] = {peer.run, std::nullopt};
+        forks_.forget(peer.node);
     }
 
-    /// Call before the core gets a message. Returns false if the member has failed because of it.
+    /// Takes the terms of a peer's standing report.
+    void hear(node_id from, const std::vector<term_span>& terms) {
+        const bool was_forked = forks_.is_forked(from);
+        if (const raft::core* const core = member_.core()) forks_.follow(*core);
+        forks_.hear(from, terms, member_.leader());
+        if (was_forked || !forks_.is_forked(from)) return;
+        member_.observe(report::level::error,
+                        node_text(from) + " has committed other entries than this node, because a voter was rolled "
+                                          "back or restored. The two do not vote with each other");
+    }
+
+    /// Call before the core gets a message. Returns false if it must not. The member may then have failed.
     bool admits(const raft::message& m) {
-        if (contradicts_committed(*member_.core(), m)) {
-            const std::string why = node_text(m.from) +
-                                    " was restored from a backup, and lacks edits that this node has: "
-                                    "this node stops, and keeps its files. Joining again merges them";
-            member_.life().fail_with(needs_new_state(errc::wrong_cluster, why));
-            return false;
-        }
+        const fork_verdict verdict = forks_.judge(*member_.core(), m);
+        if (verdict == fork_verdict::stop) member_.life().fail_with(lost_commits_failure(m.from));
+        if (verdict != fork_verdict::none) return false;
         if (const auto* answer = std::get_if<raft::append_reply>(&m.body)) watch_for_rollback(m.from, m.term, *answer);
         return true;
     }
@@ -141,6 +153,7 @@ private:
     }
 
     Member& member_;
+    fork_watch& forks_;
     digest_watch digests_;
     std::map<node_id, peer_state> peers_;
     log_index loaded_;  ///< of this node's newest digest

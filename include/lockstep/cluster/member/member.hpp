@@ -18,6 +18,7 @@
 #include <lockstep/cluster/member/member_options.hpp>
 #include <lockstep/cluster/member/members_report.hpp>
 #include <lockstep/cluster/member/newer_format.hpp>
+#include <lockstep/cluster/member/note_keeper.hpp>
 #include <lockstep/cluster/member/peer_standings.hpp>
 #include <lockstep/cluster/member/replica.hpp>
 #include <lockstep/cluster/member/start/certificate_use.hpp>
@@ -101,6 +102,8 @@ public:
     const divergence_checks<member>& divergence() const noexcept { return divergence_; }
     /// While its disk hangs, a member does not lead.
     const hanging_disk& disk() const noexcept { return disk_; }
+    /// The node calls its finish() after stop().
+    note_keeper<runtime_type>& notes() noexcept { return notes_; }
 
     // --- before the start, for a node that has no id yet (cluster/node/state/enrolment.hpp) ----------------------------------------
 
@@ -152,6 +155,8 @@ public:
         rt_.cancel(tick_);
         links_.transport().stop();
         log_.close();
+        follow_core();
+        notes_.stop();
         recovery_.stop();
         records_.stop();
         changes_.stop();
@@ -300,6 +305,7 @@ private:
         const cluster_id cluster = records_.identity().founding ? records_.identity().founding->cluster : cluster_id{};
         const std::uint64_t run = options_.log_format >= members_log_format ? rt_.random() | 1 : 0;
         const hello self{options_.id, records_.identity().disk, cluster, options_.log_format, run};
+        forks_.open(recovery_.state().noted.terms, run);
         if (auto why = links_.start(self, membership_.known(), callbacks_for_transport()); why.code)
             return life_.refuse_start(std::move(why));
         tick();
@@ -396,6 +402,7 @@ private:
     void connected(const hello& peer) {
         if (callbacks_.peer_up && membership_.kind_of(peer.node) == member_kind::data) callbacks_.peer_up(peer.node);
         changes_.forget(peer.node);
+        follow_core();
         membership_.connected(peer);
         standings_.connected(peer);
         divergence_.connected(peer);
@@ -433,6 +440,8 @@ private:
                        e.code);
         };
         callbacks.reconfigured = [this] { reconfigured(); };
+        callbacks.stored = [this](const log_promise& reached) { notes_.stored(reached); };
+        notes_.begin(recovery_.state().note, recovery_.state().noted, records_.identity(), recovery_.log());
         const raft::initial_state initial = initial_core_state(membership_, recovery_, rt_);
         replica_ = std::make_unique<replica_type>(rt_, log_, options_.raft, initial, std::move(callbacks));
         membership_.tell_all();
@@ -489,6 +498,7 @@ private:
         changes_.forget(peer);
         membership_.forget(peer);
         standings_.forget(peer);
+        forks_.forget(peer);
     }
 
     /// Stops a node that was removed. If it asked for that itself, it first gets its answer.
@@ -566,6 +576,9 @@ private:
         else changes_.handle(from, body);
     }
     void received(node_id from, const standing_report& said) {
+        divergence_.hear(from, said.terms);
+        // After a fork, it is too late to give up the vote: the other side may have no majority without it.
+        if (forks_.is_forked(from)) return standings_.handle(from, said);
         if (!replica_ && lacks_session(said.receiver, records_.identity())) return;  // it is asked for again
         if (!replica_ || !proves_rollback(said.receiver, records_.identity(), *core()))
             return standings_.handle(from, said);
@@ -582,11 +595,19 @@ private:
         if (disk_.hangs()) yield_leadership();
         if (is_leader() && reliance_.is_needed(*this, rt_.now()) != core()->relies_on_witness())
             step(raft::input::rely_on_witness{!core()->relies_on_witness()});
+        follow_core();
+        notes_.turn(rt_.now());
         standings_.turn(rt_.now());
         turn();
         changes_.turn();
         condition_.turn();
         set_tick(ticks_slowly_ ? next_multiple(rt_.now(), rest_turn_interval) : rt_.now() + options_.turn_interval);
+    }
+
+    void follow_core() {
+        if (!replica_) return;
+        forks_.follow(*core());
+        notes_.follow(*core(), forks_.terms());
     }
 
     void look_at_links() {
@@ -646,9 +667,11 @@ private:
     life_type life_{options_, observer_, callbacks_};
     unique_function<void()> changed_;
     std::unique_ptr<replica_type> replica_;
-    divergence_checks<member> divergence_{*this};
+    fork_watch forks_;
+    note_keeper<runtime_type> notes_{rt_, options_};
+    divergence_checks<member> divergence_{*this, forks_};
     proposal_receipts<member> receipts_{*this};
-    peer_standings<member> standings_{*this};
+    peer_standings<member> standings_{*this, forks_};
     member_condition<member> condition_{*this};
     hanging_disk disk_{options_.disk_lanes};
     witness_reliance reliance_;

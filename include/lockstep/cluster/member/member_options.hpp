@@ -8,6 +8,7 @@
 #include <lockstep/cluster/codec/envelope.hpp>
 #include <lockstep/cluster/member/roster.hpp>
 #include <lockstep/cluster/member/start/log_evidence.hpp>
+#include <lockstep/cluster/member/start/log_note.hpp>
 #include <lockstep/cluster/member/start_result.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
@@ -42,6 +43,12 @@ struct kept_verdict {
     std::string remedy{};
 };
 
+/// Where a member keeps its log_note. Both functions block, and run on lane::files while the member runs.
+struct note_file {
+    std::function<result<>(const log_note&, bool syncs)> write{};
+    std::function<journal_end()> find_journal_end{};  ///< may be empty
+};
+
 /// The arguments of member::start(), known once the state directory and the log are open.
 struct member_start {
     /// Replaces the identity file and fsyncs it. Blocking; runs outside the event loop.
@@ -65,6 +72,8 @@ struct member_start {
     bool has_files = false;    ///< the state describes files outside it, which a rollback may have spared
     log_position committed{};  ///< as in raft::initial_state
     kept_verdict verdict{};
+    log_note noted{};  ///< by an earlier run
+    note_file note{};
     detail::log_evidence evidence{};
     bool is_log_doubted = false;  ///< the log may have lost writes, even if `evidence` proves nothing
     /// If set, `found_anew` calls it once the former members are refused, with the configuration of the new cluster. It
@@ -102,6 +111,8 @@ struct member_options {
     duration rest_after{};             ///< without work for this long, links and timers rest (link_rests.hpp); 0: never
     std::uint64_t upload_limit = 0;    ///< bytes a second, to all peers together; 0: none
     certificate_files certificates{};  ///< unless empty, the node must call member::use_certificates()
+    duration note_interval{};          ///< the least time between two writes of the log_note
+    bool syncs_note = true;            ///< whenever the log comes to rest, and not only at a stop
 };
 
 /// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,

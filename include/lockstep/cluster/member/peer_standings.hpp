@@ -1,14 +1,17 @@
 // Exchanges standing reports with the peers: whom each member reaches, whom it follows, and whether its disk hangs.
 // A report also tells a voter what its disk is known to have stored, which reveals a rollback (rollback_watch.hpp).
+// And it has the sender's committed terms, which reveal a fork (fork_watch.hpp).
 #pragma once
 
 #include <lockstep/base/time.hpp>
 #include <lockstep/cluster/codec/member_messages.hpp>
+#include <lockstep/cluster/member/fork_watch.hpp>
 #include <lockstep/cluster/member/may_send.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/raft/core.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -26,7 +29,7 @@ public:
     /// and each rest begins with a report, since the link may have been awake for less than this time.
     static constexpr duration repeat_after = std::chrono::seconds(5);
 
-    explicit peer_standings(Member& member) : member_(member) {
+    peer_standings(Member& member, const fork_watch& forks) : member_(member), forks_(forks) {
         static_assert(detail::offers_core<Member> && detail::offers_membership<Member> &&
                       detail::offers_storage<Member>);
     }
@@ -50,6 +53,7 @@ public:
     void connected(const hello& peer) {
         if (peer.run == 0 || member_.options().log_format < members_log_format) return forget(peer.node);
         if (peers_[peer.node].run != peer.run) peers_[peer.node] = {peer.run, std::nullopt, false};
+        peers_[peer.node].takes_terms = std::min(peer.log_format, member_.options().log_format) >= terms_log_format;
         tell(peer.node, channel::control);  // ahead of all entries
     }
     void forget(node_id peer) { peers_.erase(peer); }
@@ -63,9 +67,10 @@ public:
     /// Call a few times a second.
     void turn(time_point now) {
         member_standing present = own();
-        const bool has_changed = present != told_;
+        const bool has_changed = present != told_ || forks_.revision() != told_revision_;
         const bool is_due = has_changed || now >= repeat_at_;
         told_ = std::move(present);
+        told_revision_ = forks_.revision();
         if (is_due) repeat_at_ = now + repeat_after;
         for (auto& [node, peer] : peers_) {
             const bool has_rested = std::exchange(peer.rests, member_.links().rests(node));
@@ -79,6 +84,7 @@ private:
         std::uint64_t run = 0;
         std::optional<member_standing> said{};
         bool rests = false;  ///< its link, at the last turn
+        bool takes_terms = false;
     };
 
     member_standing own() const {
@@ -106,12 +112,16 @@ private:
     }
 
     void tell(node_id peer, channel on) {
-        member_.send(peer, member_message{standing_report{own(), promises_of(peer), !peers_.at(peer).said}}, on);
+        standing_report report{own(), promises_of(peer), !peers_.at(peer).said};
+        if (peers_.at(peer).takes_terms) report.terms = forks_.terms();
+        member_.send(peer, member_message{std::move(report)}, on);
     }
 
     Member& member_;
+    const fork_watch& forks_;
     std::map<node_id, reporting_peer> peers_;
     member_standing told_;
+    std::uint64_t told_revision_ = 0;
     time_point repeat_at_{};
 };
 

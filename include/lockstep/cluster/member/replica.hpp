@@ -7,6 +7,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/cluster/member/commands/undecided_commands.hpp>
 #include <lockstep/cluster/member/notice_pause.hpp>
+#include <lockstep/cluster/member/start/log_note.hpp>
 #include <lockstep/cluster/member/start_result.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
@@ -45,6 +46,8 @@ struct replica_callbacks {
     bool applies_later = false;
     /// Optional, with `applies_later`. Takes the place of `apply`, and gets a whole run of entries.
     unique_function<void(std::vector<raft::entry>)> queue{};
+    /// Optional. A write of the log is durable. The promise leaves out the entries of earlier writes.
+    unique_function<void(const log_promise&)> stored{};
 };
 
 inline log_record to_record(raft::entry e) {
@@ -175,16 +178,20 @@ private:
             log_.reset(*request.begin_anew, request.hard.term, request.hard.voted_for, [](const storage_error&) {});
         }
         if (callbacks_.numbered) undecided_.appended(request.entries);
+        log_position last;
+        if (!request.entries.empty()) last = {end, request.entries.back().term};
+        const log_promise promise = log_promise::of(request.hard.term, request.hard.voted_for, last);
         log_batch batch{request.hard.term, request.hard.voted_for, {}};
         batch.records.reserve(request.entries.size());
         for (auto& e : request.entries) batch.records.push_back(to_record(std::move(e)));
-        auto written = [this, end, ticket = request.ticket, begun = rt_.now(),
+        auto written = [this, end, promise, ticket = request.ticket, begun = rt_.now(),
                         send = std::move(request.send_durable)](const storage_error& error) mutable {
             if (error.code) {
                 stopped_ = true;
                 return callbacks_.fatal(error);
             }
             stored_ = end;
+            if (callbacks_.stored) callbacks_.stored(promise);
             for (auto& m : send) callbacks_.send(std::move(m));
             step(raft::input::persisted{ticket});
             sync_durations_.add(rt_.now() - begun);

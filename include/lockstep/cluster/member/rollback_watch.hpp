@@ -8,26 +8,9 @@
 #include <lockstep/raft/message.hpp>
 #include <lockstep/raft/progress.hpp>
 
-#include <algorithm>
 #include <map>
-#include <variant>
 
 namespace lockstep {
-
-/// Whether the only voter appends other entries than those that `core` knows to be committed. Its state was then
-/// restored from an older backup. With more voters, such an append may just come from a deposed leader.
-inline bool contradicts_committed(const raft::core& core, const raft::message& m) {
-    const auto* const append = std::get_if<raft::append_request>(&m.body);
-    const raft::configuration& members = core.configuration().value;
-    if (!append || m.term < core.current_term() || members.is_joint() || members.voters.size() != 1 ||
-        !members.is_voter(m.from))
-        return false;
-    const auto differs = [&](log_index index, term t) {
-        return index <= core.commit_index() && core.term_at(index).value_or(t) != t;
-    };
-    return differs(append->prev_index, append->prev_term) ||
-           std::ranges::any_of(append->entries, [&](const raft::entry& e) { return differs(e.index, e.term); });
-}
 
 /// Whether this disk has opened a session that its identity file does not know.
 inline bool lacks_session(const stored_promises& known, const node_identity& identity) {

@@ -34,8 +34,8 @@ struct cluster_options {
     std::size_t proposals_max = 4096;           ///< limit on pending commands of this node
     std::size_t proposal_bytes_max = 32 << 20;  ///< limit on their bytes; a lone command may exceed it
     std::size_t reads_max = 4096;               ///< limit on pending reads; see also `waits_max`
-    /// Declares that a moved or restored `directory` is up to date, so that the node keeps its vote. Set it for one
-    /// start only, and only if no other node has newer state.
+    /// Declares that a moved or restored `directory` is up to date, so that the node keeps its vote. Set it only
+    /// if no other node has newer state. It does nothing if the last start had it too.
     bool state_moved = false;
     raft::options raft{};
     /// Makes this node the only member of a new cluster, with all that `directory` holds. The value is any name. Each

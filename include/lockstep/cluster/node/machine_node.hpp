@@ -77,8 +77,7 @@ public:
           digests_(member_, machine_, rt, tuning.withhold_time_max),
           commands_(member_, rt, origin_options_of(options_, tuning), kind.version),
           reads_(member_, machine_, rt, options_.reads_max,
-                 options_.waits_max != 0 ? options_.waits_max : options_.reads_max),
-          notes_(rt, tuning.note_interval) {
+                 options_.waits_max != 0 ? options_.waits_max : options_.reads_max) {
         member_.watch([this] {
             events_.look();
             leadership_.look();
@@ -113,7 +112,6 @@ public:
         commands_.stop();
         reads_.stop();
         time_.stop();
-        notes_.stop();
         machine_.stop();
         keeper_.snapshots().stop();
         member_.stop();
@@ -402,7 +400,7 @@ private:
         keep_log_space(options_.log_bytes_max);
         const log_index committed = member_.log().commit_index();
         const log_position replayed{committed, core()->term_at(committed).value_or(term{})};
-        reads_.note_shown_with(notes_.begin(member_.members().cluster(), replayed, member_.log().had(replayed)));
+        reads_.note_shown_with(notes_.begin(member_.members().cluster(), replayed));
         const installed_state state =
             machine_.found(*member_.records().identity().founding, member_.members().founders());
         if constexpr (TakesStores) store_.begun();
@@ -414,7 +412,7 @@ private:
     // --- stopping ----------------------------------------------------------------------------------------------------
 
     void sync_machine() {
-        notes_.finish();
+        member_.notes().finish(/*writes=*/true);
         if constexpr (TakesStores) machine_.finish();
     }
 
@@ -444,7 +442,6 @@ private:
             if (on_applied) on_applied(e);
         }
         member_.step(raft::input::applied{machine_.applied().index});
-        if (!batch.entries.empty()) notes_.advance(machine_.applied());
         follow(std::move(batch.marks), batch.version_reached);
         reads_.state_changed(batch.pushed_feeds);
         if (!commands_.applied(std::move(batch.own))) return superseded();
@@ -557,7 +554,7 @@ private:
     cluster_event_feed<machine_node, runtime_type> events_{*this, rt_};
     leadership_waits<member_type, machine_type> leadership_{member_, machine_};
     detail::outage_watch<member_type, runtime_type> outages_{member_, rt_};
-    applied_notes<runtime_type, file_system_type> notes_;
+    applied_notes<file_system_type> notes_;
     std::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket
     std::uint64_t last_ticket_ = 0;
     std::uint64_t saved_ = 0;   ///< snapshots whose predecessor was released for garbage collection

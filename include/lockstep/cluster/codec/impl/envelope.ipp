@@ -69,7 +69,7 @@ void serialize(Archive&, timeout_now&) {}
 
 namespace codec {
 
-inline constexpr std::uint8_t envelope_version = 5;
+inline constexpr std::uint8_t envelope_version = 6;
 
 /// The bodies of Raft messages that have more fields than those of `raft::message_body` with the same type.
 inline constexpr std::uint8_t transfer_vote_request_body = 11;
@@ -106,6 +106,7 @@ inline std::uint8_t version_of(const member_message& m) {
         return join->from != join_request::sender::untold ? 5 : 4;
     if (const auto* change = std::get_if<change_request>(&m.body)) return change->raises_format() ? 5 : 4;
     const auto* const standing = std::get_if<standing_report>(&m.body);
+    if (standing && !standing->terms.empty()) return 6;
     return standing && standing->sender.need != witness_need::none ? 5 : 4;
 }
 

@@ -61,10 +61,21 @@ void serialize(Archive& ar, founding_wish& w) {
     ar(w.empty, codec::sequence_field<node_id>{w.listed, codec::members_max, 8});
 }
 template <class Archive>
+void serialize(Archive& ar, term_span& s) {
+    ar(s.term, s.first, s.last, s.nonce);
+}
+
+namespace codec {
+inline bool has_terms(const output_archive&, const standing_report& r) { return !r.terms.empty(); }
+inline bool has_terms(const input_archive& ar, const standing_report&) { return ar.version() >= 6; }
+}  // namespace codec
+
+template <class Archive>
 void serialize(Archive& ar, standing_report& r) {
     // While members change, a node links those of more than one configuration.
     ar(codec::sequence_field<node_id>{r.sender.linked, 2 * raft::members_max, 8}, r.sender.leader, r.sender.disk_hangs);
     ar(r.receiver.disk, r.receiver.session, r.receiver.acknowledged, r.receiver.term, r.wants_answer);
+    if (codec::has_terms(ar, r)) ar(codec::sequence_field<term_span>{r.terms, term_spans_max, 32});
     ar(codec::trailing_byte<witness_need>{r.sender.need, witness_need::relied_on});
 }
 

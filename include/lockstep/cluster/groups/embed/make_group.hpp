@@ -45,6 +45,7 @@ inline std::string check_group(const group_host_options& host, group_id group, c
 /// A node advises a new state directory, but a group also has a part of the host's log.
 inline std::string with_group_advice(std::string text, report_kind kind) {
     if (kind == report_kind::needs_new_state) text += ". For a group, async_erase() does that";
+    if (kind == report_kind::lost_commits) text += ", after async_erase()";
     return text;
 }
 

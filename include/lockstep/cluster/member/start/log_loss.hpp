@@ -16,6 +16,7 @@ inline std::string log_loss_text(const std::string& directory, const member_star
     if (is_blank(log)) return name + " is empty, although this node wrote to it";
     if (with.evidence.proves_loss_in(log))
         return name + " has lost entries up to index " + std::to_string(with.evidence.index().value) + " at least";
+    if (with.noted.proves_lost_write(with.identity.disk, log)) return name + " has lost its last write";
     return with.is_log_doubted ? name + " may have lost entries or votes" : std::string();
 }
 

@@ -37,7 +37,9 @@ public:
     void stop() noexcept {
         alive_.end();
         scan_.stop();
-        with_.verdict.write = {};  // it keeps the state directory locked
+        // Both keep the state directory locked.
+        with_.verdict.write = {};
+        with_.note = {};
     }
 
     /// Opens the log, and ignores its entries up to `base`.
@@ -179,6 +181,7 @@ private:
     // The first write keeps the forced entry from the old members. Until the last one, each start begins again.
 
     void leave_cluster() {
+        with_.noted = {};  // it is about the former cluster. `evidence` still has the applied entry
         const std::string loss = detail::log_loss_text(options_.directory, with_, recovered_);
         if (!loss.empty() && !detail::can_outlive_loss(with_, recovered_))
             return member_.life().refuse_start(detail::unreadable_state(errc::corrupt, loss, start_option::found_anew));

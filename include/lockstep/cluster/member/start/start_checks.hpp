@@ -97,6 +97,15 @@ inline start_result rolled_back_failure(const member_options& options, node_id w
             .kind = report_kind::lost_vote};
 }
 
+inline start_result lost_commits_failure(node_id leader) {
+    return {.code = errc::wrong_cluster,
+            .text =
+                "the cluster has lost commits that this node has, because a voter was rolled back or restored, and " +
+                node_text(leader) +
+                " leads without them. This node stops, and keeps all its data. It can only return as a new member",
+            .kind = report_kind::lost_commits};
+}
+
 inline std::string outvoted_text(log_index at) {
     return "this node's state differs from that of the majority of nodes at log index " + std::to_string(at.value);
 }

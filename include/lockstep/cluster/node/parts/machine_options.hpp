@@ -26,12 +26,15 @@ struct machine_tuning {
     }();
     duration window_time_max = std::chrono::seconds(10);    ///< the longest that a command waits for a digest
     duration withhold_time_max = std::chrono::seconds(60);  ///< the longest that a doubtful snapshot is held back
-    std::uint8_t log_format = marks_log_format;
+    std::uint8_t log_format = terms_log_format;
     // For a machine on disk.
     duration commit_interval = std::chrono::seconds(1);
     duration checkpoint_keep_time = std::chrono::seconds(60);  ///< after the last member has asked for it
 
-    duration note_interval = std::chrono::milliseconds(150);  ///< between two writes of the file `applied`
+    // As in member_options.
+    duration note_interval{};
+    bool syncs_note = true;
+
     bool offers_rewind = true;  ///< the message of a failed machine advises `found_anew_at`
 };
 
@@ -57,6 +60,8 @@ inline member_options member_options_of(const cluster_options& o, const machine_
     if (has_time)
         m.raft.uncommitted_bytes_max = std::max(o.raft.uncommitted_bytes_max, o.command_bytes_max + time_entries_bytes);
     m.turn_interval = tuning.turn_interval;
+    m.note_interval = tuning.note_interval;
+    m.syncs_note = tuning.syncs_note;
     return m;
 }
 

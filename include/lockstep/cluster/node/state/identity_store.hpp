@@ -1,11 +1,12 @@
-// The files that every kind of node has in its state directory: identity, key, members, verdict and snapshot record.
-// Decides whether a node may use them, and with which disk id. Blocking: runs outside the event loop.
+// The files that every kind of node has in its state directory: identity, key, members, verdict, log note and
+// snapshot record. Decides whether a node may use them, and with which disk id. Blocking: runs outside the event loop.
 #pragma once
 
 #include <lockstep/cluster/member/member_options.hpp>
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/cluster/member/roster.hpp>
 #include <lockstep/cluster/node/state/copied_state.hpp>
+#include <lockstep/cluster/node/state/log_note_file.hpp>
 #include <lockstep/cluster/node/state/member_files.hpp>
 #include <lockstep/cluster/node/state/state_files.hpp>
 #include <lockstep/cluster/node/state/verdict_file.hpp>
@@ -14,9 +15,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace lockstep {
+
+/// An empty file. It says that the last start had the option state_moved.
+inline constexpr std::string_view moved_file_name = "moved";
 
 namespace detail {
 
@@ -29,9 +34,10 @@ result<snapshot_record> read_snapshot_record(FileSystem& fs, typename FileSystem
 }
 
 /// A log is cut only where it has entries. They may be of another term until an installed snapshot has cleared it.
-inline log_evidence evidence_of(const snapshot_record& snapshot) {
+inline log_evidence evidence_of(const snapshot_record& snapshot, const log_note& noted) {
     log_evidence evidence;
     evidence.add_logged({snapshot.log_base.index, term{}});
+    evidence.add_state(noted.applied, snapshot.at);
     return evidence;
 }
 
@@ -46,8 +52,8 @@ struct state_request {
     std::uint64_t run = 0;  ///< a random number that tells this run from earlier ones
 };
 
-/// The base of member_state and state_directory, which find and lock the directory. They open it in three steps:
-/// identify() and check() write nothing, and adopt_copy() decides about the vote.
+/// The base of member_state and state_directory, which find and lock the directory. They open it in four steps:
+/// identify() and check() write nothing, adopt_copy() decides about the vote, and recall() reads the log note.
 template <file_system FileSystem>
 class identity_store {
 public:
@@ -57,6 +63,7 @@ public:
     const node_identity& identity() const noexcept { return identity_; }
     const member_files& files() const noexcept { return files_; }
     const std::optional<digest_report>& outvoted() const noexcept { return outvoted_; }
+    const log_note& noted() const noexcept { return noted_; }
 
     // Each replaces one file durably.
     result<> write(const node_identity& identity) const {
@@ -74,6 +81,11 @@ public:
     result<> write(const snapshot_record& snapshot) const {
         const shared_bytes record = encode_snapshot_record(snapshot);
         return drawing([&] { return storage::replace_file_durably(fs_, home(), snapshot_file_name, record.view()); });
+    }
+
+    /// Overwrites a file in place, as storage::overwrite_file() does.
+    result<> overwrite(std::string_view name, byte_view content, bool syncs = false) const {
+        return storage::overwrite_file(fs_, home(), name, content, syncs);
     }
 
     start_result read_snapshot(snapshot_record& snapshot) const {
@@ -143,9 +155,42 @@ protected:
         return request.check(checked);
     }
 
+    /// Call before adopt_copy(). The option state_moved acts only if the last start did not have it. One that stays in
+    /// a service file would otherwise let every later backup vote.
+    start_result find_moved() {
+        const error_code missing = why_missing(moved_file_name);
+        if (missing && missing != errc::not_found) return unreadable(moved_file_name, missing);
+        was_moved_ = !missing;
+        return {};
+    }
     /// `moved` is the option state_moved. Unless the result is `none`, the caller must call store_identity().
     copied_state adopt_copy(bool moved, disk_id fresh) {
-        return adopt_copied_state(identity_, {.is_copy = is_copy_, .moved = moved, .files = files_}, fresh);
+        is_option_spent_ = moved && was_moved_;
+        return adopt_copied_state(identity_, {.is_copy = is_copy_, .moved = moved && !was_moved_, .files = files_},
+                                  fresh);
+    }
+    /// The warning about the result of adopt_copy(). `option` names state_moved.
+    report describe_copy(copied_state what, const std::string& option) const {
+        report told = copied_state_report(what, path_, identity_.node, option, files_);
+        if (is_option_spent_ && told.kind == report_kind::lost_vote)
+            told.text += ", after a start without it: it has not acted now, because the last start had it too";
+        return told;
+    }
+    /// Call once the identity is stored, so that a crash does not use the option up.
+    start_result note_moved(bool moved) const {
+        if (moved == was_moved_) return {};
+        const auto create = [this] { return storage::replace_file_durably(fs_, home(), moved_file_name, {}); };
+        result<> noted = moved ? drawing(create) : fs_.remove_file(home(), moved_file_name);
+        if (noted && !moved) noted = fs_.sync_directory(home());
+        return noted ? start_result{} : refused(noted.error(), "/moved: " + noted.error().message());
+    }
+    /// Call once the identity has its final cluster id.
+    start_result recall() {
+        if (!identity_.founding) return {};
+        auto note = read_log_note(fs_, home(), identity_.founding->cluster);
+        if (!note) return unreadable(applied_file_name, note.error());
+        noted_ = std::move(*note);
+        return {};
     }
     start_result store_identity() const {
         const result<> written = write(identity_);
@@ -180,6 +225,9 @@ private:
     std::string path_;
     start_option option_;
     std::optional<digest_report> outvoted_;
+    log_note noted_;
+    bool was_moved_ = false;        ///< the last start had the option state_moved
+    bool is_option_spent_ = false;  ///< this one has it again
 };
 
 /// The result of opening a `State`, which is an identity_store. After a failure, the other members mean nothing.
@@ -204,7 +252,11 @@ struct opened_state {
         with.write_key = writer();
         with.verdict = {state->outvoted(), writer()};
         with.copy_reported = !copied.text.empty();
-        with.evidence = detail::evidence_of(snapshot);
+        with.noted = state->noted();
+        with.note.write = [to = state](const log_note& note, bool syncs) {
+            return to->overwrite(applied_file_name, encode_log_note(note), syncs);
+        };
+        with.evidence = detail::evidence_of(snapshot, with.noted);
         with.snapshot = snapshot.at;
         with.configuration = snapshot.configuration;
         return with;

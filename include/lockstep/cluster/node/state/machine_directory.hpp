@@ -33,9 +33,9 @@ inline bool has_item(const std::vector<directory_item>& items, std::string_view 
 inline start_result check_kind_of_state(const std::vector<directory_item>& items, const std::string& path,
                                         bool takes_bytes) {
     if (has_item(items, machine_file_name)) return {};
-    if (has_item(items, applied_file_name)) return {};  // only a machine has notes, so the file was lost
-    if (has_item(items, chunks_directory_name))
+    if (has_item(items, journal_file_name) || has_item(items, boot_file_name))
         return {errc::wrong_cluster, path + " holds the state of a shared folder"};
+    if (has_item(items, chunks_directory_name)) return {};  // `replicated` has no chunks, so the file was lost
     if (takes_bytes) return {};
     return {errc::unsupported, path + " was written by `replicated`: the machine's command must be shared_bytes"};
 }

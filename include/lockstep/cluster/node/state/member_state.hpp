@@ -33,13 +33,16 @@ public:
         const auto state = std::make_shared<member_state>(fs, path, std::move(*place), std::move(*lock));
         if (auto why = state->identify(request); why.code) return {std::move(why)};
         if (auto why = state->check(request); why.code) return {std::move(why)};
+        if (auto why = state->find_moved(); why.code) return {std::move(why)};
         const copied_state what = state->adopt_copy(options.state_moved, request.fresh);
         // A new identity lacks the birth time by which copies are detected, and so does one of format version 1.
         if (what != copied_state::none || state->identity().written_to == identity_file{})
             if (auto why = state->store_identity(); why.code) return {std::move(why)};
+        if (auto why = state->note_moved(options.state_moved); why.code) return {std::move(why)};
+        if (auto why = state->recall(); why.code) return {std::move(why)};
         // A copy that founds a cluster anew will vote.
         if (what == copied_state::none || founds_anew(state->identity(), options.found_anew)) return {{}, state};
-        return {{}, state, copied_state_report(what, path, request.id, option_names{}.state_moved, state->files())};
+        return {{}, state, state->describe_copy(what, option_names{}.state_moved)};
     }
 
     member_state(FileSystem& fs, const std::string& path, typename FileSystem::directory place,
@@ -50,10 +53,6 @@ public:
     }
     member_state(const member_state&) = delete;
     member_state& operator=(const member_state&) = delete;
-
-    result<> overwrite(std::string_view name, byte_view content, bool syncs = false) {
-        return storage::overwrite_file(this->fs_, directory_, name, content, syncs);
-    }
 
 private:
     typename FileSystem::directory directory_;
