@@ -1,4 +1,4 @@
-// Damage never replaces the cluster's version of a file, and an edit that keeps size and mtime is no damage.
+// Damage never replaces the cluster's version of a file, and a reported write that keeps size and mtime is no damage.
 #include <tests/catch.hpp>
 #include <tests/mirror/mirror_world.hpp>
 
@@ -21,7 +21,12 @@ struct decaying_world : world {
         std::this_thread::sleep_for(std::chrono::milliseconds(100));
         settle();
     }
+    /// A user's edit that keeps size and mtime, with its event.
     void patch(const std::string& name) {
+        overwrite(name);
+        (*this)[2].sync->hinted({hint{.what = hint::kind::name, .path = name, .written = true}});
+    }
+    void overwrite(const std::string& name) {
         const auto mtime = native::last_write_time(path(2, name));
         write(2, name, other);
         native::last_write_time(path(2, name), mtime);
@@ -30,7 +35,7 @@ struct decaying_world : world {
     void decay(const std::string& name) {
         auto root = disk().open_directory((*this)[2].root.string()).value();
         const file_status before = disk().status_at(root, name).value();
-        patch(name);
+        overwrite(name);
         for (byte_buffer& bytes : (*this)[2].journal->records) {
             auto record = sync::decode_record(bytes).value();
             auto* const file = std::get_if<sync::local_record>(&record);
@@ -143,6 +148,41 @@ TEST_CASE("damage does not bring a removed file back") {
     CHECK(w.same());
 }
 
+TEST_CASE("damaged bytes do not take the name of a file whose removal is committed first") {
+    decaying_world w(GENERATE(10u, 70'000u));
+    w.decay("f");
+    native::remove(w.path(1, "f"));
+    w.look(1);
+    w.distrust("f");
+    w.pass_seconds(1);
+    REQUIRE(w.log().back().what == folder::operation::write);
+    w.rest();
+    CHECK_FALSE(native::exists(w.path(1, "f")));
+    CHECK(w.copies() == 1);
+    CHECK(w.same());
+}
+
+TEST_CASE("a damaged file that a user moves while another node removes it returns only as a conflict copy") {
+    decaying_world w(GENERATE(10u, 70'000u));
+    w.decay("f");
+    native::remove(w.path(1, "f"));
+    w.look(1);
+    native::rename(w.path(2, "f"), w.path(2, "g"));
+    w.rest();
+    CHECK_FALSE(native::exists(w.path(1, "g")));
+    CHECK(w.copies() == 1);
+    CHECK(w.same());
+}
+
+TEST_CASE("a write counts even if a scan sees it before its event arrives") {
+    decaying_world w(GENERATE(10u, 70'000u));
+    w.overwrite("f");
+    w[2].watch.everything = [&w] { w[2].sync->hinted({hint{.what = hint::kind::name, .path = "f", .written = true}}); };
+    w.rest();
+    CHECK((w.read(1, "f") == w.other));
+    CHECK(w.copies() == 0);
+}
+
 TEST_CASE("an edit that keeps size and mtime is no damage, even beside the node's own chmod") {
     decaying_world w(GENERATE(10u, 70'000u));
     const lane waiting = GENERATE(lane::scan, lane::files, lane::reads);
@@ -159,8 +199,10 @@ TEST_CASE("an edit that keeps size and mtime is no damage, even beside the node'
 
 TEST_CASE("a barrier waits for the edit of a renamed file that keeps size and mtime") {
     decaying_world w(70'000);
+    w.runtime().hold(lane::scan);
     w.patch("f");
     native::rename(w.path(2, "f"), w.path(2, "g"));
+    w.runtime().hold(lane::scan, false);
     w.runtime().hold(lane::reads);
     bool has_passed = false;
     w[2].sync->flush([&] { has_passed = true; });

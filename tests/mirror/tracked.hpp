@@ -52,6 +52,7 @@ struct tracked {
         auto f = about(kind::changed, path, on_disk(inode), text);
         f.entry = tracker.local().resolve(path).value();
         f.disk.ctime_ns = tracker.local().find(f.entry)->disk.ctime_ns + later_ns;
+        f.was_written = later_ns != 0;
         tracker.find(f, generation, log.committed);
     }
     void vanishes(const std::string& path, bool grace_over = true) {

@@ -258,9 +258,11 @@ TEST_CASE("after a power failure, changed content becomes a conflict copy unless
     SECTION("the ctime is later") {
         auto f = tracked::about(kind::changed, "f", on_disk(10), "y");
         f.disk.ctime_ns += 1;
+        const bool has_new_mtime = GENERATE(false, true);
+        if (has_new_mtime) f.disk.mtime_ns += 1;
         f.entry = record.id;
         t.tracker.find(f, t.generation);
-        CHECK(t.decide() == kinds_t{outcome_kind::applied});
+        CHECK(t.decide() == kinds_t{has_new_mtime ? outcome_kind::applied : outcome_kind::conflict_copy});
     }
     SECTION("a scan found the file intact before the change") {
         auto f = tracked::about(kind::refreshed, "f", on_disk(10), "x");
@@ -374,7 +376,7 @@ TEST_CASE("an edit says which attributes its user changed") {
         auto f = t.about(kind::changed, "f", on_disk(10, file_type::regular, mode), text);
         f.disk.mtime_ns = mtime_ns;
         f.entry = t.log.at("f").id;
-        f.content_changed = text != std::exchange(before, text);
+        f.was_written = f.content_changed = text != std::exchange(before, text);
         t.tracker.find(f, 1);
         REQUIRE(t.proposed().size() == 1);
         const folder::command c = t.proposed()[0];

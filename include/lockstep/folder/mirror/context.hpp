@@ -67,6 +67,8 @@ struct mirror_context {
     sync::recent_contents recent_contents{};  ///< of the large files that were read or built
     /// The paths to which the latest batch of writes renames files, until the watcher reports them.
     std::set<std::string> own_renames{};
+    /// Files that seem damaged, until the watcher has caught up and another scan has judged them.
+    std::set<entry_id> unjudged{};
     mirror_reports reports{root.native_path, node};
     detail::rights_log rights_log{committed, options, node, detail::own_user(fs)};
     proposal_log<Runtime, FileSystem, Journal> proposals{rt, fs, root, journal, node, reports};

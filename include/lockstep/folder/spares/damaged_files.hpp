@@ -17,7 +17,7 @@ public:
     void checked(const sync::local_record& record, error_code why) {
         if (!why && files_.erase(record.id) != 0) has_changed_ = true;
         // No event reports a new hard link, so no scan may be due.
-        if (why == errc::busy && context_.mirror.local().find(record.id) == record) context_.mirror.distrust(record);
+        if (why == errc::would_block && record.stamps_trusted) context_.mirror.distrust(record);
         if (!shows_damage(why) || !record.stamps_trusted) return;
         const bool is_damage = context_.mirror.distrust(record);
         if (is_damage || why == errc::io_error) add(record, why);

@@ -20,8 +20,8 @@ public:
     bool has_passed() const noexcept { return has_passed_; }
 
     /// Reads the next piece. Blocking. Errors, besides those of the disk:
-    /// - busy: the stat result differs from the record, so only a scan can tell damage from an edit;
-    /// - would_block: the bytes differ, and an open writer may explain that;
+    /// - busy: the inode, size or mtime differs from the record;
+    /// - would_block: the bytes differ, and only a scan can tell why, because of a new ctime or an open writer;
     /// - corrupt: the bytes differ without a sign of a write.
     result<> read_on(files& disk, std::size_t piece_bytes) {
         const auto opened = disk.open(at_);
@@ -32,15 +32,15 @@ public:
         const auto got = file.read_at(offset_, piece);
         const auto status = file.status();
         if (!status) return status.error();
-        if (!sync::same_state_but_ctime(*status, record_.disk)) return make_error_code(errc::busy);
+        if (sync::shows_write(record_.disk, *status)) return make_error_code(errc::busy);
         if (!got) return got.error();
         hasher_.update(byte_view(piece).first(*got));
         offset_ += piece.size();
         if (offset_ < record_.size) return {};
         has_passed_ = hasher_.finish() == record_.hash;
         if (has_passed_) return {};
-        if (!sync::same_state(*status, record_.disk)) return make_error_code(errc::busy);
-        return make_error_code(file.has_writers() ? errc::would_block : errc::corrupt);
+        const bool may_be_edit = !sync::same_state(*status, record_.disk) || file.has_writers();
+        return make_error_code(may_be_edit ? errc::would_block : errc::corrupt);
     }
 
 private:

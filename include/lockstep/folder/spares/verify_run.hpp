@@ -136,8 +136,8 @@ private:
 
     void wait_or_finish(const path_standing& standing) {
         const bool is_damaged = damaged_.contains(file_.id);
-        if (standing.state == path_state::sending && !file_.was_damaged && !is_damaged && !shows_damage(file_.why))
-            return finish(kind::edited, standing.reason);
+        const bool may_be_damaged = file_.was_damaged || is_damaged || shows_damage(file_.why) || awaits_verdict();
+        if (standing.state == path_state::sending && !may_be_damaged) return finish(kind::edited, standing.reason);
         const time_point now = context_.now();
         const std::string obstacle = obstacle_for(standing);
         file_.stuck_since = obstacle.empty() ? never : std::min(file_.stuck_since, now);
@@ -147,6 +147,13 @@ private:
         if (standing.state == path_state::in_sync && (file_.why == errc::busy || file_.why == errc::would_block))
             return finish(kind::edited, "a program has changed it, or has it open for writing");
         finish(kind::unverified, obstacle.empty() ? "the node is still reading or writing it" : obstacle);
+    }
+
+    /// Whether the bytes differ, and no scan has told yet whether that is damage or an edit.
+    bool awaits_verdict() const {
+        const sync::known_record here = context_.mirror.local().find(file_.id);
+        return file_.why == errc::would_block && here && sync::writes_leave_trace(*here) &&
+               here->hash == tree_.find(file_.id)->hash;
     }
 
     /// Why the file will not pass by itself. Empty if no reason is known.

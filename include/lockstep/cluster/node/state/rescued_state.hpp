@@ -78,7 +78,10 @@ result<> rescue_state(FileSystem& fs, typename FileSystem::directory& state, con
     if (!place) return place.error();
     LOCKSTEP_TRY(storage::detail::replace_durably(fs, *place, journal_file_name,
                                                   [&](auto& copy) { return detail::copy_content(fs, journal, copy); }));
-    LOCKSTEP_TRY(storage::replace_file_durably(fs, *place, boot_file_name, as_bytes(fs.boot_id())));
+    // The first and the eighth line of the note (docs/internals/formats/journal.md).
+    const std::string mount = detail::mount_id(fs, state);
+    const std::string note = fs.boot_id() + std::string(7, '\n') + (mount.empty() ? "" : mount + " ");
+    LOCKSTEP_TRY(storage::replace_file_durably(fs, *place, boot_file_name, as_bytes(note)));
     if (log) LOCKSTEP_TRY(storage::replace_file_durably(fs, *place, rescued_log_name, as_bytes(describe_files(*log))));
     LOCKSTEP_TRY(detail::write_member_files(fs, *place, files));
     return write_identity(fs, *place, identity);

@@ -117,9 +117,14 @@ inline bool same_inode(const file_status& a, const file_status& b) noexcept {
     return a.inode == b.inode && a.birth_ns == b.birth_ns && a.type == b.type;
 }
 
+/// Whether two stat results show that the file was written or replaced in between.
+inline bool shows_write(const file_status& a, const file_status& b) noexcept {
+    return !same_inode(a, b) || a.size != b.size || a.mtime_ns != b.mtime_ns;
+}
+
 /// Whether no write or chmod happened between two stat results. Ignores the ctime, which a rename changes too.
 inline bool same_state_but_ctime(const file_status& a, const file_status& b) noexcept {
-    return same_inode(a, b) && a.size == b.size && a.mode == b.mode && a.mtime_ns == b.mtime_ns;
+    return !shows_write(a, b) && a.mode == b.mode;
 }
 /// Whether no write, chmod or rename happened between two stat results.
 inline bool same_state(const file_status& a, const file_status& b) noexcept {

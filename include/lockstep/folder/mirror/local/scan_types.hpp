@@ -215,7 +215,7 @@ inline bool is_damage(const finding& found, const local_record& known) noexcept 
     if (found.was_written || !writes_leave_trace(known)) return false;
     // A new link may get the inode number of the old one, and no event of a write tells of that.
     if (known.type == folder::entry_type::symlink && found.disk.ctime_ns != known.disk.ctime_ns) return false;
-    return same_inode(known.disk, found.disk) && found.size == known.size && found.disk.mtime_ns == known.disk.mtime_ns;
+    return found.size == known.size && !shows_write(known.disk, found.disk);
 }
 
 /// Whether another known file was moved over `known`. `mv a b` must count as an edit of `b` even if the contents are

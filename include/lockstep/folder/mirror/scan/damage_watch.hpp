@@ -70,6 +70,7 @@ public:
 
     /// Completes a finding for the edit tracker. Returns false if the tracker must not get it.
     bool admits(sync::finding& found, std::uint64_t generation) {
+        context_.unjudged.erase(found.entry);
         if (found.disk.type != file_type::regular) return true;
         const sync::known_record known = local_.find(found.entry);
         if (known && sync::same_inode(known->disk, found.disk)) return admits_known(found, *known, generation);
@@ -105,7 +106,7 @@ private:
     };
 
     bool shows_write(const sync::finding& found, const sync::local_record& known) const {
-        return events_.shows_write(found, known) || unstamped_.explains(found.path);
+        return events_.shows_write(found, known) || unstamped_.explains(found.path, found.has_writer);
     }
 
     bool admits_known(sync::finding& found, const sync::local_record& known, std::uint64_t generation) {
@@ -121,7 +122,10 @@ private:
             return true;
         }
         const bool has_old_stamps = sync::rules_out_writes(known, found.disk);
-        if (!has_old_stamps && !known.doubted && awaits_events(found, generation)) return false;
+        if (!has_old_stamps && !known.doubted && awaits_events(found, generation)) {
+            context_.unjudged.insert(known.id);
+            return false;
+        }
         // Nobody needs a repair of a removed file. But a power failure may have hidden a write from the timestamps.
         if (has_old_stamps && known.suspect && !known.unverified && !context_.committed.find(known.id)) {
             tracker_.end_suspicion(known.id);

@@ -42,8 +42,10 @@ public:
     void closes_missed(std::uint64_t generation) { missed_in_ = std::min(missed_in_.value_or(generation), generation); }
 
     /// Whether a mapping, and not damage, is the likely cause if the file differs despite equal timestamps.
-    bool explains(const std::string& path) const {
-        return writes_at(path) == mapped_writes::unstamped || closes_.contains(path);
+    bool explains(const std::string& path, bool has_writer = false) const {
+        const mapped_writes writes = writes_at(path);
+        return writes == mapped_writes::unstamped || (has_writer && writes == mapped_writes::unknown) ||
+               closes_.contains(path);
     }
 
     /// Queues the reads. Call between two pieces of disk work. A close waits while `is_read(path)`, since that read may

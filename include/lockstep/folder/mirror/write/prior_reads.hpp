@@ -90,7 +90,7 @@ private:
     /// Steps wait for one attempt only. A scan cannot reach a file in a directory that is closed to its owner.
     bool is_pending(const sync::local_record& file) const {
         const auto path = file.suspect ? local_.path_of(file.id) : std::nullopt;
-        return path && (context_.scans.is_ready(*path) || large_.is_read(*path));
+        return path && (context_.scans.is_ready(*path) || large_.is_read(*path) || context_.unjudged.contains(file.id));
     }
 
     void begin_read(const sync::local_record& file) {

@@ -469,8 +469,9 @@ private:
 
     /// Damage in the last records looks like an incomplete write. But without a boot, only a kill leaves such a write,
     /// and the kernel then stops at a page.
-    bool is_damaged_end(std::uint64_t torn_bytes) const {
-        const bool is_same_boot = !note_.running_in.empty() && note_.running_in == fs_.boot_id();
+    bool is_damaged_end(std::uint64_t torn_bytes) {
+        const bool is_same_boot = !note_.running_in.empty() && note_.running_in == fs_.boot_id() &&
+                                  !detail::is_new_mount(note_, detail::mount_id(fs_, home()));
         return is_same_boot && torn_bytes != 0 && (journal_->bytes() + torn_bytes) % sync::detail::page_bytes != 0;
     }
 

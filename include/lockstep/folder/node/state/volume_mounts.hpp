@@ -5,11 +5,16 @@
 #include <lockstep/folder/mirror/local/local_tree.hpp>
 #include <lockstep/folder/node/state/boot_note.hpp>
 
+#include <algorithm>
 #include <set>
 #include <string>
-#include <utility>
 
 namespace lockstep::detail {
+
+/// False if the note has no mounts, as that of version 0.6.
+inline bool is_new_mount(const boot_note& note, const std::string& id) {
+    return !id.empty() && !note.mounts.empty() && (" " + note.mounts).find(" " + id + " ") == std::string::npos;
+}
 
 /// Puts the present mounts of the state and of all volumes into `note`. If one is new, the note forgets its boots.
 template <file_system FileSystem>
@@ -21,13 +26,10 @@ void note_mounts(FileSystem& fs, typename FileSystem::directory& root, typename 
         if (const auto top = fs.open_directory_at(root, path)) ids.insert(mount_id(fs, *top));
     });
     ids.erase(std::string());
-    const std::string before = " " + std::exchange(note.mounts, {});
-    bool has_new_mount = false;
-    for (const std::string& id : ids) {
-        note.mounts += id + " ";
-        has_new_mount = has_new_mount || before.find(" " + id + " ") == std::string::npos;
-    }
-    if (!has_new_mount || before == " ") return;  // version 0.6 has noted no mounts
+    const bool has_new_mount = std::ranges::any_of(ids, [&](const std::string& id) { return is_new_mount(note, id); });
+    note.mounts.clear();
+    for (const std::string& id : ids) note.mounts += id + " ";
+    if (!has_new_mount) return;
     note.recovered_in.clear();
     if (!note.running_in.empty()) note.running_in = boot_note::unknown_boot;
 }
