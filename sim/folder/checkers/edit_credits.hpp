@@ -136,6 +136,11 @@ public:
         return account_of(c.inode).closed.contains(content);
     }
 
+    /// Whether the file has had this content and mtime just before it was overwritten or has decayed.
+    bool had_bytes(const credit& c, std::uint64_t content, std::int64_t mtime_ns) const {
+        return account_of(c.inode).overwritten.contains({content, mtime_ns});
+    }
+
     bool stores(const metadata_piece& piece) const noexcept { return (piece.part & parts_) != 0; }
     /// A node with stand-ins merges a user's mode, owner and ACLs with the committed ones, so it sends values that its disk
     /// never had. It still needs a user's call.
@@ -195,12 +200,17 @@ private:
         std::optional<time_point> departed_at, acls_set_at;
         bool is_linked = false;  ///< a user has given it a second name
         std::optional<std::uint32_t> mode;
-        std::map<std::uint32_t, std::uint64_t> modes_until;  ///< for each former mode, the call that ended it
-        std::set<std::pair<aspect, std::uint64_t>> pieces;   ///< all values that its metadata has had
-        std::set<aspect> ever_set;                           ///< of all credits, also the spent ones
+        std::map<std::uint32_t, std::uint64_t> modes_until;            ///< for each former mode, the call that ended it
+        std::set<std::pair<aspect, std::uint64_t>> pieces;             ///< all values that its metadata has had
+        std::set<aspect> ever_set;                                     ///< of all credits, also the spent ones
+        std::set<std::pair<std::uint64_t, std::int64_t>> overwritten;  ///< contents, each with its mtime
     };
 
     void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
+    void altering(const disk_inode& file, alteration how) override {
+        if (disk_.actor() == sim_disk::user && (how == alteration::overwrite || how == alteration::decay))
+            accounts_[file.serial].overwritten.emplace(edit_history::key(file.content), file.mtime_ns);
+    }
     void sync_failed(const disk_inode& file) override {
         accounts_[file.serial].may_tear = accounts_[file.serial].has_failed_sync = true;
     }

@@ -115,7 +115,8 @@ private:
 
     std::string new_file() {
         // The credit of a user who has moved the torn file since must stay.
-        if (!claim(aspect::torn, content()) && !claim(aspect::content, content()) && !claim_with_its_directory())
+        if (!claim(aspect::torn, content()) && !claim(aspect::content, content()) && !claim_with_its_directory() &&
+            !claim_undamaged())
             return "a new file";
         claim_along(aspect::arrival, type());
         claim_along(aspect::mode, command_.mode);
@@ -130,11 +131,19 @@ private:
                claim(aspect::departure, type(), content()) && credits_.was_closed_with(claimed_.back(), content());
     }
 
+    /// A new name of a file may bring the bytes that the file had before they changed without a sign of a write.
+    bool claim_undamaged() {
+        const auto named = credits_.find(command_.path, aspect::arrival, type(), content());
+        if (!named || !credits_.had_bytes(*named, content(), command_.mtime_ns)) return false;
+        claimed_.push_back(*named);
+        return true;
+    }
+
     std::string new_content() {
         if (after_.find(own_id())) return new_file().empty() || claim_torn_original() ? "" : "a conflict copy";
         if (!before_.find(command_.entry)) return new_file();
         if (before_.find(command_.entry)->hash == command_.hash && claim(aspect::torn, content())) return {};
-        if (!claim(aspect::content, content()))
+        if (!claim(aspect::content, content()) && !claim_undamaged())
             return credits_.find(command_.path, aspect::torn, content()) ? "torn bytes as an edit" : "an edit";
         claim_along(aspect::mtime, mtime());  // a power failure may keep the bytes of a write without its time
         return sets_all() ? "" : new_mode();
@@ -241,6 +250,20 @@ private:
     bool has_old_format_;
     std::vector<edit_credits::credit> claimed_;
 };
+
+/// Damaged bytes are proposed under the name of a conflict copy, in case their file is removed first. Returns the
+/// command with the path at which the node's disk has them.
+folder::command with_path_on_disk(folder::command command, const edit_credits& credits) {
+    const std::size_t mark = command.path.rfind(".conflict-n");
+    if (command.hash.empty() || command.content_base != log_index{} || mark == std::string::npos) return command;
+    if (!folder::conflict_mark_of(command.where.name)) return command;
+    std::string original = command.path;
+    original.erase(mark, original.find('.', mark + 1) - mark);
+    const std::uint64_t content = edit_history::key(command.hash);
+    if (credits.find(original, aspect::content, content) || credits.find(original, aspect::torn, content))
+        if (!credits.find(command.path, aspect::content, content)) command.path = std::move(original);
+    return command;
+}
 
 }  // namespace
 
@@ -362,8 +385,11 @@ bool provenance::follows_lost_removal(const folder::command& command, const fold
     });
 }
 
-void provenance::applied(log_index index, const folder::command& command, const folder::tree& after) {
+void provenance::applied(log_index index, const folder::command& logged, const folder::tree& after) {
     if (index <= judged_) return;
+    const auto author = nodes_.find(logged.session.node);
+    const folder::command command =
+        author == nodes_.end() ? logged : with_path_on_disk(logged, author->second->credits);
     judged_ = index;
     const folder::tree before = std::exchange(tree_, after);
     const node_id id = command.session.node;

@@ -2,6 +2,7 @@
 // once. So a node without users proposes nothing, whatever happens to it.
 // - Bytes that a power failure has torn may only become a conflict copy or a new file. After a clean stop, that does
 //   not hold for the mixed pages of two versions.
+// - A new name of a damaged file may bring its good bytes.
 // - A save that follows a lost one may replace the conflict copy. One that restores an earlier version may remove it.
 // - A removal that loses against an edit may remove that copy too. The edited file may take its path back from a new
 //   one, which is removed if it has an earlier content of that file.
@@ -73,7 +74,7 @@ public:
     /// Call when a node has installed a snapshot, which replaces the entries after `applied` up to `last`.
     void installed(node_id id, log_index applied, log_index last);
     /// Call whenever a node has applied a command.
-    void applied(log_index index, const folder::command& command, const folder::tree& after);
+    void applied(log_index index, const folder::command& logged, const folder::tree& after);
 
 private:
     struct watched_node;

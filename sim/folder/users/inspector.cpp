@@ -25,6 +25,7 @@ public:
 
     void started() {
         verification_.reset();
+        if (std::exchange(has_started_, true)) answers_.events_lost();
         readiness_.started(owner_.applied_);
     }
 
@@ -49,6 +50,7 @@ public:
         machine_.disk().decay(*file);
         cluster_.history.decayed({id_, path, sha256(file->content)});
         cluster_.history.stood(file->content);
+        if (random_.one_in(2)) renew_ctime(cluster_.root + "/" + path, file->mode);
     }
 
     void verify_at_rest() {
@@ -71,6 +73,19 @@ private:
     static constexpr duration patience = std::chrono::seconds(120);
 
     bool has_files() const { return cluster_.members.kind_of(id_) != member_kind::witness; }
+
+    /// As `chmod -R` does for a file that has the mode already.
+    void renew_ctime(const std::string& path, std::uint32_t mode) {
+        sim_disk& disk = machine_.disk();
+        const std::size_t slash = path.rfind('/');
+        const auto parent = disk.open_directory(sim_disk::user, path.substr(0, slash));
+        if (!parent) return;
+        if (const auto file = disk.open_entry(sim_disk::user, *parent, path.substr(slash + 1))) {
+            (void)disk.set_mode(*file, mode);
+            disk.close(*file);
+        }
+        disk.close(*parent);
+    }
 
     template <class F>
     void within(duration pause_max, F f) {
@@ -96,6 +111,7 @@ private:
         node->ask_peers();
         const node_status s = node->status();
         note_disk_failures();
+        note_lost_events(s);
         answers_.counted(s.damages_found);
         const bool has_no_vote = lacks_vote(node->core);
         readiness_.probed(s, node->committed, owner_.applied_, has_no_vote && !node->may_be_rolled_back);
@@ -123,6 +139,9 @@ private:
                (!has_files() || std::ranges::any_of(members.committed().voters, is_lost));
     }
 
+    void note_lost_events(const node_status& s) {
+        if (s.polling || s.rescans != 0) answers_.events_lost();
+    }
     void note_disk_failures() {
         if (machine_.counts().failed_calls != 0 || cluster_.losses.at(id_).has_damaged_chunks()) answers_.disk_failed();
     }
@@ -153,6 +172,7 @@ private:
             const auto node = cluster_.node(id_);
             if (!node) return;
             note_disk_failures();
+            if (progress.is_last) note_lost_events(node->status());
             answers_.answered(progress, node->committed);
             if (progress.is_last) verification_.reset();
             else read_on();
@@ -169,6 +189,7 @@ private:
     verify_answers answers_;
     std::shared_ptr<verification> verification_;
     bool is_awaited_ = false;
+    bool has_started_ = false;
 };
 
 inspector::inspector(cluster_view cluster) : cluster_(std::move(cluster)) {}
