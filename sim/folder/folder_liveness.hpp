@@ -227,13 +227,12 @@ private:
         }
     }
 
-    /// A damaged file that nothing reads would differ for ever, so a user touches it. Returns false if there is none.
+    /// A damaged file that nothing reads would differ for ever, so a user runs chmod. Returns false if there is none.
     bool touch_unnoticed_damage(node_id id) {
         const std::string name = of_.damage.unnoticed_on(id);
         if (name.empty()) return false;
-        of_.damage.excuse(id);
         if (touched_.emplace(id, name).second)
-            of_.users[id.value - 1]->user.start({{{}, id, --last_edit_, 0, {edit_verb::touch, name, {}}}});
+            of_.users[id.value - 1]->user.start({{{}, id, --last_edit_, 0, {edit_verb::chmod, name, {}, 0600}}});
         return true;
     }
 

@@ -150,7 +150,7 @@ public:
         const auto opened = journal_->open();
         REQUIRE_FALSE(opened.error.code);
         sync::journal_state state = test::replay_journal(opened.records).value();
-        state.rebooted = std::exchange(boot_, fs().boot_id()) != fs().boot_id();
+        state.rebooted = std::exchange(power_losses_, disk().power_losses()) != disk().power_losses();
         folder::tree committed;  // the cluster has not removed or written any recorded entry
         state.synced.for_each([&](const sync::local_record& r) {
             committed.put({r.id,
@@ -263,7 +263,7 @@ private:
     sim::sim_network network_;
     sim::machine box_;
     sync::root_location root_{"/r", "m"};
-    std::string boot_ = "0";  ///< of the last start
+    std::uint64_t power_losses_ = 0;  ///< at the last start
     std::optional<journal_type> journal_;
     std::uint64_t nonce_ = 0;
 };

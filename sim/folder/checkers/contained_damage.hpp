@@ -1,5 +1,5 @@
-// Checks that a file whose bit has flipped never replaces the cluster's version. This holds if the node had finished
-// with the file before, and no user of that node touches it. So only the files of rotting_files.hpp count.
+// Checks that a file whose bit has flipped never takes a name other than that of a conflict copy, whoever changes its
+// rights or its name, or removes it. This holds if the node had finished with the file before.
 // Source: docs/operating/files.md, "Damaged files".
 #pragma once
 
@@ -7,6 +7,7 @@
 
 #include <lockstep/folder/codec/command.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
+#include <lockstep/folder/tree/conflict_mark.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <algorithm>
@@ -35,25 +36,26 @@ public:
             const node_view node = view_(file.session.node);
             if (!node.tracker || node.tracker->session() == file.session) continue;
             file.session = node.tracker->session();
-            if (!knows_stamps(node, file.entry)) file.is_excused = true;
+            if (!knows_bytes(node, file.entry)) file.is_excused = true;
         }
     }
 
     void applied(const raft::entry& e) {
         if (watched_.empty() || e.kind != raft::entry_kind::command) return;
         const auto command = decode_command(e.data);
-        if (!command || command->what != folder::operation::write || command->content_base == log_index{}) return;
+        if (!command || command->hash.empty()) return;
+        // Without a base, a write becomes a conflict copy, unless the file was removed: then it gets its own place.
+        const bool is_copy = command->content_base == log_index{} && folder::conflict_mark_of(command->where.name);
         const auto is_spread = [&](const watched& file) {
-            const node_view node = view_(file.session.node);
-            // A file that has left the directory is compared by its bytes alone.
-            const bool is_in_place = node.tracker && has_read(*node.tracker, command->entry, file.bad);
-            return !file.is_excused && file.session.node == command->session.node && file.bad == command->hash &&
-                   is_in_place;
+            return !is_copy && !file.is_excused && file.session.node == command->session.node &&
+                   file.bad == command->hash && !file.is_committed;
         };
         world_.judged(checker_id::contained_damage);
         if (std::ranges::any_of(watched_, is_spread))
             world_.fail(exit_class::correctness, "node " + std::to_string(command->session.node.value) +
                                                      " took the damage of " + command->path + " for an edit");
+        // From now on, the bytes are a file like any other.
+        for (watched& file : watched_) file.is_committed = file.is_committed || file.bad == command->hash;
     }
 
     /// The name of a damaged file that the node has not found, or an empty string. Precondition: its mirror runs.
@@ -69,37 +71,30 @@ public:
         return {};
     }
 
-    /// Call before a user of the node touches a damaged file.
-    void excuse(node_id id) {
-        std::erase_if(watched_, [id](const watched& file) { return file.session.node == id; });
-    }
-
 private:
     struct watched {
         session_id session;  ///< the latest of the damaged node
         entry_id entry;
         content_hash bad;
         bool is_excused = false;
+        bool is_committed = false;
     };
 
     void watch(const edit_history::decay& decay) {
         const node_view node = view_(decay.node);
-        if (!node.tracker || !decay.path.starts_with(rot_prefix)) return;
+        const inode_ptr file = node.disk->find(root_ + "/" + decay.path);
+        // In memory, each difference is an edit.
+        if (!node.tracker || !file || !file->pool->options.stamps_mappings) return;
         const sync::known_record known = node.tracker->local().find_path(decay.path);
         const folder::entry* const e = known ? node.committed->find(known->id) : nullptr;
-        if (e && sync::holds(*known, *e) && knows_stamps(node, e->id))
+        const bool is_at_rest = known && known->disk.ctime_ns == file->ctime_ns && file->writers == 0;
+        if (e && sync::holds(*known, *e) && is_at_rest && knows_bytes(node, e->id))
             watched_.push_back({node.tracker->session(), e->id, decay.hash});
     }
 
-    bool knows_stamps(const node_view& node, entry_id id) const {
+    static bool knows_bytes(const node_view& node, entry_id id) {
         const sync::known_record known = node.tracker->local().find(id);
-        const inode_ptr file = known ? node.disk->find(root_ + "/" + known->where.name) : nullptr;
-        return file && (known->stamps_trusted || known->doubted) && known->disk.ctime_ns == file->ctime_ns;
-    }
-
-    static bool has_read(const sync::edit_tracker& tracker, entry_id id, const content_hash& hash) {
-        const sync::known_record known = tracker.local().find(id);
-        return known && known->hash == hash;
+        return known && sync::writes_leave_trace(*known);
     }
 
     world& world_;

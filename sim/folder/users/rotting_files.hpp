@@ -1,4 +1,4 @@
-// Files of which a bit flips on one node, while the user of another node changes their attributes and names.
+// Files of which a bit flips on one node, while users there and on another node change their rights and names.
 #pragma once
 
 #include <sim/core/tunables.hpp>
@@ -42,13 +42,16 @@ inline std::vector<planned_edit> draw_rotting_files(const world& w, std::uint64_
         for (std::uint64_t round = 0; round < rounds; ++round) {
             pause();
             if (!rots) add(editor, {edit_verb::patch, name, {}});
+            const node_id tidier = rots && random.one_in(2) ? victim : editor;
             if (random.one_in(2)) {
-                add(editor, {edit_verb::move, name, name + "m"});
+                add(tidier, {edit_verb::move, name, name + "m"});
                 name += "m";
             }
-            if (random.one_in(2)) add(editor, {edit_verb::chmod, name, {}, 0600 + round});
+            if (random.one_in(2)) add(tidier, {edit_verb::chmod, name, {}, 0600 + round});
+            if (random.one_in(8)) add(tidier, {edit_verb::link, name, name + "-" + std::to_string(round)});
             if (random.one_in(4)) add(editor, {edit_verb::touch, name, {}});
         }
+        if (random.one_in(4)) add(editor, {edit_verb::remove, name, {}});
     }
     return edits;
 }

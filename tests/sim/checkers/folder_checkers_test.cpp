@@ -381,13 +381,13 @@ TEST_CASE("a damaged file may become a conflict copy, but no edit") {
 
     raft::entry logged;
     logged.kind = raft::entry_kind::command;
+    const bool has_base = GENERATE(false, true), has_name_of_copy = GENERATE(false, true);
+    if (has_base) edit.content_base = log_index(2);
+    if (has_name_of_copy) edit.path = edit.where.name = "save-rot.conflict-n1-2";
     logged.data = encode_command(edit);
     damage.applied(logged);
-    CHECK(b.verdict().empty());
-    edit.content_base = log_index(2);
-    logged.data = encode_command(edit);
-    damage.applied(logged);
-    CHECK(b.failed_checker() == "contained_damage");
+    if (has_name_of_copy && !has_base) CHECK(b.verdict().empty());
+    else CHECK(b.failed_checker() == "contained_damage");
 }
 
 TEST_CASE("each directory must end with a mode that a user gave") {
