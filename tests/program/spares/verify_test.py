@@ -1,20 +1,17 @@
 """`lockstep verify`, and what real nodes do about files that their disk damages."""
-import fcntl
 import json
 import mmap
 import os
 import signal
-import struct
 import subprocess
 import sys
 import time
 from typing import Any
 
-from nodes import Cluster, Node, cluster, request, skip, tool, until
+from disks.decay import BLOCK, decay, has, mount_disk
+from nodes import Cluster, Node, cluster, request, skip, until
 
-BLOCK = 4096
 MIB = 1 << 20
-FIBMAP = 1
 THIN = ("--spare-max", "0")
 
 
@@ -24,16 +21,6 @@ def run(node: Node, *words: str) -> subprocess.CompletedProcess[str]:
 
 def status(node: Node) -> Any:
     return json.loads(node.ask("status", "--json"))
-
-
-def mount_disk(nodes: Cluster) -> None:
-    """For the next node."""
-    disk = nodes.root / f"node{len(nodes.nodes) + 1}"
-    disk.mkdir()
-    subprocess.check_output([tool("mkfs.ext4"), "-q", "-b", str(BLOCK), f"{disk}.image", "300M"])
-    if subprocess.run(["mount", "-o", "loop", f"{disk}.image", disk]).returncode != 0:
-        skip("this machine has no loop devices")
-    nodes.cleanup.callback(subprocess.run, ["umount", "--lazy", disk])
 
 
 def thin_pair(nodes: Cluster, *options: str) -> tuple[Node, Node]:
@@ -54,26 +41,6 @@ def add_files(author: Node, **sizes: int) -> dict[str, bytes]:
 
 def drop_spares(node: Node) -> None:
     until("the spares are dropped", lambda: node.ask("history", "trim") and status(node)["chunk_bytes"] < MIB)
-
-
-def decay(node: Node, *names: str, stays_cached: bool = False) -> None:
-    """Changes the first bytes of each file below its file system."""
-    time.sleep(3)  # the node reads a new file again, until its timestamps can reveal a write
-    node.barrier()
-    for name in names:
-        with open(node.directory / name, "rb") as file, open(f"{node.directory.parent}.image", "r+b", 0) as image:
-            os.fsync(file.fileno())
-            (block,) = struct.unpack("i", fcntl.ioctl(file, FIBMAP, struct.pack("i", 0)))
-            os.pwrite(image.fileno(), b"decayed", block * BLOCK)
-            if not stays_cached:
-                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-
-
-def has(node: Node, files: dict[str, bytes]) -> bool:
-    try:
-        return all((node.directory / name).read_bytes() == content for name, content in files.items())
-    except FileNotFoundError:
-        return False
 
 
 def files_of_all_sizes_are_repaired(nodes: Cluster) -> None:
@@ -136,7 +103,7 @@ def known_damage_stays_damage_after_a_chmod_or_a_rename(nodes: Cluster) -> None:
 
 
 def edits_are_no_damage(nodes: Cluster) -> None:
-    one = nodes.add("--watcher", "polling")
+    one = nodes.add()
     add_files(one, tagged=BLOCK, mapped=BLOCK)
     with open(one.directory / "mapped", "r+b") as file, mmap.mmap(file.fileno(), 0) as mapped:
         mapped[:5] = b"first"
