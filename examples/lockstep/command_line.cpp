@@ -315,6 +315,13 @@ void add_untrack(CLI::App& app, command_line& line) {
     untrack.footer("The files of the other nodes stay in the history.");
 }
 
+void add_release(CLI::App& app, command_line& line) {
+    CLI::App& release =
+        add_listing(app, "release", "send files that this node withholds since they were ignored", line);
+    add_operand(release, "PATH", "a withheld file or directory, or a directory above such files");
+    release.footer("`lockstep status` lists the withheld paths. A reader sets them aside instead.");
+}
+
 void add_verify(CLI::App& app, command_line& line) {
     CLI::App& verify = add_listing(app, "verify", "read this node's files, and repair those that are damaged", line);
     add_operand(verify, "[PATH]", some_path_help);
@@ -427,7 +434,7 @@ void group_commands(CLI::App& app) {
     };
     group("Everyday", {"run", "status", "page", "why", "invite"});
     group("Scripting", {"barrier", "watch", "lock", "unlock"});
-    group("Repair", {"accept-removals", "restore-removals", "conflicts", "resolve", "untrack", "verify"});
+    group("Repair", {"accept-removals", "restore-removals", "conflicts", "resolve", "untrack", "release", "verify"});
     group("History", {"log", "show", "cat", "restore", "history"});
     group("Cluster", {"members", "member", "secure", "transfer", "leave", "recover"});
 }
@@ -568,6 +575,7 @@ std::variant<command_line, int> read_command_line(std::vector<std::string> argum
     add_file_commands(app, line);
     add_history_commands(app, line);
     add_untrack(app, line);
+    add_release(app, line);
     add_verify(app, line);
     add_watch(app, line);
     add_lock(app, line);

@@ -38,6 +38,7 @@ constexpr help_example help_examples[] = {
     {"resolve", "resolve ~/shared/plan.conflict-n2-15.txt --merge", "keep the changes of both versions"},
     {"untrack", "untrack ~/shared/node_modules", "after you have added the rule node_modules/"},
     {"untrack", "untrack ~/shared --all --dry-run", "list the replicated paths that a rule matches"},
+    {"release", "release ~/shared/notes.log", "after another node has removed the rule *.log"},
     {"verify", "verify ~/shared", "check all files of this node"},
     {"lock", "lock -C ~/shared nightly -- date", "run date while no other node holds the lock nightly"},
     {"invite", "invite ~/shared --reader", "invite a machine that only receives"},

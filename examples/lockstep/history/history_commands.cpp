@@ -36,6 +36,7 @@ constexpr history_command all_history_commands[] = {
     {"conflicts", print_conflicts},
     {"resolve", resolve_conflicts, "COPY"},
     {"untrack", untrack_paths, "PATH"},
+    {"release", release_paths, "PATH"},
 };
 
 /// Reads "FIRST-LAST", or a single index.

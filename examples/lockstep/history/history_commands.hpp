@@ -43,6 +43,7 @@ int trim_history(node_connection& node, const history_request& asked);
 int purge_history(node_connection& node, const history_request& asked);
 int restore_paths(node_connection& node, const history_request& asked);
 int resolve_conflicts(node_connection& node, const history_request& asked);
+int release_paths(node_connection& node, const history_request& asked);
 int untrack_paths(node_connection& node, const history_request& asked);
 int watch_changes(node_connection& node, const history_request& asked);
 

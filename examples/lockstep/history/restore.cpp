@@ -59,12 +59,8 @@ void print_tally(const local_node& place, const history_request& asked, const re
         print_line("to undo: " + undo_command(place, asked.path, undo_index));
 }
 
-/// Older rules would send ignored files to all nodes, and undoing the restore would then remove them.
+/// The rules are a setting rather than a part of the files: with older ones, all nodes would send new build products.
 void leave_ignore_rules(const history_request& asked, restore_plan& plan, tree_items& current) {
-    // Removing a conflict copy of the rules would take them back.
-    std::erase_if(current, [&](const auto& item) {
-        return asked.path.empty() && lockstep::folder::is_copy_of(item.first, lockstep::folder::ignore_file_name);
-    });
     const auto rules = current.find(std::string(lockstep::folder::ignore_file_name));
     if (!asked.path.empty() || rules == current.end() || rules->second.is_directory()) return;
     const auto old = plan.wanted.extract(rules->first);

@@ -8,6 +8,7 @@
 #include <lockstep/folder/http/wording/json_fields.hpp>
 #include <lockstep/folder/mirror/local/rights_fit.hpp>
 #include <lockstep/folder/spares/options.hpp>
+#include <lockstep/folder/tree/ignore_rules.hpp>
 #include <lockstep/folder/tree/path.hpp>
 
 #include <unistd.h>
@@ -336,6 +337,7 @@ std::optional<restorer::old_entry> restorer::release_closed(const std::string& p
 /// A large file is retired even if it has a spare, since the node may drop that at any time.
 std::optional<restorer::old_entry> restorer::release(const std::string& path, const lockstep::file_status& seen) {
     if (!is_in_history(path, seen)) return std::nullopt;
+    if (path == lockstep::folder::ignore_file_name && !withhold_ignored(path)) return std::nullopt;
     if (seen.type != lockstep::file_type::regular) return old_entry{seen};
     const tree_item& item = current_.at(path);
     if (moved_.is_awaited(item))
@@ -343,6 +345,14 @@ std::optional<restorer::old_entry> restorer::release(const std::string& path, co
     if (item.size < lockstep::spares::options{}.thin_bytes_min) return old_entry{seen};
     if (disk_.can_retire(path)) return old_entry{seen, item.sha256};
     return has_other_copy(path) ? std::optional(old_entry{seen}) : std::nullopt;
+}
+
+/// Whoever goes back to other rules does not mean to publish this node's ignored files.
+bool restorer::withhold_ignored(const std::string& path) {
+    if (asked_.is_dry || !asked_.to.empty()) return true;
+    const answer got = node_.post("/withhold");
+    if (!got.problem.empty()) return fail(path, got.problem);
+    return got.status == 200 || fail(path, "the node would send its ignored files: " + unexpected_answer_text({}, got));
 }
 
 bool restorer::has_other_copy(const std::string& path) {

@@ -55,6 +55,7 @@ private:
     /// Call before an entry is overwritten or removed. Complains, and returns nothing, if the history would lack it.
     std::optional<old_entry> release(const std::string& path, const lockstep::file_status& seen);
     bool is_in_history(const std::string& path, const lockstep::file_status& seen);
+    bool withhold_ignored(const std::string& path);
     bool has_other_copy(const std::string& path);
     bool place(const std::string& path, const wanted_item& wanted);
     bool leave_in_place(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen);

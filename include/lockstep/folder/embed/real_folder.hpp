@@ -50,6 +50,8 @@ public:
         return node_.decide_removals(path, choice);
     }
     result<> untrack(const std::string& path) override { return node_.untrack(path); }
+    result<std::size_t> release(const std::string& path) override { return node_.release(path); }
+    result<> withhold() override { return node_.withhold(); }
     result<> announce_rights(const std::string& path, std::optional<sync::rights_announcement> rights) override {
         return node_.announce_rights(path, std::move(rights));
     }

@@ -43,6 +43,9 @@ struct admin_hooks {
         open_barrier_at{};
     /// Without it, POST /announce-rights is refused.
     unique_function<result<>(const std::string& path, std::optional<sync::rights_announcement>)> announce_rights{};
+    /// Without these, POST /release and POST /withhold are refused.
+    unique_function<result<std::size_t>(const std::string& path)> release{};
+    unique_function<result<>()> withhold{};
     /// Whether the cluster has no keys. Only then does a port answer the status, barriers and decisions about held
     /// removals without the token. Without it, the cluster counts as one with keys.
     unique_function<bool()> is_open_cluster{};
@@ -61,6 +64,8 @@ inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory)
     hooks.locks = &node.locks();
     hooks.verify = [&node](const std::string& path) { return node.verify(path); };
     hooks.untrack = [&node](const std::string& path) { return node.untrack(path); };
+    hooks.release = [&node](const std::string& path) { return node.release(path); };
+    hooks.withhold = [&node] { return node.withhold(); };
     hooks.announce_rights = [&node](const std::string& path, auto rights) {
         return node.announce_rights(path, std::move(rights));
     };

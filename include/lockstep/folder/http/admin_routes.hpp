@@ -21,6 +21,7 @@
 #include <lockstep/folder/http/untrack_route.hpp>
 #include <lockstep/folder/http/verify_route.hpp>
 #include <lockstep/folder/http/why_route.hpp>
+#include <lockstep/folder/http/withheld_routes.hpp>
 
 #include <boost/json/parse.hpp>
 
@@ -45,6 +46,8 @@ public:
         add(event_routes(history_));
         routes_.push_back(base_route(history_));
         routes_.push_back(untrack_route(hooks_));
+        routes_.push_back(release_route(hooks_));
+        routes_.push_back(withhold_route(hooks_));
         routes_.push_back(announce_route(hooks_));
         routes_.push_back(why_route(hooks_));
         routes_.push_back(verify_route(hooks_));
@@ -111,11 +114,11 @@ private:
     member_kind node_kind() const { return hooks_.kind ? hooks_.kind() : member_kind::data; }
     /// Only a data member edits files, and a witness knows none.
     bool is_for_kind(const std::string& path) const {
-        for (const char* edits :
-             {"/accept-removals", "/history/purge", "/page-restore", "/page-resolve", "/untrack", "/announce-rights"})
+        for (const char* edits : {"/accept-removals", "/history/purge", "/page-restore", "/page-resolve", "/untrack",
+                                  "/withhold", "/announce-rights"})
             if (path == edits) return node_kind() == member_kind::data;
         for (const char* reads : {"/restore-removals", "/history", "/history/trim", "/log", "/tree", "/conflicts",
-                                  "/base", "/file", "/copy", "/events", "/why", "/verify"})
+                                  "/base", "/file", "/copy", "/events", "/why", "/verify", "/release"})
             if (path == reads) return node_kind() != member_kind::witness;
         return true;
     }

@@ -50,6 +50,8 @@ public:
     virtual void why(std::string path, unique_function<void(path_explanation)> done) = 0;
     virtual std::size_t decide_removals(const std::string& path, removal_choice choice) = 0;
     virtual result<> untrack(const std::string& path) = 0;
+    virtual result<std::size_t> release(const std::string& path) = 0;
+    virtual result<> withhold() = 0;
     virtual result<> announce_rights(const std::string& path, std::optional<sync::rights_announcement> rights) = 0;
     virtual lockstep::history::reader& history() = 0;
     virtual lock_service& locks() = 0;

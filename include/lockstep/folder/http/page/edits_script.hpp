@@ -21,7 +21,6 @@ import { capitalised, nameOf, pathText, percentEncoded, rawPath, sizeText, timeT
 /** A download passes through the browser's memory, because a link cannot send the session. */
 const DOWNLOAD_BYTES_MAX = 1024 ** 3;
 const DOWNLOAD_START_MS = 60_000;
-const OLD_RULES = " Files that these rules do not ignore are then sent to every node.";
 
 const dialog = /** @type {HTMLDialogElement} */ (byId("question"));
 /** A question is being prepared, or its answer is being carried out. */
@@ -138,7 +137,7 @@ async function ask(prepare) {
     redraw("question-title", [title]);
     redraw("subject", [visible(pathText(path), "name")]);
     redraw("versions", versions.map(versionRow));
-    redraw("effect", [effect + (path === ".lockstepignore" ? OLD_RULES : "")]);
+    redraw("effect", [effect]);
     showOutcome("unknown", "");
     offer(choices);
     dialog.showModal();
