@@ -217,7 +217,7 @@ public:
             if (*once) member_.changes().hand_over(std::exchange(*once, {}));
         });
         rt_.schedule(rt_.now() + last_saves_max, go_on);
-        mirror_->flush(go_on);
+        mirror_->flush(go_on, {}, {"", /*searches=*/false});
     }
 
     /// Asks each peer up to which log index its directory is up to date. status() includes the latest answers.
