@@ -31,6 +31,7 @@ barrier_result without_paths(barrier_result result) {
             case barrier_failure::disk_absent: return "the disk of a path is not mounted on this node";
             case barrier_failure::removal_held: return "a path is missing on this node, but nobody removed it";
             case barrier_failure::ignore_error: return "this node cannot use its ignore rules";
+            case barrier_failure::too_large: return "a file on this node is too large";
             case barrier_failure::late: break;
         }
         return "the time is over, and the edits are not on all nodes yet";

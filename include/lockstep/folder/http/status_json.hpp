@@ -200,8 +200,8 @@ inline std::string to_json(const node_status& s) {
 
 /// `index` covers the edits that the barrier has waited for.
 inline std::string to_json(const barrier_result& result, std::optional<log_index> index = std::nullopt) {
-    static constexpr std::string_view reasons[] = {"late",        "unwritable",   "unreadable",
-                                                   "disk_absent", "removal_held", "ignore_error"};
+    static constexpr std::string_view reasons[] = {"late",         "unwritable",   "unreadable", "disk_absent",
+                                                   "removal_held", "ignore_error", "too_large"};
     const std::string_view reason = result.ok ? std::string_view{} : reasons[static_cast<std::size_t>(result.why)];
     boost::json::array not_waited_for;
     for (const node_id node : result.not_waited_for) not_waited_for.emplace_back(node.value);

@@ -39,13 +39,13 @@ public:
 
     void add_if_unreadable(const sync::finding& found) {
         if (found.what == sync::finding::kind::unreadable && !is_lost_and_found(found))
-            unreadable_[found.path] = stamp_of(found.disk);
+            unreadable_[found.path] = {stamp_of(found.disk), sync::is_too_large(found.disk.size)};
     }
 
     /// The paths that a new barrier must scan.
     std::vector<sync::scan_target> targets() const {
         std::vector<sync::scan_target> all;
-        for (const auto& [path, stamp] : unreadable_)
+        for (const auto& [path, file] : unreadable_)
             all.push_back({.path = path, .inside = path.empty(), .deep = true});
         for (const auto& path : unwatched_) all.push_back({.path = path, .by_other_name = true});
         return all;
@@ -54,12 +54,20 @@ public:
     std::size_t unreadable_count() const noexcept { return unreadable_.size(); }
     left_out unreadable() const {
         left_out edits;
-        for (const auto& [path, stamp] : unreadable_)
-            edits.add(path, barrier_failure::unreadable, "this node cannot read it", stamp);
+        for (const auto& [path, file] : unreadable_) {
+            if (file.is_too_large)
+                edits.add(path, barrier_failure::too_large, explain(sync::skip_reason::too_large), file.stamp);
+            else edits.add(path, barrier_failure::unreadable, "this node cannot read it", file.stamp);
+        }
         return edits;
     }
 
 private:
+    struct unread_file {
+        std::int64_t stamp = 0;
+        bool is_too_large = false;
+    };
+
     /// Only the superuser can read lost+found. It contains no users' edits, so it must not make barriers fail.
     static bool is_lost_and_found(const sync::finding& found) {
         return found.disk.type == file_type::directory && folder::split_last(found.path).second == "lost+found";
@@ -82,7 +90,7 @@ private:
         }
     }
 
-    std::map<std::string, std::int64_t> unreadable_;  ///< with their stamps
+    std::map<std::string, unread_file> unreadable_;
     std::set<std::string> unwatched_;
 };
 

@@ -6,6 +6,7 @@
 #include <lockstep/content/cutter.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
+#include <lockstep/folder/mirror/local/size_limit.hpp>
 #include <lockstep/folder/mirror/local/sparse.hpp>
 #include <lockstep/folder/mirror/local/staging.hpp>
 #include <lockstep/folder/mirror/local/torn_bytes.hpp>
@@ -98,6 +99,10 @@ public:
     cut_progress next() {
         cut_progress out;
         if (!file_ && !open(out)) return out;
+        if (is_too_large(found_.disk.size, accepted_bytes_)) {  // it may grow at any time
+            out.error = errc::too_large;
+            return out;
+        }
         note_settled_stamps();
         const auto piece = read(out);
         if (!piece) return out;
@@ -388,6 +393,7 @@ private:
     file_status last_;           ///< the file status after the previous piece
     bool written_over_ = false;  ///< whether the file was overwritten during the previous piece
     std::string staged_;
+    std::uint64_t accepted_bytes_ = staged_.empty() ? found_.disk.size : 0;  ///< by the scan
     std::optional<content_hash> expected_;
     content::cutter cut_;
     std::size_t chunks_ = 0;                     ///< number of chunks so far

@@ -1,6 +1,8 @@
 // Why a path on this disk is not replicated.
 #pragma once
 
+#include <lockstep/folder/mirror/local/size_limit.hpp>
+
 #include <cstdint>
 #include <string>
 
@@ -8,6 +10,7 @@ namespace lockstep::sync {
 
 enum class skip_reason : std::uint8_t {
     unreadable,
+    too_large,
     always_changing,
     special,
     invalid_name,
@@ -28,6 +31,8 @@ enum class skip_reason : std::uint8_t {
 inline std::string explain(skip_reason why) {
     switch (why) {
         case skip_reason::unreadable: return "cannot be read";
+        case skip_reason::too_large:
+            return "it is larger than the limit of " + std::to_string(file_bytes_max >> 30) + " GiB";
         case skip_reason::always_changing: return "a program writes to it without a pause";
         case skip_reason::special: return "not a file, directory or symbolic link";
         case skip_reason::invalid_name: return "its name cannot be replicated";

@@ -163,6 +163,7 @@ enum class barrier_failure : std::uint8_t {
     disk_absent,   ///< a path's file system is not mounted, or is hidden by another mount
     removal_held,  ///< a path is missing here, without evidence that somebody removed it
     ignore_error,  ///< `.lockstepignore` cannot be used, so this node may ignore other paths than it should
+    too_large,     ///< a file on this node is larger than sync::file_bytes_max
 };
 
 struct barrier_result {

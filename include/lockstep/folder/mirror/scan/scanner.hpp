@@ -507,6 +507,9 @@ private:
             out_.findings.push_back(std::move(found));
             return;
         }
+        // A reader sends nothing, and moves such a file aside.
+        if (!request_.is_reader && is_too_large(found.disk.size, known ? known->size : 0))
+            return note_unread(finding::kind::unreadable, found.path, known ? known->id : root_entry, found.disk);
         const std::uint64_t inode = found.disk.inode;
         content_reader<FileSystem> reader(fs_, handles_, request_, how);
         const read_outcome outcome = reader.read(parent, name, found, known);
@@ -600,7 +603,8 @@ private:
     void note_unread(finding::kind what, const std::string& path, entry_id id, const file_status& disk) {
         note(what, path, id);
         if (request_.is_reader) out_.findings.back().disk = disk;
-        else out_.findings.back().disk.ctime_ns = disk.ctime_ns;
+        out_.findings.back().disk.ctime_ns = disk.ctime_ns;
+        out_.findings.back().disk.size = disk.size;
     }
 
     void note(finding::kind what, const std::string& path, entry_id id) {

@@ -66,7 +66,7 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         case kind::changing: return scan_between_writes(found, generation);
         case kind::large: return;  // the file is read first, and reported again with its content
         case kind::unreadable:
-            skipped_[found.path] = skip_reason::unreadable;
+            skipped_[found.path] = is_too_large(found.disk.size) ? skip_reason::too_large : skip_reason::unreadable;
             // Retry on a timer, since the file may become readable without an event: after a shortage of file
             // descriptors, a disk error, or a permission change elsewhere.
             scan_again(
