@@ -69,6 +69,8 @@ struct mirror_context {
     std::set<std::string> own_renames{};
     /// Files that seem damaged, until the watcher has caught up and another scan has judged them.
     std::set<entry_id> unjudged{};
+    /// The directories that must be rebuilt on another volume, and whose old copy was not empty (cross_volume_steps.hpp).
+    std::set<entry_id> unemptied{};
     mirror_reports reports{root.native_path, node};
     detail::rights_log rights_log{committed, options, node, detail::own_user(fs)};
     proposal_log<Runtime, FileSystem, Journal> proposals{rt, fs, root, journal, node, reports};

@@ -283,7 +283,7 @@ struct scan_result {
     bool was_blind = false;          ///< see ignore_view::is_blind
     /// The paths that the scan has withheld, and with `false` the listed ones that a rule matches again.
     std::map<std::string, bool> withheld;
-    /// Whether a directory holds ignored names, by path. Only for directories that the committed tree lacks.
+    /// Whether a directory holds ignored names, by path. Only for those that are not committed at that path.
     std::map<std::string, bool> holds_ignored;
     std::vector<std::string> moved_to_ignored;  ///< old paths of directories that were renamed to an ignored name
     std::vector<std::string> left_open;         ///< files that have a writer, and were not read

@@ -439,9 +439,11 @@ private:
         // The first rules may ignore paths that were skipped so far.
         if (!had_rules && ignore_.rules().has_rules() && !tracker_.skipped().empty())
             queue_.add(sync::whole_directory(), oldest);
-        for (const auto& [path, holds] : result.holds_ignored)
-            if (const auto id = tracker_.local().resolve(path))
-                tracker_.set_holds_ignored(*id, holds && !committed_.find(*id) && !tracker_.is_busy(*id));
+        for (const auto& [path, holds] : result.holds_ignored) {
+            const auto id = tracker_.local().resolve(path);
+            const bool must_go = id && (!committed_.find(*id) || context_.unemptied.contains(*id));
+            if (id) tracker_.set_holds_ignored(*id, holds && must_go && !tracker_.is_busy(*id));
+        }
         for (const std::string& path : result.moved_to_ignored) {
             context_.watcher.remove(path);
             queue_.add({.path = path, .deep = true}, generation);  // watches a new directory at that path again

@@ -217,10 +217,10 @@ private:
         if (!spent() && is_uncommitted(target.path)) out_.holds_ignored.try_emplace(target.path, false);
     }
 
-    /// Whether the local tree has a directory at `path` that the cluster has removed, or has not accepted yet.
+    /// Whether the local tree has a directory at `path` that the cluster has removed, moved or not accepted yet.
     bool is_uncommitted(const std::string& path) const {
         const auto id = request_.local.resolve(path);
-        return id && !request_.committed.is_directory(*id);
+        return id && (!request_.committed.is_directory(*id) || request_.committed.resolve(path) != id);
     }
 
     bool is_foreign_mount(const std::string& path, const file_status& disk) const {

@@ -435,6 +435,7 @@ private:
     std::vector<sync::disk_action> steps_across_volumes(const sync::disk_action& move) {
         replaced_move instead = volumes_.remove_instead(move, [this](entry_id id) { return is_busy(id); });
         for (const sync::disk_action& step : instead.steps) plan_again(step.entry);
+        if (instead.only_ignored_left) context_.proposals.add(volumes_.leave_behind(move.entry));
         if (!instead.steps.empty()) retries_.interrupt(move.entry);
         if (instead.error) trouble(move, instead.error);
         else if (instead.must_wait) defer(move);
@@ -599,6 +600,7 @@ private:
     /// Call when a step found that the disk differs from the local tree. Scans the step's paths, and retries later.
     void scan_and_retry(const sync::disk_action& action, const sync::disk_outcome& outcome) {
         scans_.found_difference(action, outcome.error);
+        volumes_.found_difference(action, outcome.error);
         backlog_.failed(action.entry);
         retries_.defer_failed(action);
         if (outcome.lost) lost_.push_back(action.entry);
@@ -657,7 +659,7 @@ private:
     detail::write_retries<Context> retries_{context_, backlog_, unwritable_, names_};
     write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};
     detail::shown_releases<Context> releases_{context_, backlog_, publications_, obstacles_, builder_};
-    cross_volume_steps volumes_{tracker_, options_.batch_actions_max};
+    cross_volume_steps volumes_{tracker_, context_.unemptied, options_.batch_actions_max};
     std::string volume_;          // the path of the volume that the latest batch writes to
     bool is_writing_ = false;     // a batch is in progress; on a busy disk, it takes seconds
     time_point progress_at_{};    // when a step last succeeded, or the backlog was last empty
