@@ -1,7 +1,7 @@
 // Keeps a member's log_note up to date on its disk. No commit waits for that.
 //
 // The note is overwritten soon after each change, which is enough for a kill. It is synced once the log has come to rest,
-// and at a stop. Errors are ignored, since a note that is old or missing loses no entry.
+// and at a stop. An error only makes it try again, since a note that is old or missing loses no entry.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -69,26 +69,31 @@ public:
     }
 
 private:
+    struct outcome {
+        log_note note;
+        bool is_durable = false;
+    };
+
     void write(bool syncs) {
         is_writing_ = true;
         is_journal_due_ = false;
         auto job = [file = file_, note = wanted_, old = written_, syncs, is_stopped = is_stopped_]() mutable {
-            if (*is_stopped) return old;  // finish() may have written a newer one
             if (file.find_journal_end) note.journal = file.find_journal_end();
-            if (syncs || note != old) (void)file.write(note, syncs);
-            return note;
+            const bool is_due = !*is_stopped && (syncs || note != old);  // finish() may have written a newer one
+            const bool is_written = is_due && file.write(note, syncs).has_value();
+            return outcome{std::move(note), /*is_durable=*/syncs && is_written};
         };
-        offload(rt_, lane::files, std::move(job),
-                alive_.guard([this, syncs](log_note note) { ended(std::move(note), syncs); }));
+        offload(rt_, lane::files, std::move(job), alive_.guard([this, syncs](outcome done) {
+            is_writing_ = false;
+            if (syncs || done.note != written_) ended(std::move(done));
+        }));
     }
 
-    void ended(log_note note, bool is_synced) {
-        is_writing_ = false;
-        if (!is_synced && note == written_) return;
+    void ended(outcome done) {
         write_at_ = rt_.now() + options_.note_interval;
-        sync_at_ = is_synced || !options_.syncs_note ? never : rt_.now() + rest_after;
-        wanted_.journal = note.journal;
-        written_ = std::move(note);
+        sync_at_ = done.is_durable || !options_.syncs_note ? never : rt_.now() + rest_after;
+        wanted_.journal = done.note.journal;
+        written_ = std::move(done.note);
     }
 
     Runtime& rt_;

@@ -178,7 +178,7 @@ private:
             log_.reset(*request.begin_anew, request.hard.term, request.hard.voted_for, [](const storage_error&) {});
         }
         if (callbacks_.numbered) undecided_.appended(request.entries);
-        log_position last;
+        log_position last = request.begin_anew.value_or(log_position{});
         if (!request.entries.empty()) last = {end, request.entries.back().term};
         const log_promise promise = log_promise::of(request.hard.term, request.hard.voted_for, last);
         log_batch batch{request.hard.term, request.hard.voted_for, {}};
