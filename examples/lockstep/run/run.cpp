@@ -387,14 +387,13 @@ bool lacks_state(const std::string& directory, const lockstep::node_options& opt
     return find_state(directory).kind == found_state::what::gone && !holds_state(options.state_directory);
 }
 
-int run_to_end(const run_settings& settings, lockstep::node_options options, const std::string& directory,
+int run_to_end(const run_settings& settings, const lockstep::node_options& options, const std::string& directory,
                run_log& log) {
     start_notice notice;
     for (;;) {
         running_node node(settings, options, directory, log, notice);
         const int code = node.run();
         if (!node.starts_again()) return code;
-        options.state_moved = false;  // a peer has disproved it
     }
 }
 
@@ -423,7 +422,7 @@ int run(run_settings settings) {
                         needs_person);
     run_log log(options.id == lockstep::no_node ? "node" : "node " + std::to_string(options.id.value),
                 settings.log_level);
-    return log.end(run_to_end(settings, std::move(options), *directory, log));
+    return log.end(run_to_end(settings, options, *directory, log));
 }
 
 }  // namespace program

@@ -23,8 +23,8 @@ struct node_options {
     node_id id;
     std::string directory;        ///< the directory to replicate; for a folder_node, it must exist
     std::string state_directory;  ///< if empty: `.lockstep` inside `directory`
-    /// Declares that a moved or restored state directory is up to date, so that the node keeps its vote. Set it for one
-    /// start only, and only if no other node has newer state.
+    /// Declares that a moved or restored state directory is up to date, so that the node keeps its vote. Set it only
+    /// if no other node has newer state. It does nothing if the last start had it too.
     bool state_moved = false;
     std::string listen;               ///< "host:port"
     std::vector<peer_address> peers;  ///< the other founders, at most 8; later it only overrides addresses

@@ -48,7 +48,9 @@ public:
     void open_tree(typename state_type::opened& opened, member_start with, unique_function<void(member_start)> ready) {
         ready_ = std::move(ready);
         with.has_files = true;
-        with.evidence.add_state({opened.newest_version, term{}}, opened.snapshot.at);
+        with.note.find_journal_end = [journal = opened.state->journal()] {
+            return journal_end{journal->salt(), journal->durable_records()};
+        };
         if (!options_.found_anew_unasked)
             with.may_leave = [this](former_cluster former, unique_function<void(start_result)> done) {
                 former_members_.emplace(member_.options(), std::move(former), rt_, streams_).ask(std::move(done));

@@ -46,7 +46,6 @@ public:
 
     struct opened : opened_state<state_directory> {
         sync::journal_state disk;
-        log_index newest_version{};  ///< among the records of the journal
         std::vector<std::string> warnings;
     };
 
@@ -80,10 +79,11 @@ public:
         if (auto why = s.remember(*root); why.code) return failed(std::move(why));
         if (auto why = s.mark(); why.code) return failed(std::move(why));
         if (auto why = s.handle_copy(options, request.fresh, out.copied); why.code) return failed(std::move(why));
+        if (auto why = s.note_moved(options.state_moved); why.code) return failed(std::move(why));
+        if (auto why = s.recall(); why.code) return failed(std::move(why));
         const std::optional<std::int64_t> old_journal_ns = s.mtime_of_first_format_journal();
         s.read_note();
         if (auto why = s.open_journal(options, *root, out); why.code) return failed(std::move(why));
-        out.newest_version = newest_version_in(out.disk.synced);
         if (old_journal_ns) sync::mark_absent_bind_mounts(fs, *root, out.disk.synced, *old_journal_ns);
         s.check_boot(*root, out.disk);
         const bool put_back = s.locks_.is_apart() && was_put_back(fs, s.control());
@@ -195,14 +195,6 @@ private:
           locks_(fs, options) {}
 
     directory& control() const noexcept { return *locks_.control(); }
-
-    static log_index newest_version_in(const sync::local_tree& records) {
-        log_index newest;
-        records.for_each([&](const sync::local_record& r) {
-            newest = std::max({newest, r.content_version, r.placement_version});
-        });
-        return newest;
-    }
 
     static start_result with_remedy(const start_result& why) {
         return detail::unreadable_state(why.code, why.text, why.option);
@@ -330,6 +322,7 @@ private:
 
     /// If the state directory is a copy, updates the identity file and the marker file, and sets `told` to a warning.
     start_result handle_copy(const node_options& options, disk_id fresh, report& told) {
+        if (auto why = store::find_moved(); why.code) return why;
         const copied_state what = store::adopt_copy(options.state_moved, fresh);
         if (what == copied_state::none) return {};
         if (what == copied_state::older && !identity_.founding)
@@ -343,7 +336,7 @@ private:
         if (auto known = remember_marker(identity_.disk.to_string()); !known)
             return locks_.about_root(known.error(), "/.lockstep/former: ");
         if (auto why = store::store_identity(); why.code) return why;
-        told = copied_state_report(what, locks_.state_path(), options.id, options.names.state_moved, store::files_);
+        told = store::describe_copy(what, options.names.state_moved);
         return mark();
     }
 
@@ -457,7 +450,10 @@ private:
             return with_remedy(locks_.about_state(replayed.error(), "/" + std::string(journal_file_name) + ": "));
         }
         journal_->compact_with({options.journal_bytes_min, sync::needed_records});
-        const bool is_cut = journal_->bytes() < note_.journal_bytes || is_damaged_end(records.torn_bytes);
+        const journal_end noted = store::noted().journal;
+        const bool lacks_noted = journal_->salt() == noted.salt && journal_->records() < noted.records;
+        const bool is_cut =
+            lacks_noted || journal_->bytes() < note_.journal_bytes || is_damaged_end(records.torn_bytes);
         if (is_cut && !note_.has_lost_records)
             if (auto why = note_lost_records(journal_path() + " has lost its end", out); why.code) return why;
         if (!note_.has_lost_records) return {};
