@@ -259,6 +259,12 @@ public:
         if (watch_) watch_(machine_event::wiped);
         return true;
     }
+    /// Call when the log has lost durable writes. The checkers then take the disk for a new one, and read it again.
+    void has_lost_writes() {
+        if (!watch_) return;
+        watch_(machine_event::wiped);
+        watch_(machine_event::power_lost);
+    }
 
     /// Crashes at the n-th following file-system call that matches `which`. 1 is the next call; 0 disarms the crash.
     void crash_at_call(std::uint64_t n, crash_kind how, bool (*which)(fs_call) = &is_any) {

@@ -90,6 +90,7 @@ namespace lockstep::sim {
     X(quorum_contact)                                                                                                  \
     X(read_freshness)                                                                                                  \
     X(reader_parts)                                                                                                    \
+    X(remembered_log)                                                                                                  \
     X(removals)                                                                                                        \
     X(rewound_log)                                                                                                     \
     X(running_node_wins)                                                                                               \

@@ -3,6 +3,7 @@
 
 #include <sim/computer/machine.hpp>
 #include <sim/computer/older_log.hpp>
+#include <sim/disk/last_write.hpp>
 #include <sim/faults/fault.hpp>
 #include <sim/faults/fault_atlas.hpp>
 
@@ -60,6 +61,7 @@ public:
             case fault_kind::older:
                 m.crash(crash_kind::process);
                 return later(f.lasts, m, [this, &count](machine& x) { make_older(x, count); });
+            case fault_kind::rot_last_write: return stop_at_rest(m, amount, f.lasts, count);
             default: return;
         }
     }
@@ -140,6 +142,31 @@ private:
             return;  // already restarted, or the faults are over
         count += make_log_older(m.disk(), m.options().state + "/wal");
         if (!m.start()) later(std::chrono::milliseconds(5), m, [this, &count](machine& x) { make_older(x, count); });
+    }
+
+    void stop_at_rest(machine& m, std::uint64_t pick, duration down, std::uint64_t& count) {
+        if (world_.now() >= end_) return;
+        if (!m.running() || !noted_last_write(m.disk(), m.options().state))
+            return later(std::chrono::milliseconds(50), m,
+                         [this, pick, down, &count](machine& x) { stop_at_rest(x, pick, down, count); });
+        m.crash(crash_kind::process);
+        later(down, m, [this, pick, &count](machine& x) { rot_last_write(x, pick, count); });
+    }
+
+    /// The checkers' image of the log must end before the batch, so the flip changes the content itself.
+    void rot_last_write(machine& m, std::uint64_t pick, std::uint64_t& count) {
+        if (m.running() || !m.in_service() || world_.now() >= end_) return;
+        if (const auto last = m.is_down() ? noted_last_write(m.disk(), m.options().state) : std::nullopt) {
+            random_generator random(mix64(pick));
+            const std::uint64_t at = last->offset + random.below(last->bytes);
+            last->segment->content[static_cast<std::size_t>(at)] ^= std::byte{1} << random.below(8);
+            m.has_lost_writes();
+            replaced(m);
+            ++count;
+        }
+        if (!m.start())
+            later(std::chrono::milliseconds(5), m,
+                  [this, pick, &count](machine& x) { rot_last_write(x, pick, count); });
     }
 
     world& world_;

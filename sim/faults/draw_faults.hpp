@@ -45,6 +45,7 @@ struct fault_rates {
     duration cover_every{};
     duration stop_proposing_every{};
     duration restore_every{};
+    duration rot_last_write_every{};
     duration remove_control_every{};
     duration start_copy_every{};
     bool rolls_back = false;  ///< each restore rolls the whole machine back
@@ -119,6 +120,7 @@ public:
         simple(fault_kind::stop_proposing, rates_.stop_proposing_every, seconds(2), 1, 40);
         // Never restore only the files: the node would hold the unexplained removals until an operator decides.
         damage(fault_kind::restore, rates_.restore_every, seconds(8), 0, 1);
+        damage(fault_kind::rot_last_write, rates_.rot_last_write_every, seconds(2), 1, anything);
         simple(fault_kind::remove_control, rates_.remove_control_every, {}, 0, 0);
         simple(fault_kind::start_copy, rates_.start_copy_every, {}, 0, 1);
         if (rates_.rolls_back) make_rollbacks();

@@ -48,6 +48,7 @@ enum class fault_kind : std::uint8_t {
     stall_disk,      ///< no disk operation completes for `lasts`
     wipe,            ///< a node stops, and restarts after `lasts` with its state wiped; the users' files stay
     older,           ///< a node stops, and restarts after `lasts` with its log in an older format
+    rot_last_write,  ///< a node stops once its log is at rest, and restarts after `lasts` with a bit of its end flipped
     unmount,         ///< the `by`-th disk mounted below the directory is unmounted for `lasts`
     cover,           ///< an empty disk is mounted over the `by`-th directory that has files in it, for `lasts`
     stop_proposing,  ///< a process crashes at its `by`-th file-system call with an undecided edit; down for `lasts`
@@ -106,10 +107,13 @@ inline bool hits_rare_steps(fault_kind kind) noexcept {
     return kind >= fault_kind::fail_calls && kind <= fault_kind::break_links;
 }
 
-inline bool is_of_disks(fault_kind kind) noexcept { return kind >= fault_kind::rot && kind <= fault_kind::older; }
+inline bool is_of_disks(fault_kind kind) noexcept {
+    return kind >= fault_kind::rot && kind <= fault_kind::rot_last_write;
+}
 /// Whether this kind of fault destroys or corrupts a node's state.
 inline bool damages(fault_kind kind) noexcept {
-    return (kind >= fault_kind::rot && kind <= fault_kind::misdirect) || kind == fault_kind::wipe;
+    return (kind >= fault_kind::rot && kind <= fault_kind::misdirect) || kind == fault_kind::wipe ||
+           kind == fault_kind::rot_last_write;
 }
 
 /// Whether this kind of fault is unavailable in the consensus workload.
@@ -122,6 +126,7 @@ inline bool is_of_folders(fault_kind kind) noexcept {
 
 /// Whether this kind of fault applies to the machine workload.
 inline bool is_of_machines(fault_kind kind) noexcept {
+    if (kind == fault_kind::rot_last_write) return false;
     return !is_of_folders(kind) || damages(kind) || (kind >= fault_kind::invite && kind <= fault_kind::hand_over) ||
            kind == fault_kind::promote || kind == fault_kind::demote || kind == fault_kind::readdress ||
            kind == fault_kind::lose_store || kind == fault_kind::restore || kind == fault_kind::copy_host ||
@@ -174,6 +179,7 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "stall-disk", .lasts = true},
     {.name = "wipe", .lasts = true},
     {.name = "older", .lasts = true},
+    {.name = "rot-last-write", .by = true, .lasts = true, .low = 1, .high = any_number},
     {.name = "unmount", .by = true, .lasts = true, .low = 0, .high = any_number},
     {.name = "cover", .by = true, .lasts = true, .low = 0, .high = any_number},
     {.name = "stop-proposing", .by = true, .lasts = true, .low = 1, .high = 1'000'000},

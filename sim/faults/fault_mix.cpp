@@ -116,6 +116,7 @@ void add_few_kinds(scenario& s) {
                                                                 {root_gone, &r::root_gone_every},
                                                                 {stall_disk, &r::stall_disk_every},
                                                                 {rot, &r::rot_every},
+                                                                {rot_last_write, &r::rot_last_write_every},
                                                                 {full, &r::full_every},
                                                                 {fail_sync, &r::fail_sync_every},
                                                                 {start_copy, &r::start_copy_every}};

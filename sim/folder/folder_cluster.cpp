@@ -18,6 +18,7 @@
 #include <sim/folder/checkers/prompt_arrival.hpp>
 #include <sim/folder/checkers/provenance.hpp>
 #include <sim/folder/checkers/purged_files.hpp>
+#include <sim/folder/checkers/remembered_log.hpp>
 #include <sim/folder/checkers/single_copies.hpp>
 #include <sim/folder/checkers/stand_ins.hpp>
 #include <sim/folder/checkers/stored_contents.hpp>
@@ -431,6 +432,7 @@ private:
         provenance_.started(id);
         events_missed_before_[id] = events_missed_by(id);
         losses_.at(id).started();
+        if (!faults_->atlas().is_damaged(id) && !members().is_lost(id)) remembered_.starts(m);
         if (losses_.at(id).lacks_records()) starts_without_records(id);
         const auto tell = [this, &m, who = s.who](const report& r) {
             standings_.forget(m.id());
@@ -539,6 +541,9 @@ private:
 
     void before_end() override {
         takers_.ended();
+        for (const node_id id : members().present())
+            remembered_.await_rest(site_.at(id),
+                                   [this, id] { return program_of(id) ? program_of(id)->core() : nullptr; });
         if (what_.tuned.inspects && !w_.failed()) {
             inspector_.verify_at_rest();
             inspector_.await_readiness();
@@ -669,6 +674,7 @@ private:
     mount_faults mounts_{w_, root_path};
     absent_files absent_{w_, history_};
     final_syncs syncs_{w_, faults_->log()};
+    remembered_log remembered_{w_, record()};
     owed_history owed_{w_, what_.tuned, faults_->log()};
     purged_files purged_{w_, owed_, history_, faults_->log()};
     past_states past_{w_, what_.nodes, owed_, [this](node_id id) { return history_of(id); }};

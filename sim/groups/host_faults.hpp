@@ -121,7 +121,11 @@ private:
             host, [this, &host] { return planner_.is_sound(host.id()); },
             [this, &host] {
                 count(fault_kind::copy_host);
-                replace_files(host.box(), host_path, copy_of(*host.box().disk().find(host_path)));
+                copied_thing files = copy_of(*host.box().disk().find(host_path));
+                // `state_moved` acts once, so the operator has started each group without it since its last move.
+                if (files.entries.contains("groups"))
+                    for (auto& [name, group] : files.entries.at("groups").entries) group.entries.erase("moved");
+                replace_files(host.box(), host_path, files);
                 planner_.copied(host.id());
             });
     }

@@ -242,8 +242,8 @@ private:
         for (const node_id id : members().present()) {
             const machine_program* const p = site_.serving(id);
             if (!p || !p->core() || faults_->atlas().is_damaged(id)) continue;
-            sound.push_back(
-                {last_options_.at(id), copy_of(*site_.at(id).disk().find(state_path)), p->node.brief_status().applied});
+            sound.push_back({last_options_.at(id), copy_of(*site_.at(id).disk().find(state_path), moved_file_name),
+                             p->node.brief_status().applied});
         }
         if (sound.empty()) return;
         rewind_run(w_, what_.tuned, same_.history(), subject_.kind, hooks_)

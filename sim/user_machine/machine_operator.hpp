@@ -115,6 +115,7 @@ private:
     bool move_state(machine& m) {
         const machine_program* const p = site_.serving(m.id());
         if (!p || !p->core() || plan_.atlas().is_damaged(m.id())) return false;
+        if (m.disk().find(m.options().state + "/moved")) return false;  // the option acts once
         moved_[m.id()] = disk_of(m);
         restore_faults::reveal_copy(m);
         m.crash_loop(1, duration(1), crash_kind::process);

@@ -535,6 +535,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
         // network file system, a node does not recognise a restored state.
         if (s.tuned.mounts == 0 && s.tuned.savers == 0 && s.tuned.shared_disks == 0) detail::draw_restores(w, rates);
         detail::draw_state_apart(w, s.tuned, rates);
+        if (w.fork("last writes").one_in(3)) rates.rot_last_write_every = std::chrono::seconds(8);
     }
     if (how.workload == workload_kind::folder) detail::draw_users(w, how, s.nodes, s.tuned);
     // Each edit causes work on every machine. Lower the edit rate in larger clusters, or a run takes minutes.
