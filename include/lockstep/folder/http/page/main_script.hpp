@@ -80,7 +80,7 @@ function draw() {
 /** @type {(why: SessionEnded) => void} */
 function lock(why) {
   [last, absentSince, isLocked, directory] = [null, null, true, ""];
-  if (hasSession()) refusal ||= why.message;
+  if (hasSession()) refusal = why.message;
 }
 
 async function followStatus() {
