@@ -70,8 +70,8 @@ void add_cluster_options(CLI::App& command, run_arguments& given) {
         "--found-on-request", given.found_on_request,
         "found a cluster with keys only if the state directory holds a file named found, as for a service");
     command.add_flag("--state-moved", given.state_moved,
-                     "let this node vote although its state directory is a copy. Use it for one start only, after "
-                     "moving the node or restoring all nodes");
+                     "let this node vote although its state directory is a copy. Use it after moving the node or "
+                     "restoring all nodes. It does nothing if the last start had it too");
     add_text(command, "--preferred-leader", "ID", given.preferred_leader,
              "the id of the voter that should lead, the same on every node; it takes over once it has kept up for 5 "
              "to 15 seconds");
