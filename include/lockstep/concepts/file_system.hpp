@@ -21,6 +21,18 @@ enum class file_type : std::uint8_t { regular = 1, directory = 2, symlink = 3, o
 /// Whether a path is a mount point: the root of a mounted file system or btrfs subvolume, or a bind-mounted file.
 enum class mount_point : std::uint8_t { unknown, no, yes };
 
+/// Whom the mode of a file concerns besides its owner, in short.
+struct file_accounts {
+    static constexpr std::uint32_t no_acl = 1;
+
+    std::uint32_t group = 0;
+    std::uint32_t acl = 0;  ///< a checksum of the ACL's entries for users and groups, or no_acl; 0: both are unknown
+
+    bool is_known() const noexcept { return acl != 0; }
+    bool has_acl() const noexcept { return acl > no_acl; }
+    friend bool operator==(const file_accounts&, const file_accounts&) = default;
+};
+
 /// The result of lstat. Times are nanoseconds since the Unix epoch.
 struct file_status {
     file_type type = file_type::other;
@@ -34,6 +46,7 @@ struct file_status {
     std::int64_t birth_ns = 0;                 ///< 0 if the file system does not record it
     mount_point mount = mount_point::unknown;  ///< unknown if the kernel does not report it
     std::uint32_t user = 0;                    ///< only for messages: it is optional, and neither stored nor compared
+    file_accounts accounts{};                  ///< optional, and not compared
 
     friend bool operator==(const file_status& a, const file_status& b) noexcept {
         const auto fields = [](const file_status& s) {

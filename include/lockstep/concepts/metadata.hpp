@@ -39,4 +39,17 @@ concept finds_accounts_soon = requires(F& fs, account_kind kind, const system_ac
     { fs.find_account_soon(kind, key) } -> std::same_as<result<system_account>>;
 };
 
+/// Optional: may_lack_modes() is true for a kind of file system that can show a fixed mode, such as FAT or FUSE.
+template <class F>
+concept tells_modeless = requires(F& fs, const typename F::directory& dir) {
+    { fs.may_lack_modes(dir) } -> std::same_as<bool>;
+};
+
+/// Optional: tells_accounts() is true if each file_status has its `accounts`. Only then does a node narrow modes for a
+/// group or ACL that stays on it, and replicate the mode of its top directory.
+template <class F>
+concept tells_accounts = stores_metadata<F> && tells_modeless<F> && requires(F& fs) {
+    { fs.tells_accounts() } -> std::same_as<bool>;
+};
+
 }  // namespace lockstep

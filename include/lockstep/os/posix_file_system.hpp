@@ -39,6 +39,7 @@ public:
                                   std::string_view new_name, rename_mode how);
     LOCKSTEP_DECL result<> set_directory_mode_at(const directory& dir, std::string_view name, std::uint32_t mode);
     LOCKSTEP_DECL std::string sharing(const directory& dir) const;
+    LOCKSTEP_DECL bool may_lack_modes(const directory& dir) const;
     LOCKSTEP_DECL mapped_writes mapped_writes_in(const directory& dir) const;
     /// Equal for all bind mounts of a file system, so the restart of a container does not change it. Read from /sys.
     LOCKSTEP_DECL std::string mount_id(const directory& dir) const;
@@ -88,6 +89,7 @@ public:
         return lookups_.find(kind, key);
     }
     LOCKSTEP_DECL file_owner own_accounts() const;
+    static constexpr bool tells_accounts() noexcept { return true; }
     /// Whether the process has CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_FOWNER and CAP_FSETID.
     LOCKSTEP_DECL bool may_set_owners() const;
 

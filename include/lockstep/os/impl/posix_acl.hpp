@@ -5,7 +5,9 @@
 // permissions on other nodes.
 #pragma once
 
+#include <lockstep/base/checksum.hpp>
 #include <lockstep/base/result.hpp>
+#include <lockstep/concepts/file_system.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/impl/attribute_access.hpp>
 
@@ -22,6 +24,7 @@
 #include <cstdint>
 #include <cstring>
 #include <string>
+#include <string_view>
 
 namespace lockstep::os::detail {
 
@@ -66,11 +69,19 @@ public:
         const auto value = static_cast<std::uint16_t>(allowed);
         std::memcpy(bytes_.data() + find(group_tag) + sizeof value, &value, sizeof value);
     }
+    /// See file_accounts::acl.
+    std::uint32_t checksum_of_listed() const noexcept {
+        std::uint64_t sum = 0;
+        for (std::size_t at = head_bytes; size_ > 0 && at + entry_bytes <= size(); at += entry_bytes)
+            if (number(at) == listed_user_tag || number(at) == listed_group_tag)
+                sum = checksum(as_bytes(std::string_view(data() + at, entry_bytes)), sum);
+        return sum == 0 ? file_accounts::no_acl : std::max(static_cast<std::uint32_t>(sum), file_accounts::no_acl + 1);
+    }
     const char* data() const noexcept { return bytes_.data(); }
     std::size_t size() const noexcept { return static_cast<std::size_t>(size_); }
 
 private:
-    static constexpr std::uint16_t group_tag = 0x04, mask_tag = 0x10;
+    static constexpr std::uint16_t listed_user_tag = 0x02, group_tag = 0x04, listed_group_tag = 0x08, mask_tag = 0x10;
     static constexpr std::size_t head_bytes = 4, entry_bytes = 8;  // an entry: tag (2 bytes), rights (2), id (4)
     using buffer = std::array<char, XATTR_SIZE_MAX>;
 

@@ -74,9 +74,15 @@ inline result<file_status> status_of(int dir, const char* name, const file_statu
     status.mode = found.stx_mode & 07777u;
     const bool is_same = known && known->type == file_type::regular && known->type == status.type &&
                          known->inode == found.stx_ino && known->ctime_ns == nanoseconds(found.stx_ctime);
-    if (is_same) status.mode = known->mode;
-    else if (status.type == file_type::regular || status.type == file_type::directory)
-        status.mode = real_mode(status.mode, access_list::of(dir, name));
+    status.accounts = {found.stx_gid, file_accounts::no_acl};
+    if (is_same && known->accounts.is_known()) {
+        status.mode = known->mode;
+        status.accounts.acl = known->accounts.acl;
+    } else if (status.type == file_type::regular || status.type == file_type::directory) {
+        const access_list list = access_list::of(dir, name);
+        status.mode = real_mode(status.mode, list);
+        status.accounts.acl = list.checksum_of_listed();
+    }
     status.size = found.stx_size;
     status.device = makedev(found.stx_dev_major, found.stx_dev_minor);
     status.inode = found.stx_ino;

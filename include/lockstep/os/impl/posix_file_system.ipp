@@ -119,6 +119,15 @@ LOCKSTEP_DECL std::string posix_file_system::mount_id(const directory& dir) cons
     return detail::mount_id_of(dir.native_handle());
 }
 
+LOCKSTEP_DECL bool posix_file_system::may_lack_modes(const directory& dir) const {
+    constexpr std::uint32_t fat_type = 0x4d44, exfat_type = 0x2011bab0, ntfs_type = 0x5346544e, ntfs3_type = 0x7366746e;
+    struct statfs found {};
+    if (::fstatfs(dir.native_handle(), &found) != 0) return true;
+    const auto type = static_cast<std::uint32_t>(found.f_type);
+    return type == fat_type || type == exfat_type || type == ntfs_type || type == ntfs3_type ||
+           !detail::sharing_of(dir.native_handle()).empty();
+}
+
 LOCKSTEP_DECL mapped_writes posix_file_system::mapped_writes_in(const directory& dir) const {
     constexpr std::uint32_t tmpfs_type = 0x01021994;
     constexpr std::uint32_t ramfs_type = 0x858458f6;

@@ -295,6 +295,11 @@ private:
     bool propose(sync::displaced_file& file, sync::finding found) {
         file.maybe_open = found.has_writer;
         file.changing = 0;
+        // No scan has judged the mode. Only a chmod changes it, whatever the disk shows.
+        const sync::local_record& old = file.item.expected;
+        found.local_bits = old.local_bits & found.disk.mode;
+        if (found.disk.mode == old.disk.mode && !old.fit && old.content_version != log_index{})
+            found.unstored_mode = old.mode;
         // After a power failure (`doubted`), the apparent edit may be corruption. Clear its base version, so that it
         // becomes a conflict copy instead of replacing the committed content.
         if (file.item.expected.doubted) {
@@ -307,7 +312,8 @@ private:
         sync::local_record read = file.item.expected;
         read.hash = found.hash;
         read.size = found.size;
-        if (sync::has_other_mode(found, read)) read.mode = found.disk.mode & 0777;
+        if (sync::has_other_mode(found, read)) read.mode = found.mode();
+        read.local_bits = found.local_bits;
         read.mtime_ns = found.disk.mtime_ns;
         read.disk = found.disk;
         read.stamps_trusted = read.doubted = read.suspect = false;

@@ -5,7 +5,9 @@
 #include <lockstep/folder/mirror/local/callbacks.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -41,6 +43,20 @@ public:
                        file.path + ": its mode " + octal(file.mode()) + " becomes the cluster's " + octal(e->mode)});
     }
 
+    /// Call with scan_result::stores_modes.
+    void probed(const std::map<std::string, bool>& stores_modes) {
+        for (const auto& [volume, stores] : stores_modes) {
+            if (stores) modeless_.erase(volume);
+            else if (modeless_.insert(volume).second) node_.observe({report::level::warning, modeless_text(volume)});
+        }
+    }
+    /// The volumes that stored no modes when they were last probed.
+    const std::set<std::string>& modeless() const noexcept { return modeless_; }
+    static std::string modeless_text(const std::string& volume) {
+        return "the file system of " + (volume.empty() ? "this node's directory" : volume) +
+               " stores no modes: its mount options decide who may read there, and a chmod there is not sent";
+    }
+
     /// Call when no scan is left.
     void sum_up() {
         if (widened_ > named_max)
@@ -73,6 +89,7 @@ private:
     const mirror_options& options_;
     const folder_mirror_callbacks& node_;
     std::optional<std::uint32_t> user_;
+    std::set<std::string> modeless_;
     bool told_of_user_ = false;
     std::uint64_t widened_ = 0;
     std::uint64_t overruled_ = 0;

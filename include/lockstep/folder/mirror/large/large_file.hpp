@@ -169,8 +169,9 @@ private:
         }
         const auto now = fs_.status(*file);
         // The scan has read the owner and the ACLs, and a newer mode must not be sent with them.
-        const bool has_other_rights = now && found_.metadata.seen && now->mode != found_.disk.mode;
-        if (!now || !same_inode(*now, found_.disk) || now->size < found_.disk.size || has_other_rights) {
+        const bool is_outdated =
+            now && ((found_.metadata.seen && now->mode != found_.disk.mode) || has_other_rights(found_.disk, *now));
+        if (!now || !same_inode(*now, found_.disk) || now->size < found_.disk.size || is_outdated) {
             out.changed = true;
             return false;
         }
@@ -297,6 +298,10 @@ private:
         const auto now = fs_.status(*file_);
         if (!now) {
             out.error = now.error();
+            return false;
+        }
+        if (has_other_rights(found_.disk, *now)) {
+            out.changed = true;
             return false;
         }
         const bool same = found_.has_writer ? now->size == found_.disk.size : same_state(*now, found_.disk);

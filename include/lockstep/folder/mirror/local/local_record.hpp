@@ -52,12 +52,22 @@ struct local_record : folder::local_entry {
     /// Set if this machine lacks accounts of `metadata`. Then `mode` and `metadata` are still as in the cluster, while
     /// `disk.mode` and `seen` have the stand-ins and the narrowed rights.
     shared_fit fit{};
+    /// The bits of `disk.mode` that `mode` lacks, because they are meant for a group or ACL that stays on this node.
+    std::uint32_t local_bits = 0;
     friend bool operator==(const local_record&, const local_record&) = default;
 };
 
 /// The mode that a step with this record sets.
 inline std::uint32_t mode_on_disk(const local_record& record) noexcept {
-    return record.fit ? record.mode & ~record.fit->closed_bits : record.mode;
+    return (record.fit ? record.mode & ~record.fit->closed_bits : record.mode) | record.local_bits;
+}
+
+/// The local bits of `old` that outlast a step to the committed `mode`. They stay unless a user of another node has
+/// changed the rights of group or others, or has taken the same right from the owner.
+inline std::uint32_t lasting_local_bits(const local_record& old, std::uint32_t mode) noexcept {
+    if (((old.mode ^ mode) & 077) != 0) return 0;
+    const std::uint32_t lost_by_owner = (old.mode & ~mode) >> 6 & 7;
+    return old.local_bits & ~(lost_by_owner << 3 | lost_by_owner);
 }
 
 /// Call when the file has just been read or written.
@@ -84,7 +94,7 @@ inline bool has_unsent_sticky_bit(const local_record& record) noexcept {
 
 /// The `mode` with which `record` describes a file that has `disk_mode`.
 inline std::uint32_t recorded_mode(const local_record& record, std::uint32_t disk_mode) noexcept {
-    return disk_mode & (has_unsent_sticky_bit(record) ? 0777 : folder::mode_bits_of(record.type));
+    return disk_mode & ~record.local_bits & (has_unsent_sticky_bit(record) ? 0777 : folder::mode_bits_of(record.type));
 }
 
 /// Whether some attributes are too large to be sent, or this disk has refused some.
@@ -120,6 +130,11 @@ inline bool same_inode(const file_status& a, const file_status& b) noexcept {
 /// Whether two stat results show that the file was written or replaced in between.
 inline bool shows_write(const file_status& a, const file_status& b) noexcept {
     return !same_inode(a, b) || a.size != b.size || a.mtime_ns != b.mtime_ns;
+}
+
+/// Whether a chmod, chgrp or setfacl has outdated what a scan has concluded from the accounts of `scanned`.
+inline bool has_other_rights(const file_status& scanned, const file_status& now) noexcept {
+    return scanned.accounts.is_known() && (scanned.mode != now.mode || scanned.accounts != now.accounts);
 }
 
 /// Whether no write or chmod happened between two stat results. Ignores the ctime, which a rename changes too.

@@ -23,9 +23,10 @@ class packed_record : public boost::intrusive_ref_counter<packed_record> {
 public:
     /// Shares `candidate` if the record holds that entry. It may be null.
     packed_record(const local_record& r, folder::shared_entry candidate, folder::recent_metadata& recent)
-        : held_(r.held), parked_(r.parked), stamps_trusted_(r.stamps_trusted), doubted_(r.doubted),
-          maybe_open_(r.maybe_open), subvolume_(r.subvolume), suspect_(r.suspect), unverified_(r.unverified),
-          owes_names_(r.owes_names), has_outdated_rights_(r.has_outdated_rights),
+        : held_(r.held), local_bits_(static_cast<std::uint8_t>(r.local_bits)), parked_(r.parked),
+          stamps_trusted_(r.stamps_trusted), doubted_(r.doubted), maybe_open_(r.maybe_open), subvolume_(r.subvolume),
+          suspect_(r.suspect), unverified_(r.unverified), owes_names_(r.owes_names),
+          has_outdated_rights_(r.has_outdated_rights),
           entry_(candidate && holds(r, *candidate) ? std::move(candidate) : make_record(entry_of(r, recent))),
           disk_(r.disk), listed_ns_(r.listed_ns), volume_(r.volume), seen_(recent.share(r.seen)), fit_(r.fit) {}
 
@@ -45,7 +46,8 @@ public:
                 seen_,
                 unverified_,
                 owes_names_,
-                fit_};
+                fit_,
+                local_bits_};
     }
 
     const folder::shared_entry& entry() const noexcept { return entry_; }
@@ -73,6 +75,7 @@ private:
     }
 
     hold held_;
+    std::uint8_t local_bits_;
     bool parked_ : 1;
     bool stamps_trusted_ : 1;
     bool doubted_ : 1;

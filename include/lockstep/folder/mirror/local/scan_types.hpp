@@ -165,6 +165,8 @@ struct finding {
 
     found_metadata metadata{};
     bool sends_sticky_bit = false;
+    std::uint32_t local_bits = 0;                  ///< see local_record::local_bits
+    std::optional<std::uint32_t> unstored_mode{};  ///< counts instead of `disk.mode`, which the disk has made up
 
     // See damage_watch.hpp.
     std::uint64_t events_before = 0;  ///< write_events::count() when the scan began
@@ -178,9 +180,22 @@ struct finding {
 
     /// The replicated bits of the mode.
     std::uint32_t mode() const noexcept {
-        return metadata.mode.value_or(disk.mode & (sends_sticky_bit ? folder::sticky_bit | 0777 : 0777));
+        const std::uint32_t sent_bits = (sends_sticky_bit ? folder::sticky_bit | 0777 : 0777) & ~local_bits;
+        return metadata.mode.value_or(unstored_mode.value_or(disk.mode & sent_bits));
     }
 };
+
+/// Whether the finding is of a path that exists, and says which rights it has.
+inline bool describes_rights(const finding& found) noexcept {
+    using enum finding::kind;
+    return found.what == appeared || found.what == changed || found.what == refreshed || found.what == moved ||
+           found.what == large;
+}
+
+/// Whether the disk shows the mode of `known`, with the same meaning for other nodes.
+inline bool has_recorded_mode(const finding& found, const local_record& known) noexcept {
+    return found.disk.mode == known.disk.mode && found.local_bits == known.local_bits;
+}
 
 /// Whether the mode on the disk is not the one that `known` describes. A fitted record has a wider mode than its file.
 inline bool has_other_mode(const finding& found, const local_record& known) noexcept {
@@ -198,7 +213,7 @@ inline void compare_with(finding& found, const local_record& known, bool content
     const bool directory = known.type == folder::entry_type::directory;
     // FAT ignores chmod, so a file's mode there may always differ from the replicated mode. That is not an edit as long
     // as the mode equals the one in the last stat result.
-    const bool as_written = !directory && found.disk.mode == known.disk.mode;
+    const bool as_written = !directory && has_recorded_mode(found, known);
     const bool attributes = (!link && !as_written && has_other_mode(found, known)) ||
                             (!link && !directory && !has_known_mtime(found.disk, known.disk, known.mtime_ns));
     found.what = content_changed || attributes ? finding::kind::changed : finding::kind::refreshed;
@@ -279,8 +294,9 @@ struct scan_result {
     std::map<entry_id, std::string> mount_ids;     ///< of the same
     /// The records on those of them that were mounted anew (remounts.hpp). If there are any, the findings are invalid.
     std::vector<local_record> doubted;
-    std::optional<rule_file> rules;  ///< set if the scan has looked at `.lockstepignore`
-    bool was_blind = false;          ///< see ignore_view::is_blind
+    std::map<std::string, bool> stores_modes;  ///< by volume; only for those that were probed
+    std::optional<rule_file> rules;            ///< set if the scan has looked at `.lockstepignore`
+    bool was_blind = false;                    ///< see ignore_view::is_blind
     /// The paths that the scan has withheld, and with `false` the listed ones that a rule matches again.
     std::map<std::string, bool> withheld;
     /// Whether a directory holds ignored names, by path. Only for those that are not committed at that path.

@@ -94,7 +94,8 @@ private:
         const bool has_mtime = record.type == folder::entry_type::file && keeps_mtime(found->disk, wanted.mtime_ns);
         sometimes(probe::attributes_set_unrecorded, has_mode && record.mode != wanted.mode);
         if (has_mode) {
-            record.mode = wanted.mode;
+            record.mode = wanted.mode & ~wanted.local_bits;
+            record.local_bits = wanted.local_bits;
             record.disk.mode = found->disk.mode;
         }
         if (has_mtime) {

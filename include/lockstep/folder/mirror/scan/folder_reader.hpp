@@ -422,6 +422,7 @@ private:
         turns_.scanned();
         context_.reports.held(tracker_);
         context_.reports.coarse(result.coarse_volumes);
+        context_.rights_log.probed(result.stores_modes);
         return {.learned = learned, .targets = std::move(targets)};
     }
 

@@ -2,14 +2,10 @@
 #pragma once
 
 #include <lockstep/folder/mirror/local/account_book.hpp>
+#include <lockstep/folder/mirror/local/local_accounts.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 
 namespace lockstep::sync::detail {
-
-inline acl_entries listed_accounts(acl_entries list) {
-    std::erase_if(list, [](const acl_entry& e) { return !e.has_account(); });
-    return list;
-}
 
 /// The parts in which a file differs from one that the node `self` makes in `parent`. Only those tell what a user wants.
 inline metadata_parts chosen_parts(const file_metadata& file, file_type type, const file_metadata& parent,

@@ -52,6 +52,11 @@ public:
         count += local.visit_unequal_xattrs([&](const auto& r) { return add(r, explain(why_unequal_xattrs(r))); });
         count += local.visit_fitted([&](const sync::local_record& r) { return add(r, explain(*r.fit)); });
         status.skipped.count = count;
+        for (const std::string& volume : context_.rights_log.modeless()) {
+            const sync::known_record top = local.find_path(volume);
+            if (volume.empty() || (top && top->disk.mount == mount_point::yes && top->held == sync::hold::none))
+                status.warnings.push_back(context_.rights_log.modeless_text(volume));
+        }
     }
 
 private:

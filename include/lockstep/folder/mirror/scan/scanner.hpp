@@ -9,6 +9,7 @@
 #include <lockstep/folder/mirror/scan/listed_paths.hpp>
 #include <lockstep/folder/mirror/scan/listings.hpp>
 #include <lockstep/folder/mirror/scan/metadata_reader.hpp>
+#include <lockstep/folder/mirror/scan/mode_reader.hpp>
 #include <lockstep/folder/mirror/scan/new_mounts.hpp>
 #include <lockstep/folder/mirror/scan/read_content.hpp>
 #include <lockstep/folder/mirror/scan/remounts.hpp>
@@ -76,6 +77,7 @@ public:
             note_away(path, why);
         }
         ignored_.fill(out_);
+        out_.stores_modes = modes_.take_probed();
         return std::move(out_);
     }
 
@@ -322,6 +324,8 @@ private:
             }
         }
         const std::size_t told = out_.findings.size();
+        if (const auto presumed = handles_.checked(modes_.presume(parent, found, known)); !presumed)
+            return withdraw(found, known, told, presumed.error());
         [[maybe_unused]] const auto unread = request_.rights.metadata.empty() ? std::nullopt : std::optional(found);
         if (status->type == file_type::directory) {
             // After `mv d ../x; mv ../x d`, `d` looks unchanged. But the scans in between have missed the edits below it.
@@ -334,7 +338,10 @@ private:
         }
         if constexpr (stores_metadata<FileSystem>)
             if (unread) scan_metadata(parent, *unread, known, how, told);
-        if (parent_path.empty() || out_.findings.size() == told) return;
+        if (out_.findings.size() == told) return;
+        if (const auto judged = handles_.checked(modes_.complete(parent, out_.findings[told])); !judged)
+            return withdraw(finding(out_.findings[told]), known, told, judged.error());
+        if (parent_path.empty()) return;
         if (const auto here = fs_.status(parent)) out_.findings[told].directory = *here;
     }
 
@@ -359,9 +366,7 @@ private:
             found.stamps_trusted = known->stamps_trusted;
             found.maybe_open = known->maybe_open;
         }
-        if (found.what != kind::moved && found.what != kind::appeared && found.what != kind::changed &&
-            found.what != kind::refreshed && found.what != kind::large)
-            return;
+        if (!describes_rights(found)) return;
         const auto read = handles_.checked(metadata_.read(parent, split_path(found.path).name, found, known));
         if (found.what == kind::moved) {
             found.metadata.offers = 0;
@@ -374,14 +379,19 @@ private:
                 out_.findings.push_back(std::move(found));
             return;
         }
-        // Without its owner and ACLs, the edit could give others more rights.
+        withdraw(unread, known, told, read.error());
+    }
+
+    /// Takes back the findings from number `told` on, because the rights of `unread` cannot be read. Without them, its
+    /// edit could let others in.
+    void withdraw(const finding& unread, const known_record& known, std::size_t told, error_code why) {
         out_.findings.resize(told);
         std::erase_if(out_.directories, [&](const auto& below) { return below.path == unread.path; });
         const entry_id id = known ? known->id : root_entry;
-        if (read.error() == errc::busy) return scan_again(unread, id);
-        if (read.error() == errc::would_block)
+        if (why == errc::busy) return scan_again(unread, id);
+        if (why == errc::would_block)
             return out_.rest.push_back({.path = unread.path, .deep = true, .moved_here = unread.moved_here});
-        note(kind::unreadable, unread.path, id);
+        note(finding::kind::unreadable, unread.path, id);
         out_.findings.back().disk.type = unread.disk.type;
     }
 
@@ -421,7 +431,8 @@ private:
                                        mount_away(fs_, *root_, path, *known) != hold::none;
             const bool is_mount_now = (is_mount && !was_mount) || is_other_disk;
             // Even without a chmod since the last scan, `known->mode` may differ from the disk. Report that too.
-            if (is_back || is_mount_now || changed != 0 || has_other_mode(found, *known))
+            const bool has_new_rights = changed != 0 || found.disk.accounts != known->disk.accounts;
+            if (is_back || is_mount_now || has_new_rights || has_other_mode(found, *known))
                 add_change(std::move(found), *known, /*content=*/false);
         } else if (const known_record from = request_.local.find_inode(found.disk, parent_entry(request_.local, path));
                    from && from->type == folder::entry_type::directory && renames_.has_left(*from, found)) {
@@ -493,6 +504,11 @@ private:
             if (how.by_other_name && found.disk.links <= 1 &&
                 needs_own_watch(found.disk, /*by_other_name=*/true, writers_of(parent, name)))
                 watch(found.path, name, found.disk.inode);
+            // A record from an earlier release learns its accounts, so that a later chgrp can be told from an edit.
+            const bool learns = found.disk.accounts.is_known() && !known->disk.accounts.is_known();
+            found.maybe_open = known->maybe_open;
+            if (learns && !known->doubted && !known->unverified)
+                add_change(std::move(found), *known, /*content=*/false);
             return;
         }
         const known_record from =
@@ -623,6 +639,7 @@ private:
     new_mounts<FileSystem> new_mounts_;
     ignored_names<FileSystem> ignored_;
     detail::metadata_reader<FileSystem> metadata_{fs_, request_};
+    detail::mode_reader<FileSystem> modes_{fs_, handles_, request_};
     result_type out_;
     std::vector<finding> removals_;
     std::shared_ptr<directory> root_;

@@ -3,6 +3,7 @@
 // with mv, the move continues if they cannot be preserved. Blocking.
 #pragma once
 
+#include <lockstep/base/byte_reader.hpp>
 #include <lockstep/folder/mirror/local/local_attributes.hpp>
 #include <lockstep/folder/mirror/local/staging.hpp>
 #include <lockstep/folder/mirror/local/volumes.hpp>
@@ -31,11 +32,13 @@ public:
             const std::string name = parked_name(removal.entry);
             remove(name);
             if (!make_carrier(name, *old) || !fs_.copy_attributes(*parent, at.name, *place_, name)) remove(name);
+            else if (removal.expected) save_local_bits(name, *removal.expected);
         }
     }
 
     /// Gives a staged file or directory the attributes that were saved for its entry. Returns false if there are none.
-    bool give(directory& root, const local_record& entry, directory& staging, const std::string& staged) {
+    /// The local bits of `entry` return together with the group and ACL that they are meant for.
+    bool give(directory& root, local_record& entry, directory& staging, const std::string& staged) {
         if constexpr (keeps_attributes<FileSystem>) {
             if (!find_place(root)) return false;
             const std::string name = parked_name(entry.id);
@@ -44,7 +47,9 @@ public:
             if (carrier->type == file_type::directory)
                 (void)fs_.set_directory_mode_at(staging, staged,
                                                 with_special_bits(mode_on_disk(entry) | 0700, carrier->mode));
-            return fs_.copy_attributes(*place_, name, staging, staged).has_value();
+            if (!fs_.copy_attributes(*place_, name, staging, staged)) return false;
+            give_local_bits(name, entry, staging, staged);
+            return true;
         }
         return false;
     }
@@ -85,7 +90,35 @@ private:
         return fs_.set_mtime(*file, old.mtime_ns);
     }
 
+    static std::string bits_name(const std::string& name) { return name + ".bits"; }
+
+    /// The file has the cluster's mode and the local bits.
+    void save_local_bits(const std::string& name, const local_record& old) {
+        if (old.local_bits == 0) return;
+        byte_buffer bytes;
+        append_le(bytes, old.mode);
+        append_le(bytes, old.local_bits);
+        (void)write_small_file(fs_, *place_, bits_name(name), as_text(byte_view(bytes)));
+    }
+
+    void give_local_bits(const std::string& name, local_record& entry, directory& staging, const std::string& staged) {
+        const auto bytes = read_small_file(fs_, *place_, bits_name(name), 2 * sizeof(std::uint32_t));
+        const auto now = bytes ? fs_.status_at(staging, staged) : result<file_status>(bytes.error());
+        if (!now) return;
+        byte_reader from{byte_view(*bytes)};
+        local_record old;
+        old.mode = from.number<std::uint32_t>();
+        old.local_bits = from.number<std::uint32_t>() & 077;
+        const std::uint32_t bits = lasting_local_bits(old, entry.mode);
+        if (now->type == file_type::directory) {
+            if (fs_.set_directory_mode_at(staging, staged, now->mode | bits)) entry.local_bits = bits;
+        } else if (auto file = fs_.open_file(staging, staged, open_mode::read, 0)) {
+            if (fs_.set_mode(*file, now->mode | bits)) entry.local_bits = bits;
+        }
+    }
+
     void remove(const std::string& name) {
+        (void)fs_.remove_file(*place_, bits_name(name));
         const auto removed = fs_.remove_file(*place_, name);
         if (!removed && removed.error() != errc::not_found) (void)fs_.remove_directory(*place_, name);
     }

@@ -62,6 +62,10 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
         const sync::known_record local = before != latest.end() ? before->second : tracker.local().find(step.entry);
         sync::local_record record = local ? *local : sync::local_record{};
         static_cast<folder::local_entry&>(record) = step.result;
+        if (record.local_bits != 0) {
+            const bool gets_accounts = (scope.outdated(local->metadata, record.metadata) & ~xattrs_part) != 0;
+            record.local_bits = gets_accounts ? 0 : sync::lasting_local_bits(*local, record.mode);
+        }
         record.owes_names =
             local ? sync::still_owes_names(*local, *record.metadata) : tracker.owes_names_of_new(record);
         const bool writes =

@@ -98,7 +98,7 @@ LOCKSTEP_DECL bool edit_tracker::may_close(const finding& found) const {
     const local_record old = *local_.find(found.entry);
     if (found.what == finding::kind::vanished || !same_inode(old.disk, found.disk)) return false;
     return (folder::wider_bits(old.disk.mode, found.disk.mode) & 01077) != 0 ||
-           detail::changes_since(old, found.metadata).sets != 0;
+           (found.local_bits & ~old.local_bits) != 0 || detail::changes_since(old, found.metadata).sets != 0;
 }
 
 /// Updates the local tree if a volume was mounted over an empty directory. This cannot wait for the directory's
@@ -111,6 +111,7 @@ LOCKSTEP_DECL void edit_tracker::take_mount(const finding& found) {
     local_record record = *known;
     record.disk = found.disk;
     record.disk.mode = known->disk.mode;  // a changed mode is an edit, and is proposed as one
+    record.disk.accounts = known->disk.accounts;
     local_.put(record);
 }
 
@@ -299,7 +300,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
         return scan_when_decided(old.id, found.path, generation);
     const bool is_damaged = is_damage(found, old);
     // The repair would undo a user's chmod or chown, which the command for the conflict copy cannot carry.
-    if (is_damaged && (found.disk.mode != old.disk.mode || !detail::changes_since(old, found.metadata).empty()))
+    if (is_damaged && (!has_recorded_mode(found, old) || !detail::changes_since(old, found.metadata).empty()))
         return propose_rights_first(found, old, generation);
     scan_other_names(old, generation);
     folder::command command = describe(found, found.content_changed ? operation::write : operation::set_attributes);
@@ -307,7 +308,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     command.where = old.where;
     // Some file systems, such as FAT, cannot store the committed mode or mtime. Do not propose that as a user's change.
     const bool is_file = old.type == folder::entry_type::file;
-    if (is_file && found.disk.mode == old.disk.mode && !found.metadata.fit && !old.fit) command.mode = old.mode;
+    if (is_file && has_recorded_mode(found, old) && !found.metadata.fit && !old.fit) command.mode = old.mode;
     if (is_file && found.content_changed) command.mtime_ns = mtime_of_edit(found.disk, old.disk, old.mtime_ns);
     else if (is_file && has_known_mtime(found.disk, old.disk, old.mtime_ns)) command.mtime_ns = old.mtime_ns;
     const flaw why = flaw_of(found, old);
@@ -328,6 +329,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     record.maybe_open = found.maybe_open;
     forget_doubts(record);
     record.mode = command.mode;
+    record.local_bits = found.local_bits;
     record.mtime_ns = command.mtime_ns;
     detail::add_metadata(command, record, old, found.metadata, detail::renamed_over(found, old, local_));
     if (found.content_changed) {
@@ -386,6 +388,8 @@ LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t gen
     if (detail::take_as_seen(record, found.metadata)) unconfirmed_.insert(record.id);
     const bool was_trusted = record.stamps_trusted && !record.suspect;
     const bool same = same_state(record.disk, found.disk);
+    const bool has_new_accounts = record.disk.accounts != found.disk.accounts;
+    record.local_bits = found.local_bits;
     // A new inode, as after `rmdir a; mkdir a`, must be fsynced with its parent directory. Otherwise a power failure
     // could lose the new name, which would look like a removal.
     const bool is_mount = found.disk.mount == mount_point::yes && found.disk.type == file_type::directory;
@@ -403,10 +407,11 @@ LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t gen
     put(record);
     // A changed stat result may not be durable, so it must stay out of the journal until the file is fsynced.
     if (!same) drifted_.insert(record.id);
-    else if (!was_trusted && record.stamps_trusted && !drifted_.contains(record.id)) rerecorded_.push_back(record.id);
+    else if ((!was_trusted || has_new_accounts) && record.stamps_trusted && !drifted_.contains(record.id))
+        rerecorded_.push_back(record.id);
     // With the old ctime in the journal, each start would read the file.
     const bool is_trusted_file = record.type == folder::entry_type::file && record.stamps_trusted;
-    if (is_trusted_file && drifted_.contains(record.id)) unconfirmed_.insert(record.id);
+    if ((is_trusted_file || has_new_accounts) && drifted_.contains(record.id)) unconfirmed_.insert(record.id);
     scan_once_trusted(found, generation);
 }
 
@@ -559,6 +564,7 @@ LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_i
     record.type = entry_type_of(found.disk.type);
     const bool link = record.type == folder::entry_type::symlink;
     record.mode = link ? 0 : found.mode();
+    record.local_bits = found.local_bits;
     record.mtime_ns = record.type == folder::entry_type::file ? found.disk.mtime_ns : 0;
     record.hash = found.hash;
     record.size = found.size;

@@ -51,7 +51,8 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         scan_when_decided(old.id, std::move(there), generation);
     }
     if (is_directory && found.metadata.needs_scan) scan_when_decided(old.id, found.path, generation);
-    if (is_directory && old.disk.mode != found.disk.mode) {
+    record.disk.accounts = old.disk.accounts;  // so that the next scan reports a chgrp or setfacl
+    if (is_directory && !has_recorded_mode(found, old)) {
         record.disk.mode = old.disk.mode;  // keep the old mode, so that the next scan reports the chmod
         closed_modes_[old.id] = record_of(found, old.id, *where).mode;
         scan_when_decided(old.id, found.path, generation);
@@ -77,7 +78,7 @@ LOCKSTEP_DECL bool edit_tracker::changes_before_move(const finding& found, local
     if (delayed_.contains(old.id)) old.where = delayed_.place(old.id);
     local_record next = old;
     next.where = where;
-    if (found.disk.mode != old.disk.mode || found.metadata.fit) next.mode = found.mode();
+    if (!has_recorded_mode(found, old) || found.metadata.fit) next.mode = found.mode();
     const bool has_other_accounts = detail::changes_since(old, found.metadata).sets != 0;
     return folder::detail::changes_before_move(local_, old, local_, next, has_other_accounts);
 }
@@ -88,8 +89,10 @@ LOCKSTEP_DECL void edit_tracker::propose_rights_first(const finding& found, cons
                                                       std::uint64_t generation) {
     sometimes(probe::rights_proposed_before_move);
     local_record record = old;
-    if (found.disk.mode != old.disk.mode || found.metadata.fit) record.mode = found.mode();
+    if (!has_recorded_mode(found, old) || found.metadata.fit) record.mode = found.mode();
     record.disk.mode = found.disk.mode;
+    record.disk.accounts = found.disk.accounts;
+    record.local_bits = found.local_bits;
     if (old.type == folder::entry_type::file) demand_read(record);
 
     folder::command command = describe(found, folder::operation::set_attributes);

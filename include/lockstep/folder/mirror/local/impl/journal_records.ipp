@@ -27,9 +27,11 @@ enum class tag : std::uint8_t {
     applied = 11
 };
 
+inline bool has_accounts(const local_record& r) noexcept { return r.disk.accounts.is_known() || r.local_bits != 0; }
+
 /// The lowest format version that can hold the record.
 inline std::uint8_t version_of(const local_record& r) noexcept {
-    if (r.suspect) return 7;
+    if (r.suspect || has_accounts(r)) return 7;
     if (r.fit) return 6;
     if (r.metadata || r.seen) return 5;
     if (r.volume != 0) return is_subvolume(r) ? 4 : 3;
@@ -124,7 +126,12 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     append_le(to, static_cast<std::uint8_t>(r.held));
     append_le(to, static_cast<std::uint64_t>(r.listed_ns));
     if (version >= 3) append_le(to, r.volume);
-    if (version >= 7) append_le(to, static_cast<std::uint8_t>(r.suspect ? 1 : 0));
+    if (version >= 7) append_le(to, static_cast<std::uint8_t>((r.suspect ? 1 : 0) | (has_accounts(r) ? 2 : 0)));
+    if (has_accounts(r)) {
+        append_le(to, r.disk.accounts.group);
+        append_le(to, r.disk.accounts.acl);
+        append_le(to, static_cast<std::uint8_t>(r.local_bits));
+    }
     if (r.fit) write(to, *r.fit);
     if (!r.metadata && !r.seen) return;
     folder::append_metadata(to, *r.metadata);
@@ -159,8 +166,12 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     r.listed_ns = from.signed_number();
     if (version >= 3) r.volume = from.number<std::uint64_t>();
     const std::uint8_t more_flags = version >= 7 ? from.number<std::uint8_t>() : std::uint8_t{0};
-    if (more_flags > 1) from.fail();
-    r.suspect = more_flags != 0;
+    r.suspect = (more_flags & 1) != 0;
+    if ((more_flags & 2) != 0) {
+        r.disk.accounts = {from.number<std::uint32_t>(), from.number<std::uint32_t>()};
+        r.local_bits = from.number<std::uint8_t>();
+    }
+    if (more_flags > 3 || r.local_bits > 077 || has_accounts(r) != ((more_flags & 2) != 0)) from.fail();
     r.owes_names = (flags & 32) != 0;
     if (r.owes_names && (flags & 16) == 0) from.fail();
     if ((flags & 64) != 0) r.fit = read_fit(from);

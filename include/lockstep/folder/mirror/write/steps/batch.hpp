@@ -39,7 +39,11 @@ struct disk_step {
     void done(const file_status& disk) {
         outcome.record = action.record;
         outcome.record.disk = disk;
-        placed = disk;
+        // No step judges a chgrp or setfacl that a user has made meanwhile, so the next scan must find it.
+        if (action.expected && same_inode(action.expected->disk, disk))
+            outcome.record.disk.accounts = action.expected->disk.accounts;
+        else if (same_inode(staged.disk, disk)) outcome.record.disk.accounts = staged.disk.accounts;
+        placed = outcome.record.disk;
     }
     /// Ends the step because the disk differs from the local tree. The path is scanned, and new steps are computed.
     void retry() { outcome.what = disk_outcome::status::retry; }
