@@ -1,6 +1,7 @@
 #include "describe_entry.hpp"
 
 #include <lockstep/folder/codec/command.hpp>
+#include <lockstep/folder/tree/top_mode.hpp>
 
 #include <string_view>
 
@@ -31,6 +32,8 @@ std::string describe_entry(const lockstep::raft::entry& entry, const lockstep::f
     if (entry.kind != lockstep::raft::entry_kind::command) return {};
     const auto command = lockstep::decode_command(entry.data);
     if (!command) return {};
+    if (command->session.node == lockstep::folder::top_mode_holder)
+        return "entry " + std::to_string(entry.index.value) + ": the top directory got a mode";
     const auto path = tree.path_of(command->entry);
     const std::string name = command->path.empty() ? path.value_or("") : command->path;
     return "entry " + std::to_string(entry.index.value) + ": node " + std::to_string(command->session.node.value) +

@@ -65,6 +65,7 @@ struct fake_host : fake_mirror {
     fake_mirror* mirror() const { return running; }
     static std::string undecided() { return "undecided"; }
     std::string waiting_for() const { return waits; }
+    static bool has_top_edit() { return false; }
     log_index synced_index() const { return synced; }
     bool has_written(log_index index, const std::string& path) const {
         return synced >= index || (!unwritable.empty() && !folder::overlaps(unwritable, path));

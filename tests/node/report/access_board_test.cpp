@@ -38,12 +38,7 @@ std::vector<std::string> warnings_for(const std::vector<access_note>& notes) {
 
 }  // namespace
 
-TEST_CASE("a learner or reader needs no option, but its top is compared") {
-    CHECK(warnings_for({server, {.top = {"2770"}}}).empty());
-    const auto warnings = warnings_for({server, {.top = {"0755"}}});
-    REQUIRE(warnings.size() == 1);
-    CHECK(warnings[0].starts_with("the top directory of node 2 has mode 0755, but that of node 1 has mode 2770"));
-}
+TEST_CASE("a learner or reader needs no option") { CHECK(warnings_for({server, {.top = {"0755"}}}).empty()); }
 
 TEST_CASE("a node without owners shows how the owners of two servers differ") {
     access_note other = server;
@@ -62,13 +57,15 @@ TEST_CASE("a top that has not been read is compared with no other") {
 
 TEST_CASE("the warning about a node ends when it is removed") {
     access_board board = board_of({server, {.is_server = true, .top = {"0755"}}});
-    CHECK(board.warnings(self, {}).size() == 2);
+    CHECK(board.warnings(self, {}).size() == 1);
     board.update(self, server, {}, {});
     CHECK(board.warnings(self, {}).empty());
 }
 
 TEST_CASE("many different tops give a limited number of warnings") {
-    std::vector<access_note> notes(access_board::tops_named_max + 4, access_note{.top = {"0755"}});
+    access_note other = server;
+    other.top.owner = "root:root";
+    std::vector<access_note> notes(access_board::tops_named_max + 4, other);
     notes.front() = server;
     const auto warnings = warnings_for(notes);
     REQUIRE(warnings.size() == access_board::tops_named_max + 1);

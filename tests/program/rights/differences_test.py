@@ -19,17 +19,6 @@ def is_calm(name: str) -> None:
 
 
 class Differences(Servers):
-    def test_the_mode_of_the_top_is_compared_without_options(self) -> None:
-        root.does("install -d -m 750 a")
-        self.serve("a", "")
-        self.serve("b", "")
-        warns("a", "the top directory of node 2 has mode 0755, but that of node 1 has mode 0750")
-        warns("b", "the top directory of node 1 has mode 0750")
-        self.assertRegex(root.does("lockstep status b"), r"\nwarning +the top directory")
-        root.does("chgrp team b; chmod 750 b")
-        is_calm("a")
-        is_calm("b")
-
     def test_owner_and_acl_of_the_top_are_compared_with_owners(self) -> None:
         self.serve("a")
         self.serve("b")

@@ -461,7 +461,7 @@ private:
 
     time_point next_due() const {
         // During a pause, ignore scheduled work. It cannot start, so its timer would fire again and again.
-        if (paused_for_) return resume_at_;
+        if (paused_for_ || context_.rights.is_undecided) return resume_at_;
         // At the limit of pending proposals, set no timer for work that proposes more. decided() resumes that work.
         const time_point proposal_due =
             context_.room_for_proposals() != 0 ? std::min(displaced_.next_due(), names_.next_due()) : never;

@@ -19,6 +19,7 @@
 #include <lockstep/folder/node/parts/server_options.hpp>
 #include <lockstep/folder/node/parts/spare_budget.hpp>
 #include <lockstep/folder/node/parts/spared_directory.hpp>
+#include <lockstep/folder/node/parts/top_keeper.hpp>
 #include <lockstep/folder/node/report/folder_change_feed.hpp>
 #include <lockstep/folder/node/report/folder_reporter.hpp>
 #include <lockstep/folder/node/report/node_condition.hpp>
@@ -102,6 +103,7 @@ public:
         alive_.end();
         barriers_.stop();
         locks_.stop();
+        top_.stop();
         explainer_.stop();
         start_.stop();
         if (has_mirror()) mirror_->stop();
@@ -376,7 +378,7 @@ private:
         callbacks.progress = [this] { member_.turn_soon(); };
         callbacks.thin = &tree_.spares();
         if (!tree_.part().is_whole()) callbacks.whole_tree = &committed();
-        callbacks.rights = [this] { return servers_.rights(rt_.now()); };
+        callbacks.rights = [this] { return top_.holding_back(servers_.rights(rt_.now())); };
         callbacks.is_in_touch = [this] { return contact_.is_in_touch(); };
         callbacks.catch_up = [this](unique_function<void(bool)> done) {
             member_.read_barrier([done = std::move(done)](bool is_current, log_index) { done(is_current); });
@@ -439,6 +441,7 @@ private:
         watch.hints = alive_.guard([this](const std::vector<hint>& hints) {
             member_.stir();
             reporter_.hinted(hints);
+            top_.hinted(hints);
             if (has_mirror()) mirror_->hinted(hints);
         });
         watch.problem = alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });
@@ -499,6 +502,7 @@ private:
     void start_mirror(sync::recovered_disk recovered) {
         LOCKSTEP_ASSERT(phase_ == folder_phase::recovering);
         begin_work(folder_phase::replicating);
+        top_.start(root_location(), /*has_records=*/recovered.state.synced.root().disk.inode != 0);
         mirror_->start(session_.id(), std::move(recovered), directory_->ignore_rules());
         find_changes();  // before the first scan, whose findings are changes
         barriers_.begin_all();
@@ -633,6 +637,7 @@ private:
         renewal_.turn(now);
         budget_.turn();
         servers_.turn();
+        top_.turn();
         if (replicates()) mirror_->follow_rights();
         budget_.watch_disk(condition_.disk_trouble() == errc::no_space, tree_.spares());
         reporter_.watch_witness();
@@ -673,7 +678,9 @@ private:
     std::string harm_;  ///< after stop(): the message if another program has harmed the state directory
     std::unique_ptr<mirror_type> mirror_;
     folder_phase phase_ = folder_phase::starting;
-    const condition_type condition_{options_, member_, tree_, recovery_, phase_, mirror_};
+    detail::top_keeper<member_type, runtime_type, file_system_type, condition_type> top_{member_, rt_, fs_,
+                                                                                         &condition_};
+    const condition_type condition_{options_, member_, tree_, recovery_, phase_, mirror_, top_.condition()};
     barriers<member_type, runtime_type, condition_type> barriers_{member_, rt_, condition_,
                                                                   options_.formation_interval};
     lock_calls<member_type, runtime_type, condition_type, decltype(session_)> locks_{member_, rt_, condition_, session_,

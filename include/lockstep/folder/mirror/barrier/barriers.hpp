@@ -269,6 +269,10 @@ private:
     void confirm(std::uint64_t id) {
         auto at = open_.find(id);
         if (at == open_.end()) return;
+        if (disk_.has_top_edit()) {
+            at->second.ask_at = rt_.now() + retry_;
+            return;
+        }
         at->second.missing = "no leader has confirmed yet which edits are committed";
         member_.read_barrier([this, id](bool ok, log_index index) {
             auto open = open_.find(id);

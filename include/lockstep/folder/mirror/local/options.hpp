@@ -15,7 +15,7 @@ namespace lockstep {
 struct replicated_rights {
     bool sticky_bits = false;
     folder::metadata_scope metadata{};
-    bool is_undecided = false;  ///< members are still connecting, so scans wait
+    bool is_undecided = false;  ///< disk work waits: for members that connect, or for the top's mode
 };
 
 struct mirror_options {

@@ -75,11 +75,10 @@ private:
         return best;
     }
 
-    /// What `one` has and `other` has not, such as "mode 0755, owner root:root". Empty if their tops are alike.
+    /// What `one` has and `other` has not, such as "owner root:root". Empty if their tops have the same accounts.
     static std::string own_rights(const access_note& one, const access_note& other) {
         std::string text;
         const auto add = [&text](const std::string& part) { text += (text.empty() ? "" : ", ") + part; };
-        if (one.top.mode != other.top.mode) add("mode " + one.top.mode);
         if (one.owners != other.owners) return text;  // names cannot be compared with numbers
         if (one.top.owner != other.top.owner) add("owner " + one.top.owner);
         if (one.top.acl != other.top.acl) add(one.top.acl.empty() ? "no ACL" : "the ACL " + one.top.acl);
@@ -98,7 +97,7 @@ private:
             else
                 texts.push_back("the top directory of " + node_text(node) + " has " + its + ", but that of " +
                                 node_text(model->first) + " has " + own_rights(model->second, note) +
-                                ". These rights are not replicated: set them on each machine");
+                                ". Its owner and ACL are not replicated: set them on each machine");
         }
         if (unnamed != 0) texts.push_back("the top directory differs on " + std::to_string(unnamed) + " more");
         return texts;

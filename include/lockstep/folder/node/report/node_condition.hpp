@@ -11,9 +11,12 @@
 #include <lockstep/folder/mirror/local/status.hpp>
 #include <lockstep/folder/mirror/write/unwritable.hpp>
 #include <lockstep/folder/node/options.hpp>
+#include <lockstep/folder/node/report/top_condition.hpp>
 #include <lockstep/folder/node/status.hpp>
 #include <lockstep/folder/tree/path.hpp>
+#include <lockstep/folder/tree/top_mode.hpp>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -51,6 +54,7 @@ struct node_condition {
     const Recovery& recovery;
     const folder_phase& phase;
     const std::unique_ptr<Mirror>& owned_mirror;
+    const detail::top_condition& top;
 
     /// Null until the node replicates.
     Mirror* mirror() const { return phase == folder_phase::replicating ? owned_mirror.get() : nullptr; }
@@ -94,7 +98,7 @@ struct node_condition {
         if (auto why = member.condition().without_majority(); !why.empty()) return why;
         if (!works()) return member.leader() == no_node ? "a leader" : "the edits that it has missed";
         if (mirror() && mirror()->root_missing()) return "its directory, which is gone";
-        return {};
+        return top.obstacle;
     }
 
     /// Like waiting_for(), but also names the files that the node cannot read or that are held.
@@ -108,8 +112,13 @@ struct node_condition {
         const log_index applied = member.log().applied_index();
         if (!mirror()) return works() ? applied : log_index{};
         const auto first = mirror()->first_behind();
-        return first && *first <= applied ? *first - 1 : applied;
+        const log_index written = first && *first <= applied ? *first - 1 : applied;
+        const auto newest = top.is_replicated ? folder::top_of(tree.committed()) : std::nullopt;
+        return newest && newest->number() != top.followed ? std::min(written, top.followed_at) : written;
     }
+
+    /// Whether the top directory has a mode that is not committed yet. No flush of the mirror waits for that.
+    bool has_top_edit() const { return top.has_edit; }
 
     /// Whether this node's directory has all edits up to `index` at, above and below `path`.
     bool has_written(log_index index, const std::string& path) const {
@@ -140,6 +149,7 @@ struct node_condition {
     /// there are none. Only edits at, above or below `path` count.
     std::string unwritable_at(log_index index, const std::string& path = {}) const {
         if (tree.is_full() && index > synced_index()) return tree.explain_full();
+        if (!top.obstacle.empty()) return "it waits for " + top.obstacle;
         if (mirror()) return mirror()->unwritable_at(index, path);
         if (member.records().waits_for_room()) return full_state();
         const error_code why = recovery.error();
@@ -147,7 +157,8 @@ struct node_condition {
     }
     /// Names the paths that remain unwritable once all other edits up to `index` are written. Empty until then.
     std::string finally_unwritable_at(log_index index, const std::string& path = {}) const {
-        return mirror() && !tree.is_full() ? mirror()->finally_unwritable_at(index, path) : unwritable_at(index, path);
+        const bool is_blocked = !mirror() || tree.is_full() || !top.obstacle.empty();
+        return is_blocked ? unwritable_at(index, path) : mirror()->finally_unwritable_at(index, path);
     }
 
     /// Why a barrier still waits for this node's own edits.

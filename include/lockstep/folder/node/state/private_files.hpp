@@ -16,7 +16,7 @@ inline constexpr std::string_view node_file_names[] = {
     "rescued",  "identity", "key",      "members",        "synced",     "proposed",  "snapshot",  "boot",    "ignore",
     "root",     "wal",      "chunks",   "reserve",        "admin.sock", "directory", "staging",   "carried", "marks",
     "place",    "former",   "unmarked", "token",          "history",    "contents",  "committed", "checked", "damaged",
-    "diverged", "applied",  "moved",    "peer-addresses", "state-path", "stopped",   "user.sock", "marker"};
+    "diverged", "applied",  "moved",    "peer-addresses", "state-path", "stopped",   "user.sock", "top",     "marker"};
 
 struct privacy_finding {
     privacy worst = privacy::kept;
