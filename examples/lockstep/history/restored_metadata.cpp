@@ -5,6 +5,7 @@
 
 #include <lockstep/folder/http/wording/figures.hpp>
 #include <lockstep/folder/http/wording/json_fields.hpp>
+#include <lockstep/folder/mirror/local/local_accounts.hpp>
 #include <lockstep/folder/mirror/local/set_metadata.hpp>
 #include <lockstep/folder/tree/path.hpp>
 
@@ -107,7 +108,7 @@ chosen_rights restored_metadata::choose(const std::string& path, const tree_item
         return node_.has_owners() || is_copy_ ? with_accounts(path, old, is_link)
                                               : without_accounts(path, old, parent, wanted, replaced);
     if (!presumed_group_ || is_link) {
-        if (!is_link && !is_copy_ && !replaced) note_inherited(path, old.mode);
+        if (replaced && !is_link && !node_.has_owners()) return with_present_accounts(path, old, *replaced);
         const path_rights inherited = inherited_rights(parent.metadata, old.mode, wanted.is_directory());
         return {old, std::nullopt, replaced ? rights_of(*replaced).metadata : inherited.metadata};
     }
@@ -158,18 +159,35 @@ chosen_rights restored_metadata::without_accounts(const std::string& path, const
     return {.refusal = "it has another owner, group or ACL than it had, and stays: restore it on a node with --owners"};
 }
 
+/// The path keeps the group and ACL that it has on this disk. If a user has chosen those, the former mode was not meant
+/// for them, unless the cluster's present mode is meant for them too.
+chosen_rights restored_metadata::with_present_accounts(const std::string& path, path_rights old,
+                                                       const tree_item& replaced) {
+    namespace detail = lockstep::sync::detail;
+    const auto [above, name] = lockstep::folder::split_last(path);
+    const auto parent = files_.open_directory(directory_ + "/" + std::string(above));
+    const auto read = [&](std::string_view entry_name) -> lockstep::result<lockstep::file_metadata> {
+        if (!parent) return parent.error();
+        const auto entry = files_.open_entry(*parent, entry_name);
+        if (!entry) return entry.error();
+        return files_.read_metadata(*entry, account_parts);
+    };
+    const auto own = read(name), of_parent = read("");
+    if (own && own->acls && of_parent) {
+        const auto usual = detail::usual_accounts::in(*of_parent, node_accounts_);
+        const std::uint32_t bits = detail::local_bits_of(old.mode, *own, usual);
+        if (bits != 0 && detail::local_bits_of(replaced.mode, *own, usual) == 0) {
+            old.mode &= ~bits;
+            note_narrowed(path, "its group or ACL has changed");
+        }
+    }
+    return {std::move(old), std::nullopt, rights_of(replaced).metadata};
+}
+
 void restored_metadata::note_fallback(const std::string& path, const chosen_rights& chosen) {
     const bool had_acl = chosen.first.metadata.acls && !chosen.first.metadata.acls->access.empty();
     if (had_acl || chosen.fallback->mode != chosen.first.mode)
         note_narrowed(path, "you cannot set the former group and ACL");
-}
-
-/// Call for a path whose former group and ACL are unknown. It may have shut out those whom its directory now lets in.
-void restored_metadata::note_inherited(const std::string& path, std::uint32_t mode) {
-    if (!first_heir_.empty() || (mode >> 3 & ~mode & 7) == 0) return;
-    const auto above = rights_on_disk(directory_ + "/" + std::string(lockstep::folder::split_last(path).first), 0);
-    if (above && above->metadata.acls && (above->metadata.acls->setgid || !above->metadata.acls->defaults.empty()))
-        first_heir_ = path;
 }
 
 void restored_metadata::note_narrowed(const std::string& path, const char* why) {
@@ -183,9 +201,6 @@ std::string restored_metadata::left_out_text() const {
         add(shown_path(paths.first) +
             (paths.count == 1 ? " gets" : " and " + lockstep::wording::grouped(paths.count - 1) + " more get") +
             " narrower rights, because " + why);
-    if (!first_heir_.empty())
-        add("check who may read " + shown_path(first_heir_) +
-            ": no node has sent its former group and ACL, so restored paths inherit those of their directory");
     if (!missing_.empty())
         add("this machine lacks " + printable(lockstep::sync::accounts_text(missing_)) +
             ", so the paths get stand-ins");

@@ -56,7 +56,7 @@ private:
     chosen_rights with_accounts(const std::string& path, const path_rights& old, bool is_link);
     chosen_rights without_accounts(const std::string& path, const path_rights& old, const parent_directory& parent,
                                    const tree_item& wanted, const tree_item* replaced);
-    void note_inherited(const std::string& path, std::uint32_t mode);
+    chosen_rights with_present_accounts(const std::string& path, path_rights old, const tree_item& replaced);
     void note_narrowed(const std::string& path, const char* why);
 
     lockstep::os::posix_file_system files_;
@@ -72,7 +72,6 @@ private:
 
     lockstep::metadata_parts left_out_ = 0;
     bool lacks_past_ = false;
-    std::string first_heir_;                          ///< see note_inherited()
     lockstep::sync::missing_accounts missing_;        ///< whose stand-ins stay
     lockstep::sync::missing_accounts awaited_;        ///< whose names the node sends
     std::map<std::string, narrowed_paths> narrowed_;  ///< by reason

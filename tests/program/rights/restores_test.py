@@ -91,12 +91,6 @@ class Restores(Servers):
         root.does("cd laptop; rm -r share/private; lockstep restore share/private")
         self.keeps_from_ann("share/private/pay")
 
-    def test_a_restore_says_if_it_does_not_know_the_former_group(self) -> None:
-        self.running["b"].stop()
-        self.serve("b", "")
-        root.does("cd b; chmod g+s share; mkdir -m 770 share/new; lockstep barrier; rmdir share/new")
-        self.assertIn("check who may read share/new", root.tries("cd b; lockstep restore share/new").stderr)
-
     def test_a_node_without_owners_leaves_a_file_that_has_another_group(self) -> None:
         self.serve("laptop", "")
         self.spreads("a", "echo secret >share/note; setfacl -b share/note; chgrp board share/note; chmod 640 share/note")
