@@ -48,13 +48,15 @@ add_to_suites(long program_cluster_port NEEDS lockstep_main program_counter)
 add_test(NAME program_owner_cuts COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/disks/owner_cuts_test.py)
 add_test(NAME rights_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../released/with_program.sh rights_upgrade a4af00e9
     ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/upgrade_test.py)
-set_tests_properties(program_owner_cuts rights_upgrade PROPERTIES TIMEOUT 600 LABELS program
+add_test(NAME rights_kept_modes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../released/with_program.sh rights_kept_modes
+    86b1375a ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/kept_modes_test.py)
+set_tests_properties(program_owner_cuts rights_upgrade rights_kept_modes PROPERTIES TIMEOUT 600 LABELS program
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
-add_to_suites(thorough program_owner_cuts rights_upgrade NEEDS lockstep_main)
+add_to_suites(thorough program_owner_cuts rights_upgrade rights_kept_modes NEEDS lockstep_main)
 
 # Several users on one machine, the rights of the system's unit, and unusual settings of a machine.
 foreach(name users user_group system owners lookups stand_ins servers restores differences taking restored_disk
-        killed_restore)
+        killed_restore local_accounts top modeless)
     add_test(NAME rights_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/${name}_test.py)
     set_tests_properties(rights_${name} PROPERTIES TIMEOUT 600 LABELS program
         ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
@@ -62,6 +64,7 @@ endforeach()
 add_to_suites(long rights_users rights_system rights_owners rights_lookups NEEDS lockstep_main)
 add_to_suites(long rights_restores rights_differences rights_user_group rights_taking NEEDS lockstep_main)
 add_to_suites(long rights_stand_ins rights_restored_disk rights_killed_restore NEEDS lockstep_main)
+add_to_suites(long rights_local_accounts rights_top rights_modeless NEEDS lockstep_main)
 add_to_suites(thorough rights_servers NEEDS lockstep_main)
 
 # The live checks on other file systems; skipped where they cannot be mounted.

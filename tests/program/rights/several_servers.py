@@ -8,6 +8,11 @@ from rights.host import Host, User, ann, root, service
 OPTIONS = "--owners names --xattrs --hide-conflicts"
 
 
+def mode(path: str | Path) -> int:
+    """The bits that are replicated. With an ACL, those of the group are its mask."""
+    return Path(path).stat().st_mode & 0o1777
+
+
 def rights(top: str | Path) -> dict[str, tuple[object, ...]]:
     def of(path: Path) -> tuple[object, ...]:
         found = path.lstat()
