@@ -274,6 +274,7 @@ public:
     /// Schedules the `turn` callback for the next round of the event loop. Repeated requests are merged.
     void turn_soon() {
         if (std::exchange(turn_posted_, true)) return;
+        notes_.look_at_journal();
         hurry_tick();
         rt_.post(alive_.guard([this] {
             turn_posted_ = false;

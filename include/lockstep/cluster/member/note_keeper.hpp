@@ -47,8 +47,8 @@ public:
         if (applied > wanted_.applied.index) wanted_.applied = {applied, *core.term_at(applied)};
         wanted_.terms = terms;
     }
-    /// Call when the journal may have grown.
-    void look_at_journal() noexcept { is_journal_due_ = true; }
+    /// Call when the node has done any work. Its journal, if it has one, may have grown.
+    void look_at_journal() noexcept { is_journal_due_ = static_cast<bool>(file_.find_journal_end); }
 
     /// Call a few times a second, after follow().
     void turn(time_point now) {

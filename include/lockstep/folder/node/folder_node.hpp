@@ -109,6 +109,7 @@ public:
         if (has_mirror()) mirror_->stop();
         watcher_.stop();
         member_.stop();
+        member_.notes().finish(/*writes=*/harm_.empty() && !member_.disk().hangs());
         tree_.close();
         if (!harm_.empty() && !member_.life().failed()) observe(report::level::error, harm_);
     }
