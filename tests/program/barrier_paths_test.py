@@ -76,6 +76,20 @@ def an_edit_without_an_event_is_found_within_the_path(nodes: Cluster) -> None:
     assert two.texts()["site/deep/page"] == "new"
 
 
+def an_edit_without_an_event_is_found_in_a_large_tree(nodes: Cluster) -> None:
+    one = nodes.add()
+    one.save("site/page", "old")
+    for number in range(50_100):
+        (one.directory / f"site/{number}").touch()
+    one.ask("barrier", "--timeout", "5m")
+    for number, line in enumerate(("barrier --path site/page", "barrier", "lock job -- true")):
+        os.link(one.directory / "site/page", link := nodes.root / "link")
+        link.write_text(f"version {number}")
+        link.unlink()
+        ends(one, line, 0)
+        assert "this node has the committed version" in one.ask("why", "site/page"), line
+
+
 def the_path_is_read_as_its_user_means_it(nodes: Cluster) -> None:
     address = nodes.free_address()
     one, two = nodes.add("--admin", address), nodes.add()
@@ -108,6 +122,7 @@ run_cases(
         a_removal_and_a_move_out_of_the_path_are_awaited,
         a_large_upload_elsewhere_is_not_awaited,
         an_edit_without_an_event_is_found_within_the_path,
+        an_edit_without_an_event_is_found_in_a_large_tree,
         the_path_is_read_as_its_user_means_it,
     ],
     sys.argv[1:],
