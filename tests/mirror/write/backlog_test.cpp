@@ -14,6 +14,22 @@ bool none_keeps_place(entry_id, const sync::write_flow&) { return false; }
 
 }  // namespace
 
+TEST_CASE("entries that fail again and again wait behind the others, and take turns") {
+    backlog b;
+    for (std::uint64_t i = 1; i <= 3; ++i) b.add(entry(i), log_index{i});
+    const log_index next{4};
+    std::uint64_t batch = 0;
+    ids tried;
+    for (int i = 0; i < 9; ++i) {
+        tried.push_back(b.take(1).at(0));
+        b.tried_in_vain(tried.back(), ++batch, next);
+        b.tried_in_vain(tried.back(), batch, next);  // a second step of that batch
+        b.add(tried.back(), next);
+    }
+    CHECK(tried == ids{entry(1), entry(1), entry(2), entry(2), entry(3), entry(3), entry(1), entry(2), entry(3)});
+    CHECK(b.first() == log_index{1});
+}
+
 TEST_CASE("the entry that has been behind longest is planned first, however often others change") {
     backlog b;
     b.add(entry(9), log_index{1});
