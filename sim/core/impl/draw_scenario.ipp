@@ -76,6 +76,9 @@ inline void draw_users(const world& w, const drawing& how, std::uint64_t nodes, 
     t.user.closes_directories = w.fork("closed directories").one_in(3);
     if (random_generator random = w.fork("lock users"); random.one_in(4)) t.lock_users = random.between(2, nodes + 2);
     t.ignores = w.fork("ignore rules").one_in(4);
+    // The trees of a run are small, so only tiny batches show work that must fit into one.
+    if (random_generator random = w.fork("tiny batches"); random.one_in(5))
+        t.node.batch_actions_max = random.between(2, 3);
     random_generator random = w.fork("users");
     if (random.one_in(3)) t.user.logs = random.between(1, nodes);
     if (random.one_in(3)) t.races_one_in = random.between(20, 400);
