@@ -89,8 +89,7 @@ LOCKSTEP_DECL void private_user::write_private() {
     const std::string name = std::string(private_prefix) + next_number() + ".own";
     const shared_bytes content = shared_bytes::copy_of("the content of " + name + "\n");
     promises_.making(name, content.view());
-    // A node cannot move a directory with ignored files to another disk: docs/operating/ignore.md, "Mounted disks".
-    const bool is_at_top = random_.one_in(3) || run_.tuned.mounts != 0;
+    const bool is_at_top = random_.one_in(3);
     last_path_ = folder::join(is_at_top ? std::string() : user_.some_path(/*directories=*/true), name);
     if (random_.one_in(4)) {
         user_.make_directory(last_path_);
