@@ -23,6 +23,8 @@ struct server_tunables {
     std::uint64_t slow_lookups = 0;                       ///< likewise
     std::uint64_t disks_without_xattrs = 0;
     duration vanish_after{};  ///< for so long, the machines of `late_accounts` still have the account
+    bool local_accounts =
+        false;  ///< without `owners`: the disks tell a node of groups and ACLs, so that it narrows modes
 
     bool any() const noexcept { return owners != 0 || xattrs != 0; }
     bool has_stand_ins() const noexcept { return (late_accounts != 0 || slow_lookups != 0) && !by_number; }
@@ -41,7 +43,8 @@ struct server_tunables {
                 .lacks_account = with_faults && lists(late_accounts, id) && vanish_after == duration::zero(),
                 .refuses_account = with_faults && lists(refusing_disks, id),
                 .refuses_xattrs = lists(disks_without_xattrs, id),
-                .is_slow = with_faults && lists(slow_lookups, id)};
+                .is_slow = with_faults && lists(slow_lookups, id),
+                .are_told = local_accounts && owners == 0};
     }
 };
 

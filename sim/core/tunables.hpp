@@ -393,6 +393,7 @@ void for_each_tunable(T& t, F f) {
     flag("gone-reports", t.policies.reports_gone);
     number("false-gone-one-in", t.policies.false_gone_one_in, 0, 1000);
     time("failover-within", t.failover_within, duration::zero(), seconds(10));
+    flag("local-accounts", t.servers.local_accounts);
 }
 
 /// Disables random faults.

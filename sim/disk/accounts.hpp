@@ -41,7 +41,8 @@ struct machine_accounts {
     bool lacks_account = false;    ///< `late_account` does not exist yet, and some look-ups fail
     bool refuses_account = false;  ///< no owner or ACL may have `refused_account`
     bool refuses_xattrs = false;
-    bool is_slow = false;  ///< the look-ups of `late_account` hang from time to time
+    bool is_slow = false;   ///< the look-ups of `late_account` hang from time to time
+    bool are_told = false;  ///< each file_status has its `accounts`
     std::uint64_t lookups = 0;
     std::uint64_t slow_lookups = 0;
 

@@ -45,8 +45,8 @@ concept tells_modeless = requires(F& fs, const typename F::directory& dir) {
     { fs.may_lack_modes(dir) } -> std::same_as<bool>;
 };
 
-/// Optional: tells_accounts() is true if each file_status has its `accounts`. Only then does a node narrow modes for a
-/// group or ACL that stays on it, and replicate the mode of its top directory.
+/// Optional: tells_accounts() is true if each file_status has its `accounts`. Only then does a node replicate the mode
+/// of its top directory.
 template <class F>
 concept tells_accounts = stores_metadata<F> && tells_modeless<F> && requires(F& fs) {
     { fs.tells_accounts() } -> std::same_as<bool>;

@@ -44,6 +44,12 @@ LOCKSTEP_DECL file_status sim_disk::status_of(const disk_inode& inode) const {
     s.ctime_ns = inode.ctime_ns;
     s.birth_ns = inode.birth_ns;
     s.mount = inode.top ? mount_point::yes : mount_point::no;
+    if (!accounts.are_told) return s;
+    s.accounts = {accounts.local(inode.metadata.group), file_accounts::no_acl};
+    for (const acl_entry& e : inode.metadata.access) {
+        const std::uint32_t bits = e.who.number << 8 | static_cast<std::uint32_t>(e.tag) << 3 | e.rights;
+        if (e.has_account()) s.accounts.acl = (s.accounts.acl * 31 + bits) | 2;
+    }
     return s;
 }
 

@@ -1,6 +1,7 @@
 // Checks, on request and at the end of a run, that all disks hold the same tree: names, types, modes, contents and file
 // modification times. No temporary name of a move may remain. A disk that ignores case may hold a file under a
 // temporary name, if its node reports that. A reader with a part must hold exactly that part of the others' tree.
+// A path whose group or ACL stays on its node may have a narrower mode elsewhere, and must let nobody else in there.
 // Source: README, "What it promises".
 #pragma once
 
@@ -96,6 +97,13 @@ public:
     void at_end(world& w) override {
         if (disks_.size() > 1) w.judged(checker_id::trees_equal);
         if (const std::string what = difference(); !what.empty()) w.fail(exit_class::liveness, what, "trees differ");
+        for (const auto& [path, chosen] : with_local_accounts())
+            for (const auto& [node, disk] : disks_)
+                if (const inode_ptr here = disk->find(root_ + "/" + path); here && !here->rights().is_within(chosen))
+                    w.fail(exit_class::correctness,
+                           "node " + std::to_string(node.value) + " has " + path + " with " + here->rights().text() +
+                               ", but a user gave it " + chosen.text(),
+                           "a local group or ACL was dropped");
         if (const std::string path = temporary_name(); !path.empty())
             w.fail(exit_class::liveness, "an entry still has a temporary name: " + path, "temporary name stays");
     }
@@ -145,8 +153,24 @@ private:
         return {};
     }
 
+    /// The rights of the paths to which a user has given a group or an ACL that does not travel.
+    std::map<std::string, inode_rights> with_local_accounts() const {
+        std::map<std::string, inode_rights> chosen;
+        for (const auto& [node, disk] : disks_) {
+            if (!disk->accounts.are_told) continue;
+            for (const auto& [path, line] : tree_of(*disk, root_)) {
+                const inode_ptr inode = disk->find(root_ + path);
+                if (inode && (inode->metadata.group != 0 || !inode->metadata.access.empty()))
+                    chosen.emplace(path.substr(1), inode->rights());
+            }
+        }
+        return chosen;
+    }
+
     void forget_narrowed_modes(tree_lines& lines) const {
-        for (const std::string& path : narrowed()) {
+        std::set<std::string> paths = narrowed();
+        for (const auto& [path, chosen] : with_local_accounts()) paths.insert(path);
+        for (const std::string& path : paths) {
             const auto line = lines.find("/" + path);
             const std::size_t at = line == lines.end() ? std::string::npos : line->second.find(" mode ");
             if (at != std::string::npos) line->second.erase(at, line->second.find(" size ") - at);
