@@ -38,6 +38,7 @@
 #include <lockstep/folder/mirror/edits/impl/lost_edits.ipp>
 #include <lockstep/folder/mirror/edits/impl/missing_entries.ipp>
 #include <lockstep/folder/mirror/edits/impl/moved_entries.ipp>
+#include <lockstep/folder/mirror/edits/impl/openings.ipp>
 #include <lockstep/folder/mirror/edits/impl/tracker_invariants.ipp>
 #include <lockstep/folder/mirror/edits/impl/untracked_entries.ipp>
 #include <lockstep/folder/mirror/local/impl/journal_records.ipp>

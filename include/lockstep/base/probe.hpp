@@ -89,6 +89,7 @@ namespace lockstep {
     X(name_sent_late)                                                                                                  \
     X(path_waited_for_owner)                                                                                           \
     X(rights_proposed_before_move)                                                                                     \
+    X(opening_waited_for_edit)                                                                                         \
     X(directory_move_delayed)                                                                                          \
     X(found_in_another_directory)                                                                                      \
     X(temporary_name_replaced)                                                                                         \

@@ -346,9 +346,8 @@ public:
     /// Whether no work is pending. Scans scheduled for later, such as the second scan of a new file, do not count.
     bool idle() const {
         return started_ && !busy_ && context_.scans.idle() && reader_.absent().idle() && writer_.idle() &&
-               displaced_.idle() && tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() &&
-               large_reader_.idle() && builder_.idle() && ignore_.next_due() == never &&
-               context_.set_back.size() == 0 && untracks_.empty() && !is_taking();
+               displaced_.idle() && tracker_.idle() && names_.empty() && large_reader_.idle() && builder_.idle() &&
+               ignore_.next_due() == never && context_.set_back.size() == 0 && untracks_.empty() && !is_taking();
     }
     void stop() { stopped_ = true; }
 

@@ -24,14 +24,19 @@ namespace lockstep::folder {
 /// `stays(entry_id)` returns true for a removed directory that is known to hold files which are not replicated. The
 /// removal of its parent spends no step on it, and is deferred.
 ///
+/// `shields(entry_id)` returns true for a directory below which the disk lacks an earlier edit. Such a directory gets no
+/// step that lets more people in, and is deferred. The entries in it get their steps at its old path.
+///
 /// Precondition: the content of every local file that is not busy is committed or stored elsewhere. The plan may
 /// overwrite or remove such files.
 template <disk_view View, class Busy>
 requires std::predicate<Busy&, entry_id> plan make_plan(const tree& committed, const View& local,
                                                         const std::vector<entry_id>& entries, Busy is_busy,
                                                         plan_limits limits = {}, metadata_scope scope = {},
-                                                        std::function<bool(entry_id)> stays = {}) {
-    return detail::planner<View, Busy>(committed, local, std::move(is_busy), limits, scope, std::move(stays))
+                                                        std::function<bool(entry_id)> stays = {},
+                                                        std::function<bool(entry_id)> shields = {}) {
+    return detail::planner<View, Busy>(committed, local, std::move(is_busy), limits, scope, std::move(stays),
+                                       std::move(shields))
         .run(entries);
 }
 

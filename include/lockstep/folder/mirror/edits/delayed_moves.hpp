@@ -1,6 +1,6 @@
 // Holds directory moves that are not proposed yet, and decides which are proposed together and in which order. Edits
 // inside a directory are proposed before its move, or other nodes would show the moved directory without them. A move
-// that frees a name waits for another directory to take that name.
+// that frees a name waits for another directory to take that name. A file's move is held only as an opening (opening.hpp).
 #pragma once
 
 #include <lockstep/base/assert.hpp>
@@ -48,6 +48,11 @@ public:
         std::vector<entry_id> all;
         for (auto at = leaving_.lower_bound({parent, {}}); at != leaving_.end() && at->first.parent == parent; ++at)
             all.push_back(at->second);
+        return all;
+    }
+    std::vector<entry_id> entries() const {
+        std::vector<entry_id> all;
+        for (const auto& [id, m] : moves_) all.push_back(id);
         return all;
     }
     template <class F>

@@ -11,6 +11,7 @@
 #include <lockstep/folder/mirror/edits/gone_versions.hpp>
 #include <lockstep/folder/mirror/edits/lost_edits.hpp>
 #include <lockstep/folder/mirror/edits/opened_directories.hpp>
+#include <lockstep/folder/mirror/edits/opening.hpp>
 #include <lockstep/folder/mirror/edits/removed_directories.hpp>
 #include <lockstep/folder/mirror/edits/torn_files.hpp>
 #include <lockstep/folder/mirror/local/bare_accounts.hpp>
@@ -20,6 +21,7 @@
 #include <lockstep/folder/mirror/local/staging.hpp>
 #include <lockstep/folder/tree/apply.hpp>
 #include <lockstep/folder/tree/command.hpp>
+#include <lockstep/folder/tree/move_order.hpp>
 
 #include <algorithm>
 #include <functional>
@@ -181,6 +183,12 @@ public:
     /// pending edit, or if the local tree does not have the temporary name.
     LOCKSTEP_DECL void restore_name(entry_id entry, const folder::tree& committed, std::uint64_t generation);
     const delayed_moves& delayed() const noexcept { return delayed_; }
+    /// Ends the openings (opening.hpp) whose earlier edits are proposed. Call between scans, before propose_moves().
+    LOCKSTEP_DECL opening_progress advance_openings(time_point now, const pending_reads& pending);
+    std::size_t openings() const noexcept { return openings_.size(); }
+    LOCKSTEP_DECL bool has_opening_in(const std::string& directory) const;
+    /// Whether all edits that scans have found are decided.
+    bool idle() const noexcept { return undecided_.empty() && delayed_.empty() && openings_.empty(); }
     /// If the cluster removed a directory and created `anew` at the same path, reuses the directory on the disk for
     /// `anew`, so that the files in it need not move. Returns false in any other case.
     LOCKSTEP_DECL bool adopt_directory(entry_id anew, const folder::tree& committed);
@@ -303,7 +311,8 @@ public:
     /// Whether this node must not write, move or remove the file or directory. Either a user's edit of it is pending or
     /// cannot be proposed, or it is missing (see held_entry), or another local record has the same inode.
     bool is_busy(entry_id entry) const {
-        return has_edit(entry) || blocked_.contains(entry) || held_.contains(entry) || is_contested(entry);
+        return has_edit(entry) || openings_.contains(entry) || blocked_.contains(entry) || held_.contains(entry) ||
+               is_contested(entry);
     }
     /// Whether the local record may be written to the journal. Like !is_busy(), but allows a missing entry (see
     /// held_entry) without a pending edit.
@@ -450,8 +459,8 @@ private:
                                      std::uint64_t generation);
     LOCKSTEP_DECL void find_replaced(const finding& found, const local_record& old, std::uint64_t generation);
     LOCKSTEP_DECL void find_moved(const finding& found, std::uint64_t generation);
-    LOCKSTEP_DECL bool changes_before_move(const finding& found, local_record old,
-                                           const folder::placement& where) const;
+    LOCKSTEP_DECL void order_move_and_rights(const finding& found, const local_record& old, std::uint64_t generation);
+    LOCKSTEP_DECL void propose_delayed(const delayed_moves::step& step);
     LOCKSTEP_DECL void propose_rights_first(const finding& found, const local_record& old, std::uint64_t generation);
     LOCKSTEP_DECL void find_vanished(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL bool propose_removal(entry_id entry, const std::string& path, std::uint64_t generation);
@@ -482,6 +491,28 @@ private:
     LOCKSTEP_DECL void untracked(const folder::command& removal);
     LOCKSTEP_DECL bool change_id(entry_id id, entry_id other, const folder::tree& committed);
     LOCKSTEP_DECL void take_versions(entry_id entry, const folder::tree& committed);
+
+    struct postponed_paths {
+        std::set<std::string> for_decision;
+        std::set<std::string> for_move;
+    };
+    LOCKSTEP_DECL folder::detail::access_change access_by_move(entry_id entry, const folder::placement& where) const;
+    static LOCKSTEP_DECL folder::detail::access_change access_by_rights(const finding& found, const local_record& old);
+    LOCKSTEP_DECL bool has_entries(entry_id directory) const;
+    LOCKSTEP_DECL void begin_opening(const finding& found, bool shuts_out, std::uint64_t generation);
+    LOCKSTEP_DECL void end_opening(entry_id entry);
+    LOCKSTEP_DECL bool waits_to_open(const finding& found, const local_record& old, std::uint64_t generation);
+    LOCKSTEP_DECL bool waits_for_closing(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void visit_anew(entry_id entry, opening& o);
+    LOCKSTEP_DECL void revisit_moved(const local_record& moved);
+    LOCKSTEP_DECL bool visit_next(entry_id top, opening& o, time_point now, const pending_reads& pending,
+                                  const postponed_paths& postponed);
+    LOCKSTEP_DECL std::set<entry_id> move_out_of_openings();
+    LOCKSTEP_DECL postponed_paths list_postponed() const;
+    LOCKSTEP_DECL bool is_out_of_reach(entry_id entry, const std::string& path) const;
+    LOCKSTEP_DECL bool is_in_opening(entry_id entry) const;
+    template <class F>
+    void for_openings_above(entry_id directory, F f);
 
     /// Adds the fields that all commands have, assigns the sequence number, and remembers the command.
     LOCKSTEP_DECL void propose(folder::command command, std::uint64_t generation, std::string staged = {},
@@ -575,7 +606,7 @@ private:
         bool scanned = false;  ///< the current scan covers the path, and began after the decision
     };
     LOCKSTEP_DECL bool scan_new_path_first(const finding& found, std::uint64_t generation);
-    LOCKSTEP_DECL bool waits_for_postponed_scans(absence& gone) const;
+    LOCKSTEP_DECL std::optional<entry_id> awaited_before_removal(entry_id entry, absence& gone) const;
     LOCKSTEP_DECL bool remove_part_of(const finding& directory, absence& gone, std::uint64_t generation);
     static LOCKSTEP_DECL bool has_left_its_path(const finding& found, const absence& gone);
 
@@ -587,6 +618,7 @@ private:
     std::uint64_t proposal_bytes_ = 0;
     std::map<entry_id, std::uint64_t> by_entry_;  // at most one undecided command for each entry
     delayed_moves delayed_;
+    std::map<entry_id, opening> openings_;
     std::set<entry_id> made_up_;
     std::map<std::string, arriving_directory> arriving_;       // by path
     std::map<entry_id, std::vector<requested_scan>> waiting_;  // scans that wait until the entry's command is decided
@@ -639,6 +671,7 @@ private:
 #include <lockstep/folder/mirror/edits/impl/lost_edits.ipp>
 #include <lockstep/folder/mirror/edits/impl/missing_entries.ipp>
 #include <lockstep/folder/mirror/edits/impl/moved_entries.ipp>
+#include <lockstep/folder/mirror/edits/impl/openings.ipp>
 #include <lockstep/folder/mirror/edits/impl/tracker_invariants.ipp>
 #include <lockstep/folder/mirror/edits/impl/untracked_entries.ipp>
 #endif

@@ -19,6 +19,7 @@
 #include <lockstep/folder/mirror/scan/incomplete_moves.hpp>
 #include <lockstep/folder/mirror/scan/later_findings.hpp>
 #include <lockstep/folder/mirror/scan/open_file_pace.hpp>
+#include <lockstep/folder/mirror/scan/opening_turns.hpp>
 #include <lockstep/folder/mirror/scan/owner_waits.hpp>
 #include <lockstep/folder/mirror/scan/paced_saves.hpp>
 #include <lockstep/folder/mirror/scan/scan_job.hpp>
@@ -142,7 +143,7 @@ public:
     /// Whether a file in the directory at `path` is being read, or will be scanned because of a change.
     bool has_changes_in(const std::string& path) const {
         return queue_.has_changes_in(path) || tracker_.waits_to_scan_in(path) || large_.any_read_in(path) ||
-               saves_.any_waits_in(path) || closing_.any_waits_in(path);
+               saves_.any_waits_in(path) || closing_.any_waits_in(path) || tracker_.has_opening_in(path);
     }
 
     sync::unread unread_in(const std::string& path) const {
@@ -150,7 +151,8 @@ public:
         const auto counts = [this, polls = context_.watcher.counters().polling](const sync::scan_target& target) {
             return !links_.contains(target.path) && (!polls || is_new(target));
         };
-        if (large_.any_read_in(path) || queue_.has_much_in(path, counts)) return sync::unread::much;
+        if (large_.any_read_in(path) || queue_.has_much_in(path, counts) || tracker_.has_opening_in(path))
+            return sync::unread::much;
         return has_changes_in(path) ? sync::unread::little : sync::unread::nothing;
     }
 
@@ -178,12 +180,13 @@ public:
         scan_closing_files(context_.now());
         absent_.turn();
         accounts_.turn();
+        openings_.turn();
         if (large_.idle()) damage_.turn();
         queue_.turn(context_.now(), context_.flushes.hurry());
     }
     time_point next_due() const {
         return std::min({queue_.next_due(), listings_.next_due(), closing_.next_due(), ignore_.next_due(),
-                         context_.set_back.next_due(), accounts_.next_due()});
+                         context_.set_back.next_due(), accounts_.next_due(), openings_.next_due()});
     }
     /// The oldest barrier generation that waits for more than the queued scans.
     std::optional<std::uint64_t> oldest_generation() const {
@@ -633,6 +636,7 @@ private:
     detail::absent_entries<Context> absent_;
     detail::account_watch<Context> accounts_;
     detail::owner_waits<Context> owners_{context_};
+    detail::opening_turns<Context> openings_{context_, large_, absent_};
     detail::scan_turns<Context> turns_{context_};
 
     scan_records<Context> records_{context_};

@@ -201,6 +201,13 @@ public:
 
     /// Whether a scan of the name at `path` is queued, with or without a delay.
     bool contains(const std::string& path) const { return is_ready(path) || delayed_.contains(key{path, false}); }
+    /// Like contains(), also for the listing of a directory. Ignores background scans.
+    bool has_scan(const std::string& path, bool inside) const {
+        const key k{path, inside};
+        const auto later = delayed_.find(k);
+        return (ready_.contains(k) && !is_background(k)) ||
+               (later != delayed_.end() && later->second.what.generation != background);
+    }
     /// Whether a scan of the name at `path` is queued without a delay.
     bool is_ready(const std::string& path) const { return ready_.contains(key{path, false}); }
     /// Whether a scan of the name or its children is ready, or a delayed one waits for a rename or for its parent.

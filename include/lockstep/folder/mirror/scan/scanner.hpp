@@ -5,6 +5,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/local/volumes.hpp>
+#include <lockstep/folder/mirror/scan/closed_ancestors.hpp>
 #include <lockstep/folder/mirror/scan/ignored_names.hpp>
 #include <lockstep/folder/mirror/scan/listed_paths.hpp>
 #include <lockstep/folder/mirror/scan/listings.hpp>
@@ -60,6 +61,10 @@ public:
             else if (target.inside) scan_inside(target);
             else scan_path(target);
         }
+        const std::ptrdiff_t edits = std::ssize(out_.findings);
+        for (const std::string& path : closed_ancestors(fs_, handles_, request_.local, out_.findings))
+            scan_path({.path = path});
+        std::ranges::rotate(out_.findings, out_.findings.begin() + edits);  // what shuts people out comes first
         // If file descriptors ran out, healthy paths may have looked missing or unreadable. Discard the findings.
         if (handles_.exhausted()) return failed(handles_.shortage());
         // If the root was unmounted or replaced during the scan, its files wrongly looked removed. Discard the

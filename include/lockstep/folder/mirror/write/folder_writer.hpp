@@ -20,6 +20,7 @@
 #include <lockstep/folder/mirror/write/cross_volume_steps.hpp>
 #include <lockstep/folder/mirror/write/departures.hpp>
 #include <lockstep/folder/mirror/write/disk_steps.hpp>
+#include <lockstep/folder/mirror/write/earlier_edits.hpp>
 #include <lockstep/folder/mirror/write/prior_reads.hpp>
 #include <lockstep/folder/mirror/write/publications.hpp>
 #include <lockstep/folder/mirror/write/record_syncs.hpp>
@@ -70,6 +71,7 @@ public:
         backlog_.weigh(id, author == tracker_.session().node ? 0 : bytes_lacking(id));
         if (turns_.withdraws(id)) backlog_.move_back(id, index);
         departures_.add(id, index, context_.now());
+        earlier_.changed(id, index);
     }
     /// Symlink changes and directory renames that are delayed until the files they expose are on this disk.
     sync::publications& publications() noexcept { return publications_; }
@@ -368,7 +370,8 @@ private:
                        awaits_next_save(id);
             },
             folder::plan_limits{steps_max, options_.batch_bytes_max}, context_.rights.metadata,
-            [this](entry_id id) { return obstacles_.is_left_over(id); });
+            [this](entry_id id) { return obstacles_.is_left_over(id); },
+            [this](entry_id id) { return !options_.is_taking && earlier_.lie_below(id); });  // see shielded_files
     }
 
     /// Call when planning has corrected the local tree. That proposes nothing, but may need scans and writes.
@@ -648,6 +651,7 @@ private:
     sync::publications publications_{committed_, tracker_.local(), backlog_, context_.link_targets,
                                      context_.node.whole_tree != nullptr};
     sync::departures departures_{committed_, context_.node.whole_tree, tracker_.local()};
+    sync::earlier_edits earlier_{committed_, tracker_, backlog_, context_.rights.metadata};
     detail::record_syncs<Context> records_{context_};
     step_scans<Context> scans_{context_};
     prior_reads<Context> reads_{context_, large_reader_};

@@ -11,6 +11,7 @@
 #include <lockstep/folder/mirror/local/staging.hpp>
 #include <lockstep/folder/mirror/local/volumes.hpp>
 #include <lockstep/folder/mirror/write/backlog.hpp>
+#include <lockstep/folder/tree/move_order.hpp>
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <algorithm>
@@ -225,13 +226,13 @@ private:
     }
 
     /// Changes `next` so that the incomplete directory `wanted` stays at its old path, or gets a temporary name if it
-    /// cannot be renamed from there. The old release stays at the final path, including files that the cluster has removed
+    /// cannot be renamed from there or must not stay there. The old release stays at the final path, including files that the cluster has removed
     /// since.
     void delay_directory(folder::tree& next, const folder::entry& wanted, const publication& p) {
         const known_record here = local_.find(wanted.id);
         if (here && here->parked) return;
         const placement before =
-            here && is_one_volume(here->where.parent, wanted.where.parent)
+            here && is_one_volume(here->where.parent, wanted.where.parent) && !shuts_out(*here, wanted)
                 ? here->where
                 : folder::placement{wanted.where.parent, temporary_name(wanted.where.name, wanted.id)};
         const bool is_possible = next.is_directory(before.parent) && before.parent != wanted.id &&
@@ -240,16 +241,27 @@ private:
         if (!is_possible) return;
         const folder::entry* const replaced = there ? next.find(*there) : nullptr;
         if (there && !replaced && local_.find(*there)->type != folder::entry_type::directory) return;
-        folder::entry delayed = here ? as_it_is(wanted, *here) : wanted;
+        folder::entry delayed = here && !shuts_out(*here, wanted) ? as_it_is(wanted, *here) : wanted;
+        if (here) delayed.placement_version = here->placement_version;
         delayed.where = before;
         const folder::placement place = wanted.where;
         next.put(delayed);
         delayed_.insert(wanted.id);
         if (!there || *there == wanted.id) return;
         if (replaced && (replaced->where == place || next.is_ancestor(replaced->id, place.parent))) return;
+        if (replaced && shuts_out(*local_.find(*there), *replaced)) return;
         next.put(replaced ? as_it_is(*replaced, *local_.find(*there)) : entry_of(*local_.find(*there)));
         delayed_.insert(*there);
         keep_whole(*there, p);
+    }
+
+    /// Whether a directory goes to another parent and is closed to somebody on the way. That must not wait, since a secret
+    /// may have been written into it afterwards.
+    bool shuts_out(const local_record& here, const folder::entry& wanted) const {
+        if (here.where.parent == wanted.where.parent) return false;
+        const bool has_other_accounts = (here.metadata->differences(*wanted.metadata) & ~xattrs_part) != 0;
+        return folder::detail::access_by_rights(here.mode, wanted.mode, has_other_accounts).shuts_out ||
+               folder::detail::access_by_move(local_, here.where.parent, committed_, wanted.where.parent).shuts_out;
     }
 
     /// True also if one of the directories has no path on this disk.

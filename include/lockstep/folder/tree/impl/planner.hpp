@@ -24,9 +24,9 @@ template <disk_view View, class Busy>
 class planner {
 public:
     planner(const tree& committed, const View& local, Busy is_busy, plan_limits limits, metadata_scope scope,
-            std::function<bool(entry_id)> stays)
+            std::function<bool(entry_id)> stays, std::function<bool(entry_id)> shields)
         : committed_(committed), disk_(local), is_busy_(std::move(is_busy)), limits_(limits), scope_(scope),
-          stays_(std::move(stays)) {}
+          stays_(std::move(stays)), shields_(std::move(shields)) {}
 
     plan run(const std::vector<entry_id>& entries) {
         std::vector<entry_id> todo = entries;
@@ -126,7 +126,9 @@ private:
     // ---- entries that must exist
 
     verdict place_entry(const entry& wanted) {
-        if (change_before_move(wanted)) return leave_to_next_plan(wanted.id);
+        const access_change move = access_by_move_to(wanted);
+        if (move.lets_in && shields(wanted)) return postpone_move(wanted, move);
+        if (change_before_move(wanted, move)) return leave_to_next_plan(wanted.id);
         const entry_id parent = wanted.where.parent;
         if (parent != root_entry) {
             // Move the future ancestors to their final places first. One of them may still be inside this directory
@@ -134,18 +136,20 @@ private:
             if (const verdict v = plan_entry(parent); v != verdict::done) return v;
         }
         const local_entry* there = disk_.find(wanted.id);
-        if (there && there->type != wanted.type) {
+        if (there && (there->type != wanted.type || has_no_common_place(*there, wanted, move))) {
             if (const verdict v = remove_entry(wanted.id); v != verdict::done) return v;
             there = nullptr;
         }
         if (there && !there->parked && there->where == wanted.where) return update_entry(wanted);
+        if (!postponed_.empty() && there && disk_.is_below(wanted.id, parent)) return postpone_move(wanted, move);
+        if (!there && wanted.type == entry_type::file && lies_in_any(not_closed_, parent)) return verdict::blocked;
         if (there && !make_reachable(*there)) return verdict::waits;
         if (const verdict v = free_place(wanted.where, wanted.id); v != verdict::done) return v;
         there = disk_.find(wanted.id);
         if (!there) return create_entry(wanted);
-        const bool may_give_rights =
-            wider_for_others(wanted.mode, there->mode) != 0 || has_other_accounts(*there, wanted);
-        const bool changes_later = may_give_rights && there->where.parent != parent;
+        const bool shuts_files_in = move.shuts_out && wanted.type == entry_type::directory;
+        const bool changes_later =
+            shuts_files_in || (rights_change(*there, wanted).lets_in && there->where.parent != parent);
         move_to(*there, wanted.where, wanted.placement_version);
         return changes_later ? leave_to_next_plan(wanted.id) : update_entry(wanted);
     }
@@ -157,21 +161,102 @@ private:
         return verdict::blocked;
     }
 
-    /// Gives an entry its new rights at its old place, if they must precede its move. Returns whether it needed a step.
-    bool change_before_move(const entry& wanted) {
-        const local_entry* const found = disk_.find(wanted.id);
-        if (!found || found->where == wanted.where || found->type != wanted.type) return false;
-        const local_entry there = *found;
-        if (!disk_.path_of(there.id)) return false;
-        if (!changes_before_move(disk_, there, committed_, wanted, has_other_accounts(there, wanted))) return false;
+    /// Gives an entry its new rights and content at its old place, if they must precede its move. Returns whether it
+    /// needed a step.
+    bool change_before_move(const entry& wanted, access_change move) {
+        const local_entry* const there = disk_.find(wanted.id);
+        if (!there || there->where.parent == wanted.where.parent || there->type != wanted.type) return false;
+        if (there->type == entry_type::symlink || !disk_.path_of(wanted.id)) return false;
+        if (has_no_common_place(*there, wanted, move)) return false;
+        if (!changes_before_move(move, rights_change(*there, wanted), there->hash != wanted.hash)) return false;
 
         const std::size_t steps = plan_.actions.size();
-        entry unmoved = wanted;
-        unmoved.where = there.where;
-        unmoved.placement_version = there.placement_version;
-        update_entry(unmoved);
+        update_entry(unmoved(wanted));
         return plan_.actions.size() != steps;
     }
+
+    /// Whether the old content must not show at the new place, and the new one cannot be written at the old place. Such a
+    /// file is removed and created anew.
+    bool has_no_common_place(const local_entry& there, const entry& wanted, access_change move) const {
+        if (there.type != entry_type::file || there.hash == wanted.hash) return false;
+        return (move.lets_in && (move.shuts_out || !disk_.path_of(there.id))) ||
+               lies_in_any(changing_hands_, there.where.parent);
+    }
+
+    entry unmoved(entry wanted) const {
+        const local_entry& there = *disk_.find(wanted.id);
+        wanted.where = there.where;
+        wanted.placement_version = there.placement_version;
+        return wanted;
+    }
+
+    // ---- directories that must not let more people in yet
+
+    access_change access_by_move_to(const entry& wanted) const {
+        const local_entry* const there = disk_.find(wanted.id);
+        return there ? access_by_move(disk_, there->where.parent, committed_, wanted.where.parent) : access_change();
+    }
+    access_change rights_change(const local_entry& there, const entry& wanted) const {
+        return access_by_rights(there.mode, wanted.mode, has_other_accounts(there, wanted));
+    }
+
+    /// Asks once for each directory, so that the steps of this plan do not count: a power failure could lose them.
+    bool shields(const entry& wanted) {
+        const local_entry* const there = disk_.find(wanted.id);
+        if (!shields_ || !there || there->type != entry_type::directory || wanted.type != there->type) return false;
+        const auto [at, is_new] = shielding_.try_emplace(wanted.id);
+        if (is_new) at->second = shields_(wanted.id);
+        return at->second;
+    }
+
+    /// Leaves a directory at its old place. It counts as done, so that the entries in it get their steps there.
+    verdict postpone_move(const entry& wanted, access_change move) {
+        if (disk_.find(wanted.id)->parked) unpark(wanted.id);
+        if (!make_reachable(*disk_.find(wanted.id))) return verdict::waits;
+        postponed_.insert(wanted.id);
+        if (move.shuts_out) {
+            not_closed_.insert(wanted.id);
+            changing_hands_.insert(wanted.id);
+        }
+        plan_.deferred.push_back(wanted.id);
+        return update_entry(unmoved(wanted));
+    }
+
+    /// Returns `wanted` without the rights that the directory cannot give yet.
+    entry with_safe_rights(entry wanted) {
+        const local_entry there = *disk_.find(wanted.id);
+        if (!rights_change(there, wanted).lets_in || !shields(wanted)) return wanted;
+        plan_.deferred.push_back(wanted.id);
+        if (has_other_accounts(there, wanted)) {
+            not_closed_.insert(wanted.id);
+            wanted.metadata = there.metadata;
+        }
+        wanted.mode = common_mode(there, wanted);
+        wanted.metadata = edited(wanted.metadata, wanted.mode);
+        return wanted;
+    }
+
+    bool lies_in_any(const std::set<entry_id>& directories, entry_id id) const {
+        if (directories.empty()) return false;
+        for (const local_entry* above = disk_.find(id); above; above = disk_.find(above->where.parent))
+            if (directories.contains(above->id)) return true;
+        return false;
+    }
+    /// Such a directory must not be parked, since no step could reach the entries that the postponed move waits for.
+    bool has_postponed_move(entry_id top) const {
+        return std::ranges::any_of(postponed_, [&](entry_id id) { return id == top || disk_.is_below(top, id); });
+    }
+
+    /// Frees the name of an entry without changing who can reach it.
+    verdict rename_aside(entry_id id) {
+        const local_entry there = *disk_.find(id);
+        if (has_uncommitted_edit(id) || !disk_.path_of(id)) return verdict::blocked;
+        move_to(there, free_place_in(there.where.parent, there), there.placement_version);
+        plan_.deferred.push_back(id);
+        return verdict::done;
+    }
+
+    // ---- contents and rights
 
     verdict create_entry(const entry& wanted) {
         local_entry result = as_wanted(wanted);
@@ -190,21 +275,16 @@ private:
 
     /// Updates the content, attributes and versions of an entry that already has the right name and parent.
     verdict update_entry(const entry& wanted) {
+        if (wanted.type == entry_type::directory) return update_directory(with_safe_rights(wanted));
         const local_entry there = *disk_.find(wanted.id);
         const local_entry result = as_wanted(wanted);
         if (there == result) return verdict::done;
-        const bool directory = wanted.type == entry_type::directory;
-        const bool same_attributes = has_rights_of(there, result) && there.mtime_ns == result.mtime_ns;
-        if (!directory && (there.hash != wanted.hash || there.size != wanted.size)) {
+        if (there.hash != wanted.hash || there.size != wanted.size) {
             grant_access(wanted.where.parent, /*write=*/true);
             bytes_ += wanted.size;
             emit(kind::write_content, *disk_.path_of(wanted.id), {}, result);
-        } else if (same_attributes) {
+        } else if (has_rights_of(there, result) && there.mtime_ns == result.mtime_ns) {
             emit(kind::adopt, *disk_.path_of(wanted.id), {}, result);
-        } else if (directory) {
-            if (scope_.has_owners() || wider_for_others(there.mode, wanted.mode) != 0)
-                restrict_directory(there, wanted);
-            opened_.insert(wanted.id);
         } else {
             grant_access(wanted.where.parent, /*write=*/false);
             emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
@@ -212,21 +292,42 @@ private:
         return verdict::done;
     }
 
+    verdict update_directory(const entry& wanted) {
+        const local_entry there = *disk_.find(wanted.id);
+        const local_entry result = as_wanted(wanted);
+        if (there == result) return verdict::done;
+        if (has_rights_of(there, result)) {
+            emit(kind::adopt, *disk_.path_of(wanted.id), {}, result);
+            return verdict::done;
+        }
+        const std::uint32_t lost_bits = wider_for_others(there.mode, wanted.mode);
+        if (scope_.has_owners() || lost_bits != 0) restrict_directory(there, wanted);
+        opened_.insert(wanted.id);
+        // A new file must not outlast a power failure that opens its directory again.
+        const bool is_closed = (lost_bits & 0011) != 0 && committed_.has_children(wanted.id);
+        return is_closed ? leave_to_next_plan(wanted.id) : verdict::done;
+    }
+
     /// Sets a directory's new owner and ACLs, and takes permissions away, before the steps below it. If that fails, no
     /// new file arrives under the old rights. set_final_modes() adds the new permissions.
     void restrict_directory(const local_entry& there, const entry& wanted) {
         local_entry result = there;
         result.has_outdated_rights = false;
-        result.mode = wanted.mode ^ wider_for_others(wanted.mode, there.mode);
+        result.mode = common_mode(there, wanted);
         if (!scope_.has_owners()) result.mode |= 0700u;  // the writer sets any other mode only at the end of its batch
         grant_access(there.where.parent, /*write=*/false);
-        // Linux ignores an ACL whose mask is empty, so an account that it shuts out would get the others' rights.
-        const bool has_acl = scope_.has_owners() && wanted.metadata->acls && !wanted.metadata->acls->access.empty();
-        if (has_acl && (result.mode & 070) == 0 && (wanted.mode & 070) != 0) result.mode &= ~007u;
         result.metadata = edited(wanted.metadata, result.mode);
         if (has_rights_of(there, result)) return;
         emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
-        plan_.actions.back().final_mode = wanted.mode;
+        plan_.actions.back().final_mode = committed_.find(wanted.id)->mode;
+    }
+
+    /// The wanted mode without the permissions that others do not have yet.
+    std::uint32_t common_mode(const local_entry& there, const entry& wanted) const {
+        const std::uint32_t mode = wanted.mode ^ wider_for_others(wanted.mode, there.mode);
+        // Linux ignores an ACL whose mask is empty, so an account that it shuts out would get the others' rights.
+        const bool is_masked = scope_.has_owners() && has_acl(wanted.metadata);
+        return is_masked && (mode & 070) == 0 && (wanted.mode & 070) != 0 ? mode & ~007u : mode;
     }
 
     bool has_other_accounts(const local_entry& there, const entry& wanted) const {
@@ -270,9 +371,9 @@ private:
             --chain_;
             holder = disk_.child(where);
             if (!holder || *holder == id) return verdict::done;
-            if (v == verdict::blocked || full()) return v;
+            if (full() || (v == verdict::blocked && !has_postponed_move(*holder))) return v;
         }
-        return park(*holder);
+        return has_postponed_move(*holder) ? rename_aside(*holder) : park(*holder);
     }
 
     /// Moves `id` to the staging directory. No step can address the contents of a directory there. So descendants that
@@ -280,6 +381,7 @@ private:
     /// call is still running, and the future ancestors of `id`.
     verdict park(entry_id id) {
         if (!disk_.path_of(id)) return verdict::waits;
+        if (has_postponed_move(id)) return verdict::blocked;
         std::vector<entry_id> out;
         for (const entry_id other : working_) {
             if (disk_.is_below(id, other)) out.push_back(other);
@@ -359,18 +461,19 @@ private:
         return true;
     }
 
-    /// Moves an entry out of staging, to its old place if possible, else to a free name at the top level.
+    /// Moves an entry out of staging, to its old directory if possible, else to the top level.
     void unpark(entry_id id) {
         const local_entry there = *disk_.find(id);
-        placement where = there.where;
-        if (!committed_.is_directory(where.parent) || !is_directory(where.parent) || !disk_.path_of(where) ||
-            disk_.child(where)) {
-            where.parent = root_entry;
-            for (std::uint64_t n = 0; where.name == reserved_name || disk_.child(where); ++n)
-                where.name = conflict_name(there.where.name, id.session.node, there.placement_version, n);
-        }
-        move_to(there, where, there.placement_version);
+        const entry_id parent = there.where.parent;
+        const bool returns = committed_.is_directory(parent) && is_directory(parent) && disk_.path_of(there.where);
+        move_to(there, free_place_in(returns ? parent : root_entry, there), there.placement_version);
         unfinished_.insert(id);
+    }
+    placement free_place_in(entry_id parent, const local_entry& e) const {
+        placement where{parent, e.where.name};
+        for (std::uint64_t n = 0; (parent == root_entry && where.name == reserved_name) || disk_.child(where); ++n)
+            where.name = conflict_name(e.where.name, e.id.session.node, e.placement_version, n);
+        return where;
     }
     bool is_directory(entry_id id) const {
         const local_entry* there = disk_.find(id);
@@ -437,7 +540,7 @@ private:
         for (const entry_id id : fitting) grant_access(disk_.find(id)->where.parent, /*write=*/false);
         opened_.insert(fitting.begin(), fitting.end());
         for (const entry_id id : take_opened()) {
-            if (is_in_place(id)) set_final_mode(*committed_.find(id));
+            if (is_in_place(id)) set_final_mode(with_safe_rights(*committed_.find(id)));
             else plan_.deferred.push_back(id);
         }
     }
@@ -492,12 +595,17 @@ private:
     Busy is_busy_;
     plan_limits limits_;
     metadata_scope scope_;
-    std::function<bool(entry_id)> stays_;  ///< may be empty
+    std::function<bool(entry_id)> stays_;    ///< may be empty
+    std::function<bool(entry_id)> shields_;  ///< may be empty
     plan plan_;
     std::uint64_t bytes_ = 0;
     int chain_ = 0;
     std::map<entry_id, state> states_;
     std::map<entry_id, bool> busy_;
+    std::map<entry_id, bool> shielding_;
+    std::set<entry_id> postponed_;   ///< directories that stay at their old places
+    std::set<entry_id> not_closed_;  ///< directories whose postponed change shuts somebody out; they get no new file
+    std::set<entry_id> changing_hands_;  ///< those of them whose postponed change is a move
     std::vector<entry_id> working_;
     std::set<entry_id> unfinished_;  ///< entries that are in staging or at a temporary path
     std::set<entry_id> opened_;      ///< directories whose final mode must still be set

@@ -305,6 +305,7 @@ LOCKSTEP_DECL std::optional<std::uint64_t> edit_tracker::oldest_generation() con
     for (const auto& [sequence, proposal] : undecided_) take(proposal.generation);
     for (const auto& [entry, scans] : waiting_)
         for (const auto& waits : scans) take(waits.generation);
+    for (const auto& [entry, o] : openings_) take(o.generation);
     if (const auto delayed = delayed_.oldest_generation()) take(*delayed);
     return oldest;
 }

@@ -69,6 +69,7 @@ LOCKSTEP_DECL bool edit_tracker::is_in_delayed(entry_id directory) const {
 /// if that is `entry` or an ancestor of it.
 LOCKSTEP_DECL std::optional<entry_id> edit_tracker::kept_for_successor(entry_id entry) const {
     for (known_record above = local_.find(entry); above; above = local_.find(above->where.parent)) {
+        if (above->id != entry && openings_.contains(above->id)) break;  // the move waits for the removal
         if (!delayed_.contains(above->id)) continue;
         const folder::placement& place = delayed_.place(above->id);
         const auto next = local_.child(place.parent, place.name);
@@ -109,7 +110,7 @@ LOCKSTEP_DECL void edit_tracker::propose_moves(time_point now,
                                                const std::function<unread(const std::string&)>& unread_in) {
     const auto is_complete = [&](entry_id id, delayed_moves::move& move) {
         move.due = never;
-        if (by_entry_.contains(id)) return false;
+        if (by_entry_.contains(id) || openings_.contains(id)) return false;
         const auto before = local_.path_of(move.from);
         if (before && arriving_.contains(*before)) return false;
         const auto path = move.incomplete ? local_.path_of(id) : std::nullopt;
@@ -119,19 +120,21 @@ LOCKSTEP_DECL void edit_tracker::propose_moves(time_point now,
         if (is_free) move.due = std::max(move.due, move.wait->since() + detail::next_rename_wait);
         return move.due <= now;
     };
-    for (const auto& step : delayed_.ready(local_, is_complete)) {
-        const local_record record = *local_.find(step.directory);
-        folder::command command = move_to(record.where, record);
-        sync_names_in(delayed_.place(record.id).parent);
-        sync_names_in(record.where.parent);
-        if (step.is_last) {
-            delayed_.erase(record.id);
-        } else {
-            command.where.name = temporary_name(record.where.name, next_id());
-            delayed_.passed_to(record.id, command.where);
-        }
-        propose(std::move(command), step.generation);
+    for (const auto& step : delayed_.ready(local_, is_complete)) propose_delayed(step);
+}
+
+LOCKSTEP_DECL void edit_tracker::propose_delayed(const delayed_moves::step& step) {
+    const local_record record = *local_.find(step.directory);
+    folder::command command = move_to(record.where, record);
+    sync_names_in(delayed_.place(record.id).parent);
+    sync_names_in(record.where.parent);
+    if (step.is_last) {
+        delayed_.erase(record.id);
+    } else {
+        command.where.name = temporary_name(record.where.name, next_id());
+        delayed_.passed_to(record.id, command.where);
     }
+    propose(std::move(command), step.generation);
 }
 
 /// Updates the skipped paths below a directory that moved from `from` to `to`. Without `to`, forgets them.

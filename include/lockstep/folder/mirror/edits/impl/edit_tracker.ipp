@@ -53,6 +53,7 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
             return scan_when_decided(found.entry, found.path, generation);
         }
     }
+    if (waits_for_closing(found, generation)) return;
     switch (found.what) {
         case kind::appeared: return find_new(found, generation, committed);
         case kind::changed: return find_changed(found, generation, committed);
@@ -296,8 +297,11 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     const local_record old = *local_.find(found.entry);
     if (old.type != entry_type_of(found.disk.type)) return find_replaced(found, old, generation);
     const bool leaves_parent = delayed_.contains(old.id) && delayed_.place(old.id).parent != old.where.parent;
-    if (leaves_parent && same_inode(old.disk, found.disk) && !changes_before_move(found, old, old.where))
+    if (leaves_parent && same_inode(old.disk, found.disk) && !openings_.contains(old.id) &&
+        !folder::detail::changes_before_move(access_by_move(old.id, old.where), access_by_rights(found, old),
+                                             found.content_changed))
         return scan_when_decided(old.id, found.path, generation);
+    if (old.type == folder::entry_type::directory && waits_to_open(found, old, generation)) return;
     const bool is_damaged = is_damage(found, old);
     // The repair would undo a user's chmod or chown, which the command for the conflict copy cannot carry.
     if (is_damaged && (!has_recorded_mode(found, old) || !detail::changes_since(old, found.metadata).empty()))
@@ -350,8 +354,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
 
 LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local_record& old,
                                                std::uint64_t generation) {
-    const bool had_entries = local_.has_children(old.id) || !delayed_.leaving_from(old.id).empty();
-    if (old.type == folder::entry_type::directory && had_entries) {
+    if (old.type == folder::entry_type::directory && has_entries(old.id)) {
         if (!found.grace_over) return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
         if (!remove_below(old.id, generation)) return;
     }
@@ -612,6 +615,10 @@ LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     if (old) owed_.note(entry, *old);
     if (const auto path = old && old->type == folder::entry_type::directory ? local_.path_of(entry) : std::nullopt)
         removed_directories_.add(entry, *path, modes_above(entry, *path + '/'));
+    // If the directory only gets another id, a scan must find its new rights again.
+    if (const auto path = openings_.contains(entry) ? local_.path_of(entry) : std::nullopt)
+        scan_again({.path = *path}, {}, openings_.at(entry).generation);
+    end_opening(entry);
     local_.erase(entry);
     drifted_.erase(entry);
     unseen_.erase(entry);

@@ -19,16 +19,20 @@ LOCKSTEP_DECL bool edit_tracker::has_left_its_path(const finding& found, const a
     return found.grace_over && gone.times >= 2 && (found.still || gone.times >= times_in_a_row_max);
 }
 
-/// Whether a removal must wait for scans that wait for undecided edits. The wait is limited, since there are always
-/// such scans while files are saved more often than their edits are committed. A delayed move has a limit of its own.
-LOCKSTEP_DECL bool edit_tracker::waits_for_postponed_scans(absence& gone) const {
+/// A removal waits for the scans that wait for undecided edits. Returns the entry of such an edit. The wait is limited,
+/// since there are always such scans while files are saved more often than their edits are committed. A delayed move
+/// has a limit of its own, unless it waits for an opening, and so perhaps for this removal.
+LOCKSTEP_DECL std::optional<entry_id> edit_tracker::awaited_before_removal(entry_id entry, absence& gone) const {
     constexpr unsigned rounds_max = 8;
-    if (waiting_.empty()) return false;
-    if (delayed_.empty() && !undecided_.empty() && undecided_.begin()->first >= gone.round_ends) {
+    const bool counts_moves = !is_in_opening(entry);
+    const auto awaited =
+        std::ranges::find_if(waiting_, [&](const auto& w) { return counts_moves || by_entry_.contains(w.first); });
+    if (awaited == waiting_.end()) return std::nullopt;
+    if ((delayed_.empty() || !counts_moves) && !undecided_.empty() && undecided_.begin()->first >= gone.round_ends) {
         ++gone.rounds;
         gone.round_ends = next_sequence_;
     }
-    return gone.rounds <= rounds_max;
+    return gone.rounds <= rounds_max ? std::optional(awaited->first) : std::nullopt;
 }
 
 LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64_t generation) {
@@ -49,7 +53,8 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
     // Propose postponed edits before the removal. After `cp a b; rm a`, the scan of b may be waiting for an undecided
     // command. If a were removed first, the cluster would lack the content for a while.
     if (const auto kept = kept_for_successor(found.entry)) return scan_when_decided(*kept, found.path, generation);
-    if (waits_for_postponed_scans(gone)) return scan_when_decided(waiting_.begin()->first, found.path, generation);
+    if (const auto awaited = awaited_before_removal(found.entry, gone))
+        return scan_when_decided(*awaited, found.path, generation);
     if (!gone.removed) return hold_missing(found, generation);
     if (!remove_part_of(found, gone, generation)) propose_removal(found.entry, found.path, generation);
 }

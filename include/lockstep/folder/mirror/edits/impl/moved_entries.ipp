@@ -26,7 +26,19 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         if (above == old.id) return scan_again(whole_directory(), options_.settle, generation);
     const auto leaving = delayed_.leaving(*where);
     if (leaving && !is_directory) return scan_when_decided(*leaving, found.path, generation);
-    if (!is_directory && changes_before_move(found, old, *where)) return propose_rights_first(found, old, generation);
+    const folder::detail::access_change move = access_by_move(old.id, *where), rights = access_by_rights(found, old);
+    const bool is_file = old.type == folder::entry_type::file;
+    if (is_file && move.lets_in && move.shuts_out &&
+        (old.disk.size != found.disk.size || old.disk.mtime_ns != found.disk.mtime_ns)) {
+        // The write may have come before the move or after it, so neither content may show at the other's place.
+        remove_leaf(old.id, local_.path_of(old.id).value_or(""), generation);
+        return scan_again({.path = found.path}, {}, generation);
+    }
+    const bool has_rights_first =
+        is_file && old.where.parent != where->parent && folder::detail::changes_before_move(move, rights, false);
+    // Only a read shows that no earlier edit has to precede a step that lets people in.
+    const bool is_read_first = is_file && (move.lets_in || (has_rights_first && rights.lets_in));
+    if (has_rights_first && !rights.lets_in) return propose_rights_first(found, old, generation);
     if (!clear_the_place(found, *where, old.id, is_directory, generation)) return;
     folder::command command = move_to(*where, old);
     local_record record = old;
@@ -48,39 +60,45 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         scan_target there{.path = found.path, .grace_over = true};
         // If the file was moved by link() and unlink(), a program may have it open under its old name.
         there.by_other_name = true;
-        scan_when_decided(old.id, std::move(there), generation);
+        if (is_read_first) scan_again(std::move(there), {}, generation);
+        else scan_when_decided(old.id, std::move(there), generation);
     }
     if (is_directory && found.metadata.needs_scan) scan_when_decided(old.id, found.path, generation);
     record.disk.accounts = old.disk.accounts;  // so that the next scan reports a chgrp or setfacl
     if (is_directory && !has_recorded_mode(found, old)) {
         record.disk.mode = old.disk.mode;  // keep the old mode, so that the next scan reports the chmod
-        closed_modes_[old.id] = record_of(found, old.id, *where).mode;
         scan_when_decided(old.id, found.path, generation);
     }
     put(record);
+    revisit_moved(record);
     // If find_new() created the directory under a temporary name, the files in it are still to be scanned.
     const bool incomplete = found.incomplete || is_name_of_command(old.where.name, old.id);
     sometimes(probe::directory_move_delayed, is_directory && incomplete);
-    if (is_directory) {
+    if (is_directory || is_read_first) {
         delayed_.add(old.id, old.where, generation, incomplete);
-        if (changes_before_move(found, old, *where)) propose_rights_first(found, record, generation);
+        if (is_directory) order_move_and_rights(found, record, generation);
+        else begin_opening(found, /*shuts_out=*/false, generation);
         return;
     }
-    sync_names_in(old.where.parent);
+    sync_names_in(delayed_.contains(old.id) ? delayed_.place(old.id).parent : old.where.parent);
     sync_names_in(where->parent);
+    end_opening(old.id);
     delayed_.erase(old.id);  // clear_the_place() may have meant to move the file out of a directory's way
     propose(std::move(command), generation);
 }
 
-/// Whether a user has changed the entry's rights, and other nodes must get those before its move to `where`.
-LOCKSTEP_DECL bool edit_tracker::changes_before_move(const finding& found, local_record old,
-                                                     const folder::placement& where) const {
-    if (delayed_.contains(old.id)) old.where = delayed_.place(old.id);
-    local_record next = old;
-    next.where = where;
-    if (!has_recorded_mode(found, old) || found.metadata.fit) next.mode = found.mode();
-    const bool has_other_accounts = detail::changes_since(old, found.metadata).sets != 0;
-    return folder::detail::changes_before_move(local_, old, local_, next, has_other_accounts);
+/// Call for a directory whose move has just been delayed. `old` has its new place, but still its old rights.
+LOCKSTEP_DECL void edit_tracker::order_move_and_rights(const finding& found, const local_record& old,
+                                                       std::uint64_t generation) {
+    const folder::detail::access_change move = access_by_move(old.id, old.where), rights = access_by_rights(found, old);
+    const bool has_rights_first = folder::detail::changes_before_move(move, rights, /*has_new_content=*/false);
+    const bool rights_wait = has_rights_first && rights.lets_in && has_entries(old.id);
+    if (has_rights_first && !rights_wait) propose_rights_first(found, old, generation);
+    if (rights_wait || (move.lets_in && has_entries(old.id))) {
+        begin_opening(found, rights_wait || move.shuts_out, generation);
+    } else if (move.shuts_out) {
+        end_opening(old.id);  // of a chmod, which a scan finds again after the move
+    }
 }
 
 /// Proposes only the rights, as if a scan had come between the chmod and the move. No content was read, so the record

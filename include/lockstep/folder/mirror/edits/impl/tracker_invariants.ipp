@@ -14,6 +14,7 @@ LOCKSTEP_DECL void edit_tracker::check_invariants() const {
     // Only the end of an edit releases the scans that wait for it. Without an edit, they and their barriers would hang.
     for (const auto& [entry, scans] : waiting_) LOCKSTEP_ASSERT(has_edit(entry) && !scans.empty());
     for (const entry_id entry : untracking_) LOCKSTEP_ASSERT(by_entry_.contains(entry));
+    for (const auto& [entry, o] : openings_) LOCKSTEP_ASSERT(local_.find(entry));
     for (const entry_id entry : drifted_) LOCKSTEP_ASSERT(local_.find(entry));
     for (const auto& [entry, version] : unseen_) LOCKSTEP_ASSERT(local_.find(entry));
     for (const auto& [entry, gone] : missing_) LOCKSTEP_ASSERT(local_.find(entry));

@@ -1,0 +1,53 @@
+// An "opening" is an edit that lets more people in: a move out of a closed directory, or a directory's wider mode, new
+// owner or new ACL. It is proposed only after all earlier edits at and below its path, however long those take to read
+// and send. After `redact private/report; mv private/report public/`, other nodes would otherwise publish the secret.
+//
+// The node scans everything below the path, and visits the known entries from the top down. It passes an entry once no
+// scan or read of it is pending. New files need no visit, since no other node has an older version of them.
+#pragma once
+
+#include <lockstep/base/time.hpp>
+#include <lockstep/folder/mirror/local/scan_types.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace lockstep::sync {
+
+struct opening {
+    std::int64_t ctime_ns = 0;  ///< of the entry when it was found. Every earlier edit has an older or equal one
+    std::uint32_t mode = 0;     ///< as it was found
+    folder::shared_metadata seen{};
+    std::uint64_t generation = 0;
+    /// The edit also takes rights away, as `chown` does. So it must still precede the contents that were written later.
+    bool shuts_out = false;
+    std::map<std::string, std::uint64_t> later_scans{};  ///< of those contents, with their barrier generations
+
+    std::vector<entry_id> unvisited{};  ///< the last one is next
+    std::set<entry_id> moved_out{};     ///< entries that are visited because the cluster still has them below this one
+    time_point stalled_since = never;   ///< since when the next entry has only waited for another move
+    bool is_clear = false;              ///< all earlier edits are proposed, and a last scan looks at the entry itself
+
+    bool has_rights_of(const finding& found) const { return mode == found.mode() && seen == found.metadata.seen; }
+};
+
+/// What the node has still to look at, apart from the scans that the edit tracker keeps itself.
+struct pending_reads {
+    std::function<bool(const std::string&)> of_name;     ///< a scan of this path is queued, or its file is being read
+    std::function<bool(const std::string&)> of_listing;  ///< a scan of the names in this directory is queued
+    bool is_searching = false;                           ///< missing entries wait for a search of the whole tree
+};
+
+/// The work of one call of edit_tracker::advance_openings().
+struct opening_progress {
+    static constexpr std::size_t visits_max = 4096;
+    std::size_t visits = 0;
+    bool has_more() const noexcept { return visits >= visits_max; }
+};
+
+}  // namespace lockstep::sync
