@@ -54,6 +54,7 @@ namespace lockstep::sim {
     X(honest_time)                                                                                                     \
     X(idle_cluster)                                                                                                    \
     X(ignored_files)                                                                                                   \
+    X(kept_secrets)                                                                                                    \
     X(kept_votes)                                                                                                      \
     X(lasting_reads)                                                                                                   \
     X(leader_completeness)                                                                                             \

@@ -12,6 +12,7 @@
 #include <sim/folder/checkers/final_tree.hpp>
 #include <sim/folder/checkers/folder_checkers.hpp>
 #include <sim/folder/checkers/granted_rights.hpp>
+#include <sim/folder/checkers/kept_secrets.hpp>
 #include <sim/folder/checkers/log_file_checker.hpp>
 #include <sim/folder/checkers/needless_witness.hpp>
 #include <sim/folder/checkers/past_states.hpp>
@@ -77,7 +78,8 @@ public:
             if (members().has_data(m->id()) && what.tuned.feed && what.tuned.node.history.enabled)
                 add_feed_client(m->id(), *users_.back());
             if (has_files(m->id()) && !is_reader) provenance_.watch(m->id(), m->disk(), parts);
-            if (has_files(m->id()) && what.tuned.servers.any()) rights_.watch(m->id(), m->disk(), parts);
+            if (has_files(m->id())) rights_.watch(m->id(), m->disk(), parts);
+            if (has_files(m->id())) secrets_.watch(m->id(), m->disk());
             if (has_files(m->id()) && what.tuned.arrive_within != duration::zero()) arrivals_.watch(m->id(), m->disk());
             if (has_files(m->id()) && what.tuned.arrive_in_order) order_.watch(m->id(), m->disk());
             if (has_files(m->id())) releases_.watch(m->id(), m->disk());
@@ -157,6 +159,8 @@ public:
         if (what.tuned.arrive_in_order) add_checker(releases_);
         if (what.tuned.single_copies) add_checker(conflicts_);
         add_onlooker(contents_);
+        secrets_.may_lack_own_edits = [this](node_id id) { return may_have_old_files(id) || has_mounts(id); };
+        add_checker(secrets_);
         add_checker(rollbacks_);
         add_checker(copies_);
         add_checker(damage_);
@@ -567,6 +571,7 @@ private:
         judge_stand_ins(index, command, tree);
         provenance_.applied(index, command, tree);
         rights_.applied(on, index, tree);
+        secrets_.applied(index, command, tree);
         purged_.applied(index, command);
         parts_.applied(index, command, tree);
         if (what_.tuned.arrive_in_order) order_.applied(index, command, tree);
@@ -662,6 +667,7 @@ private:
     std::map<node_id, std::uint64_t> events_missed_before_;  ///< by the earlier processes of each node
     provenance provenance_{w_, root_path};
     granted_rights rights_{w_, root_path};
+    kept_secrets secrets_{w_, root_path};
     stand_ins stand_ins_{w_, what_.tuned.servers};
     bool has_workload_ended_ = false;
     contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};

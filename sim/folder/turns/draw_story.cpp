@@ -349,6 +349,35 @@ private:
         for (const edit_order& order : way) likely_ = guess(order).value_or(likely_);
     }
 
+    /// A secret is removed before others are let in, or is written after they were shut out. Its author or a receiver
+    /// may be down meanwhile.
+    void keep_secret(node_id node) {
+        using enum edit_verb;
+        const node_id author = random_.one_in(2) ? node : other_than(node);
+        for (const char* name : {"safe", "hall"}) edit(author, {remove_tree, name, {}});
+        out_.barrier(author);
+        for (const char* name : {"safe", "safe/in", "hall", "hall/out"}) edit(author, {mkdir, name, {}});
+        edit(author, {chmod, "safe", {}, 0700});
+        for (const char* name : {"safe/in/f", "hall/out/f"}) edit(author, {write, name, {}, some_size()});
+        out_.barrier(author);
+        out_.barrier(node);
+        const std::uint64_t size = some_size();
+        const edit_order redact{write, "safe/in/f", {}, size};
+        const std::vector<std::vector<edit_order>> ways{
+            {redact, {move, "safe/in/f", "hall/f"}},
+            {redact, {move, "safe/in", "hall/in"}},
+            {redact, {chmod, "safe", {}, 0755}},
+            {{remove, "safe/in/f", {}}, {chmod, "safe", {}, 0755}},
+            {{move, "safe/in/f", "safe/f"}, {move, "safe/in", "hall/in"}},
+            {{chmod, "hall", {}, 0700}, {write, "hall/out/f", {}, size}},
+            {{move, "hall/out", "safe/out"}, {write, "safe/out/f", {}, size}}};
+        const bool is_down = !random_.one_in(3);
+        if (is_down) out_.crash(node, outage::process);
+        for (const edit_order& order : ways[random_.below(ways.size())]) edit(author, order);
+        if (!is_down) out_.wait(draw(random_, 1ms, 200ms));
+        if (!is_down) out_.crash(node, any_outage());
+    }
+
     void move_on_without(node_id node) {
         const node_id author = other_than(node);
         out_.barrier(author);
@@ -396,6 +425,7 @@ private:
             case 11: lose_journal(node); break;
             case 12: return slow_clock(node);
             case 13: return reorganise(node);
+            case 14: keep_secret(node); break;
             default: crash_in_turn(node);
         }
         if (!random_.one_in(6)) move_on_without(node);

@@ -130,6 +130,7 @@ private:
     LOCKSTEP_DECL void obey(const planned_edit& edit);
     LOCKSTEP_DECL void choose_race(const std::string& path);
     LOCKSTEP_DECL void choose_rights(const std::string& path);
+    LOCKSTEP_DECL void choose_secret(bool synced);
     LOCKSTEP_DECL bool make_directory_in(fd dir, const std::string& name);
     LOCKSTEP_DECL std::string signature() const;
     LOCKSTEP_DECL void come_again();

@@ -57,6 +57,22 @@ LOCKSTEP_DECL void sim_user::choose_rights(const std::string& path) {
         change_rights(draw_rights_edit(random_, path, there && there->is_directory(), *options_.changed_parts));
 }
 
+/// Closes a directory of this node and writes a secret into it. The next time, gets rid of the secret and lets others in.
+LOCKSTEP_DECL void sim_user::choose_secret(bool synced) {
+    const std::string vault = "vault" + std::to_string(node_.value), file = vault + "/a";
+    const inode_ptr there = disk_.find(options_.root + "/" + vault);
+    const bool has_secret = there && (there->mode & 01) == 0 && there->entries.contains("a");
+    const shared_bytes content = new_content();
+    if (!there) make_directory(vault);
+    if (!has_secret) set_directory_mode(vault, 0700);
+    const bool removes = has_secret && random_.one_in(4);
+    if (removes) remove(file);
+    else write_file(file, content, true, synced);
+    if (!has_secret) return;
+    if (removes || random_.one_in(2)) set_directory_mode(vault, 0755);
+    else rename(file, new_path());
+}
+
 LOCKSTEP_DECL void sim_user::choose() {
     ++edits_;
     const bool synced = random_.one_in(options_.synced_one_in);
@@ -70,6 +86,7 @@ LOCKSTEP_DECL void sim_user::choose() {
     }
     const std::uint64_t what = random_.below(100);
     // Draw random values before each call, because compilers evaluate arguments in different orders.
+    if (what < 6) return choose_secret(synced);
     if (what < 25 || file.empty()) {
         const shared_bytes content = new_content();
         return write_file(new_path(), content, true, synced);

@@ -1,0 +1,168 @@
+#include <sim/folder/checkers/kept_secrets.hpp>
+
+#include <sim/folder/checkers/node_changes.hpp>
+#include <sim/folder/users/edit_history.hpp>
+
+#include <span>
+#include <string_view>
+
+namespace lockstep::sim {
+namespace {
+
+constexpr std::uint32_t others_read = 04, others_enter = 01;
+
+}  // namespace
+
+class kept_secrets::watched_disk final : public disk_observer {
+public:
+    watched_disk(kept_secrets& of, node_id id, sim_disk& disk) : of_(of), id_(id), disk_(disk) {
+        disk.add_observer(*this);
+    }
+
+    author as_author() const { return {id_, disk_.power_losses()}; }
+
+    bool has_published(std::uint64_t content) {
+        if (!published_.contains(content)) look_at_all(/*judges=*/false);  // a mount brings files without a call
+        return published_.contains(content);
+    }
+
+    void after_event() {
+        if (std::exchange(power_losses_, disk_.power_losses()) != disk_.power_losses()) look_at_all(/*judges=*/true);
+    }
+
+private:
+    /// What the directories above an inode have in common.
+    struct way {
+        bool is_open = true;
+        bool is_users = false;
+        bool judges = false;
+    };
+
+    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
+
+    void names_changed(std::span<const name_edit> edits) override {
+        for (const name_edit& e : edits) {
+            if (!e.after) continue;
+            if (disk_.actor() == sim_disk::user) users_.insert(e.after->serial);
+            look_in(*e.directory, e.name, *e.after);
+        }
+    }
+
+    void inode_changed(const disk_inode& inode, inode_change how) override {
+        if (how == inode_change::content || how == inode_change::torn) {
+            if (public_files_.contains(inode.serial)) published_.insert(edit_history::key(inode.content));
+        } else if (how == inode_change::mode) {
+            if (disk_.actor() == sim_disk::user) users_.insert(inode.serial);
+            const inode_ptr above = inode.is_directory() ? inode.parent.lock() : nullptr;
+            if (above) look_in(*above, inode.name, inode);
+            else if (files_.contains(inode.serial)) look_at_all(disk_.actor() != sim_disk::user);  // it knows no parent
+        }
+    }
+
+    void look_at_all(bool judges) {
+        if (const inode_ptr top = disk_.find(of_.root_))
+            for (const auto& [name, inode] : top->entries) look(*inode, name, {.judges = judges});
+    }
+
+    void look_in(const disk_inode& directory, const std::string& name, const disk_inode& inode) {
+        const std::string path = path_on(disk_, directory).value_or("") + "/" + name;
+        if (!path.starts_with(of_.root_ + "/") || path.find("/.lockstep/") != path.npos) return;
+        way above{.judges = disk_.actor() != sim_disk::user};
+        const inode_ptr top = disk_.find(of_.root_);
+        for (const disk_inode* at = &directory; at && at != top.get(); at = at->parent.lock().get())
+            above = through(*at, above);
+        look(inode, path.substr(of_.root_.size() + 1), above);
+    }
+
+    /// The top directory of a mounted disk has the mode that its owner gave it.
+    way through(const disk_inode& directory, way above) const {
+        return {above.is_open && (directory.mode & others_enter) != 0,
+                above.is_users || users_.contains(directory.serial) || directory.top, above.judges};
+    }
+
+    void look(const disk_inode& inode, const std::string& path, way above) {
+        if (inode.is_directory() && inode.name != ".lockstep")
+            for (const auto& [name, inner] : inode.entries) look(*inner, path + "/" + name, through(inode, above));
+        if (inode.type != file_type::regular) return;
+        files_.insert(inode.serial);
+        if (!above.is_open || (inode.mode & others_read) == 0) {
+            if (inode.links <= 1) public_files_.erase(inode.serial);
+            return;
+        }
+        if (!public_files_.insert(inode.serial).second) return;
+        const std::uint64_t content = edit_history::key(inode.content);
+        published_.insert(content);
+        if (!above.judges || above.is_users || users_.contains(inode.serial) || !of_.committed_.contains(content))
+            return;
+        of_.world_.judged(checker_id::kept_secrets);
+        if (of_.published_.contains(content)) return;
+        const std::string kind = "shows everybody a content that no committed tree has shown them";
+        of_.world_.fail(exit_class::correctness, path + " on node " + std::to_string(id_.value) + " " + kind, kind);
+    }
+
+    kept_secrets& of_;
+    node_id id_;
+    const sim_disk& disk_;
+    std::uint64_t power_losses_ = 0;
+    // By serial:
+    std::set<std::uint64_t> users_;  ///< what a user has made, moved or given a mode
+    std::set<std::uint64_t> files_;  ///< those that have been in the replicated directory
+    std::set<std::uint64_t> public_files_;
+    std::set<std::uint64_t> published_;  ///< the contents that have been public on this disk
+};
+
+kept_secrets::kept_secrets(world& w, std::string root) : world_(w), root_(std::move(root)) {}
+kept_secrets::~kept_secrets() = default;
+
+void kept_secrets::watch(node_id id, sim_disk& disk) { disks_[id] = std::make_unique<watched_disk>(*this, id, disk); }
+
+void kept_secrets::after_event(world&) {
+    for (const auto& [id, disk] : disks_) disk->after_event();
+}
+
+void kept_secrets::applied(log_index index, const folder::command& command, const folder::tree& after) {
+    // A cluster that was recovered gives an index a second command.
+    const auto [seen, is_new] = digests_.try_emplace(index, after.digest());
+    if (!is_new && std::exchange(seen->second, after.digest()) == after.digest()) return;
+    note_authors(command, after);
+    const node_id node = command.session.node;
+    const bool is_judged = is_new && disks_.contains(node) && !may_lack_own_edits(node);
+    const author by = is_judged ? disks_.at(node)->as_author() : author();
+    visit(after, root_entry, /*is_open=*/true, is_judged ? &by : nullptr);
+    tree_ = after;
+}
+
+void kept_secrets::note_authors(const folder::command& command, const folder::tree& after) {
+    const node_id node = command.session.node;
+    const author by = disks_.contains(node) ? disks_.at(node)->as_author() : author();
+    after.for_each([&](const folder::entry& e) {
+        if (const folder::entry* const old = tree_.find(e.id); !old || *old != e) authors_[e.id].insert(by);
+    });
+    // A write that ends as a conflict copy, as that of a torn file does, leaves the old content in its place.
+    const folder::entry* const written = command.what == folder::operation::write ? after.find(command.entry) : nullptr;
+    if (written && written->hash != command.hash) authors_[written->id].insert(author());
+}
+
+bool kept_secrets::is_only_by(const author& one, const folder::tree& in, entry_id id) const {
+    for (const folder::entry* e = in.find(id); e; e = in.find(e->where.parent))
+        if (authors_.at(e->id) != std::set{one}) return false;
+    return true;
+}
+
+void kept_secrets::visit(const folder::tree& after, entry_id directory, bool is_open, const author* by) {
+    after.for_each_child(directory, [&](const folder::entry& e) {
+        if (e.type == folder::entry_type::directory) visit(after, e.id, is_open && (e.mode & others_enter) != 0, by);
+        if (e.type != folder::entry_type::file || e.size == 0) return;
+        const std::uint64_t content = edit_history::key(e.hash);
+        committed_.insert(content);
+        if (!is_open || (e.mode & others_read) == 0 || !published_.insert(content).second) return;
+        if (!by || !is_only_by(*by, after, e.id) || !is_only_by(*by, tree_, e.id)) return;
+        world_.judged(checker_id::kept_secrets);
+        if (disks_.at(by->first)->has_published(content)) return;
+        const std::string kind = "is committed as public with a content that its author has never shown";
+        world_.fail(exit_class::correctness,
+                    *after.path_of(e.id) + " of node " + std::to_string(by->first.value) + " " + kind, kind);
+    });
+}
+
+}  // namespace lockstep::sim
