@@ -122,7 +122,7 @@ TEST_CASE_METHOD(listed_machines, "the readers' secret admits a reader, and no m
     CHECK(one.shows("reader"));
 }
 
-TEST_CASE_METHOD(listed_machines, "wrong names and secrets end with 2, create nothing, and show no secret") {
+TEST_CASE_METHOD(listed_machines, "wrong names and secrets are refused, create nothing, and show no secret") {
     const auto refuses = [&](arguments given, const std::string& word, int code = 2) {
         given.insert(given.begin(), {"run", one.home / "new"});
         const outcome got = one.command(given);
