@@ -1,0 +1,109 @@
+// The order of proposals that let people in or shut them out.
+#include <tests/catch.hpp>
+#include <tests/mirror/tracked.hpp>
+
+#include <set>
+
+using namespace lockstep;
+using sync_test::kind;
+using sync_test::on_disk;
+using sync_test::tracked;
+
+namespace {
+
+using folder::operation;
+using operations_t = std::vector<operation>;
+
+/// Has the files `private/case/report` and `public/notes/draft`.
+struct with_secret : tracked {
+    with_secret() {
+        tracker.find(about(kind::appeared, "private", on_disk(10, file_type::directory, 0700)), generation);
+        makes("private/case", 11);
+        appears("private/case/report", 12, "secret");
+        makes("public", 20);
+        makes("public/notes", 21);
+        appears("public/notes/draft", 22, "text");
+        decide();
+    }
+
+    void sets_mode(const std::string& path, std::uint32_t mode) {
+        sync::finding f = about(kind::changed, path, on_disk(local(path).disk.inode, file_type::directory, mode));
+        f.entry = local(path).id;
+        tracker.find(f, generation);
+    }
+    /// Lets an hour pass, in which the files in `unread` are being read.
+    void waits() {
+        const auto is_unread = [this](const std::string& path) { return unread.contains(path); };
+        for (int round = 0; round != 2; ++round) {
+            tracker.advance_openings(now, {is_unread, is_unread});
+            proposes_moves();
+            now += std::chrono::minutes(30);
+        }
+    }
+    operations_t operations() {
+        operations_t all;
+        for (const folder::command& c : proposed()) all.push_back(c.what);
+        return all;
+    }
+
+    std::set<std::string> unread;
+};
+
+}  // namespace
+
+TEST_CASE("a move out of a closed directory waits for an earlier write, however long that is read") {
+    const bool moves_directory = GENERATE(false, true);
+    const std::string report = moves_directory ? "public/case/report" : "public/report";
+    with_secret t;
+    if (moves_directory) t.moves("private/case", "public/case");
+    else
+        for (int scan = 0; scan != 2; ++scan) t.moves("private/case/report", report);
+    t.unread = {report};
+    t.waits();
+    CHECK(t.operations().empty());
+    CHECK(t.tracker.oldest_generation() == t.generation);
+
+    t.changes(report, 12, "redacted");  // it stays unread, like a file that is saved all the time
+    CHECK(t.operations() == operations_t{operation::write});
+    t.decide();
+    t.waits();
+    CHECK(t.operations() == operations_t{operation::move});
+    t.decide();
+    CHECK(t.tracker.idle());
+}
+
+TEST_CASE("a directory's wider mode waits for a removal below it") {
+    with_secret t;
+    t.sets_mode("private", 0755);
+    t.unread = {"private/case/report"};
+    t.waits();
+    t.sets_mode("private", 0755);
+    CHECK(t.operations().empty());
+
+    for (int scan = 0; scan != 2; ++scan) t.vanishes("private/case/report");
+    t.tracker.advance_openings(t.now, {[](const auto&) { return false; }, [](const auto&) { return false; }});
+    t.sets_mode("private", 0755);
+    CHECK(t.operations() == operations_t{operation::remove, operation::set_attributes});
+}
+
+TEST_CASE("a move that lets nobody in waits for no read") {
+    const std::string to = GENERATE("public/draft", "private/draft");
+    with_secret t;
+    for (int scan = 0; scan != 2; ++scan) t.moves("public/notes/draft", to);
+    CHECK(t.operations() == operations_t{operation::move});
+}
+
+TEST_CASE("a directory enters a closed one before a file is written into it") {
+    with_secret t;
+    sync::finding moved = tracked::about(kind::moved, "private/notes", t.local("public/notes").disk);
+    moved.entry = t.local("public/notes").id;
+    moved.incomplete = true;
+    t.tracker.find(moved, t.generation);
+    t.appears("private/notes/new", 23, "secret");
+    REQUIRE(t.operations() == operations_t{operation::move, operation::create});
+    CHECK(t.proposed().front().where.parent == t.local("private").id);
+    t.decide();
+    t.proposes_moves();
+    t.decide();
+    CHECK(t.log.committed.resolve("private/notes/new"));
+}
