@@ -65,6 +65,21 @@ public:
         return {};
     }
 
+    /// The next node of the directory may get another state directory, and looks for these rules in `.lockstep`.
+    lockstep::result<> hand_rules_to(node_place& control) {
+        if (!withholds_files() || !control.directory_) return {};
+        const auto bytes = lockstep::storage::read_file(files_, *directory_, lockstep::ignore_rules_file_name);
+        if (!bytes) return bytes.error();
+        const auto fill = [&](const auto& file, const lockstep::file_status&) {
+            // A node refuses files of another user.
+            if (struct ::stat owner{}; ::geteuid() == 0 && ::fstat(control.directory_->native_handle(), &owner) == 0)
+                std::ignore = ::fchown(file.native_handle(), owner.st_uid, owner.st_gid);
+            return lockstep::shared_bytes::copy_of(lockstep::byte_view(*bytes));
+        };
+        return lockstep::storage::replace_file_durably_with(files_, *control.directory_,
+                                                            lockstep::ignore_rules_file_name, fill);
+    }
+
     /// Whether the node has kept files private that `.lockstepignore` does not name.
     bool withholds_files() {
         if (!directory_) return false;
@@ -136,6 +151,8 @@ int leave(const std::string& directory) {
             return complain("a node is running on " + directory + ": stop it first");
         return complain(place.path() + ": " + locked.error().message());
     }
+    if (auto handed = places.size() == 2 ? places[0].hand_rules_to(places[1]) : lockstep::result<>(); !handed)
+        return complain("cannot write in " + control + ": " + handed.error().message());
     for (node_place& place : places)
         if (auto moved = place.move_aside(); !moved)
             return complain("cannot move the node's files in " + place.path() + ": " + moved.error().message());
@@ -147,12 +164,11 @@ int leave(const std::string& directory) {
         if (std::error_code ignored; std::filesystem::is_directory(versions, ignored))
             std::printf("The node's local versions stay in %s\n", printable(versions).c_str());
     }
-    for (node_place& place : places)
-        if (place.withholds_files())
-            complain("this node has withheld private files that .lockstepignore does not name. A new node withholds "
-                     "them only if its state is in " +
-                         place.path() + " again",
-                     0);
+    if (!places.empty() && places.back().withholds_files())
+        complain("this node has withheld private files that .lockstepignore does not name. The next node of this "
+                 "directory withholds them too",
+                 0);
+    std::printf("To join a cluster again, give --take to get its files, or --merge to send these to it.\n");
     if (found.kind != found_state::what::copied)
         std::printf(
             "If `lockstep members` on another node still lists this node, remove it there, unless this directory "
