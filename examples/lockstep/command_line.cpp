@@ -49,8 +49,10 @@ void add_cluster_options(CLI::App& command, run_arguments& given) {
     add_text(command, "--join", "INVITATION", given.join,
              "join a cluster with an invitation from `lockstep invite`; @FILE reads it from a file");
     command.add_flag("--take", given.take,
-                     "with --join: make the directory equal to the cluster's, and send nothing that is in it; files "
-                     "that differ or are extra move to .lockstep/aside");
+                     "join with an outdated copy of the files: get the cluster's, and send none; files that differ or "
+                     "are extra move to .lockstep/aside");
+    command.add_flag("--merge", given.merge,
+                     "join with files that are new to the cluster: send all of them to every node");
     command.add_flag("--reader", given.reader,
                      "run only as a reader, which receives the files and changes none; it needs no --listen");
     command

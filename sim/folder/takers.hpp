@@ -31,6 +31,7 @@ public:
     void starting(node_id id, node_options& options) {
         if (!takes(tuned_, id)) return;
         options.take = !options.join.empty();
+        options.merge = false;
         const auto [at, is_new] = copies_.try_emplace(id, world_, site_.at(id).disk(), id, root_, is_committed_);
         if (!is_new) return;
         copied_thing copy = copy_of(*site_.at(node_id(1)).disk().find(root_), ".lockstep");

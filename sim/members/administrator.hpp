@@ -48,6 +48,7 @@ public:
         for (std::uint64_t id = 1; id <= founders_; ++id)
             options.founders.push_back({node_id(id), machine_address(id)});
         if (founders_ != 0) options.peers.clear();
+        options.merge = true;  // users are at work before their machine joins, and after its state was wiped
         if (!keys_) return;
         if (const auto join = site_.join_options.find(options.id); join != site_.join_options.end())
             options.join = join->second;

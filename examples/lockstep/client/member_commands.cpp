@@ -202,13 +202,16 @@ int invite(const node_target& node, lockstep::node_id replaces, lockstep::newcom
         role == lockstep::newcomer_role::reader || has_kind(node, replaces, lockstep::member_kind::reader);
     const bool listens = !is_reader && role != lockstep::newcomer_role::learner;
     // Standard output has only the command, so that a file with it serves as --join @FILE.
+    const bool is_witness =
+        role == lockstep::newcomer_role::witness || has_kind(node, replaces, lockstep::member_kind::witness);
+    if (!is_reader && !is_witness)
+        std::fputs("A directory that has files also needs --take (get the cluster's) or --merge (send its own).\n",
+                   stderr);
     std::fprintf(stderr,
                  "Run this on the %s, with its own directory%s. It works once, within an hour, while "
                  "this node runs:\n",
                  replaces == lockstep::no_node ? "next machine" : ("machine that replaces node " + id).c_str(),
                  listens ? " and address" : "");
-    const bool is_witness =
-        role == lockstep::newcomer_role::witness || has_kind(node, replaces, lockstep::member_kind::witness);
     std::printf("lockstep run DIR %s%s%s--join %s\n", is_reader ? "--reader " : "",
                 listens ? "--listen HOST:PORT " : "", is_witness ? "" : file_options_of(status.body).c_str(),
                 shell_word(text_of(got.body, "invitation")).c_str());

@@ -64,8 +64,7 @@ bool has_users_files(const std::string& directory) {
 std::string fate_of_files(const lockstep::node_status& status) {
     if (status.is_taking) return "this node takes the cluster's files: those that differ here, or are extra, go aside";
     if (status.kind != lockstep::member_kind::data) return {};
-    return "the files in this directory are merged into the cluster, and reach every node. A join with --take would "
-           "send none of them";
+    return "the files in this directory are merged into the cluster, and reach every node";
 }
 
 std::string room_warning(const std::string& state, std::uint64_t needed) {

@@ -67,7 +67,7 @@ std::string check_kind(const run_arguments& given) {
     if (given.id && (given.join || given.advertise))
         return std::string(given.join ? "--join" : "--advertise") +
                " is for a cluster with keys, which chooses the id itself: omit --id";
-    if (given.id && given.take) return "--take is for a node that joins with --join: omit --id";
+    if (given.take && given.merge) return "--take cannot be combined with --merge: give one";
     if (given.id && !given.only.empty()) return "--only is for a reader, in a cluster with keys: omit --id";
     if (given.id && given.reader) return "--reader is for a cluster with keys: omit --id";
     if (!given.directory) return given.id ? "--dir is required" : "a directory is required: lockstep run DIR";
@@ -261,6 +261,7 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     out.node.state_moved = given.state_moved;
     out.node.reader = given.reader;
     out.node.take = given.take;
+    out.node.merge = given.merge;
     out.node.xattrs = given.xattrs;
     out.node.hide_conflicts = given.hide_conflicts;
     out.insecure = given.insecure;

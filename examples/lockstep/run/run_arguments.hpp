@@ -18,7 +18,7 @@ struct run_arguments {
     std::string watcher = "auto", log_level = "info", inline_max = "64K", log_size = "64M", kept_max = "1G";
     std::string election_timeout = "500ms", history_age = "30d";
     std::vector<std::string> peers, admin_hosts, only;
-    bool insecure = false, state_moved = false, found_on_request = false, reader = false, take = false;
+    bool insecure = false, state_moved = false, found_on_request = false, reader = false, take = false, merge = false;
     bool xattrs = false, hide_conflicts = false;
 };
 

@@ -34,7 +34,8 @@ lockstep::option_names names_of_options() {
             .xattrs = "--xattrs",
             .hide_conflicts = "--hide-conflicts",
             .take = "--take",
-            .join = "--join"};
+            .join = "--join",
+            .merge = "--merge"};
 }
 
 std::string advice_for(lockstep::report_kind kind, const std::string& directory) {
@@ -56,7 +57,7 @@ bool is_lasting(const lockstep::start_result& refusal) {
     using lockstep::errc;
     for (const errc code : {errc::wrong_cluster, errc::wrong_node, errc::removed, errc::newer_format, errc::corrupt,
                             errc::invalid_argument, errc::unsupported, errc::permission_denied, errc::not_a_directory,
-                            errc::address_invalid, errc::foreign_owner, errc::foreign_link})
+                            errc::address_invalid, errc::foreign_owner, errc::foreign_link, errc::not_empty})
         if (refusal.code == code) return true;
     return false;
 }
@@ -64,7 +65,7 @@ bool is_lasting(const lockstep::start_result& refusal) {
 bool is_lasting(const lockstep::error_code& failure) {
     using lockstep::errc;
     return failure == errc::removed || failure == errc::wrong_cluster || failure == errc::newer_format ||
-           failure == errc::wrong_node;
+           failure == errc::wrong_node || failure == errc::not_empty;
 }
 
 std::string refusal_of(const lockstep::member_change& change, bool has_keys, bool insecure) {

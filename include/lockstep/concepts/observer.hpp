@@ -39,6 +39,7 @@ struct option_names {
     std::string hide_conflicts = "the option hide_conflicts";
     std::string take = "the option take";
     std::string join = "the option join";
+    std::string merge = "the option merge";
 };
 
 /// observe() runs on the event loop and must not call the node. After a `fatal` report the node has stopped for good.

@@ -136,6 +136,7 @@ private:
 
     node_options options_of(node_id id) const {
         node_options o = what_.tuned.node;
+        o.merge = true;
         o.directory = root_path;
         o.listen = name_of(id);
         for (const machine* m : listed_) o.cluster.push_back(name_of(m->id()));

@@ -39,6 +39,7 @@ private:
 
     node_options options_of(node_id id) const {
         node_options o = what_.tuned.node;
+        o.merge = true;
         o.id = id;
         o.directory = root_path;
         o.spare_max = budget_of(what_.tuned, id);

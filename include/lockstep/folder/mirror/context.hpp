@@ -52,6 +52,8 @@ struct mirror_context {
     bool scanned_once = false;  ///< the whole directory was scanned since the start
     /// Scans up to this barrier generation find no volume that is older than its records: a clean stop has proven that.
     std::uint64_t current_until = 0;
+    /// The last sequence number from before a taking. Scans wait for its decision, which changes the local tree.
+    std::uint64_t proposed_before_taking = 0;
     replicated_rights rights{};  ///< changes only between two pieces of disk work
 
     sync::edit_tracker tracker{{.settle = options.settle,
@@ -60,7 +62,7 @@ struct mirror_context {
                                 .unreadable = options.unreadable,
                                 .changing_scans_max = options.changing_scans_max,
                                 .removals_at_once = options.proposals_max / 4 + 1}};
-    sync::set_back set_back{tracker, committed, options.is_taking};  ///< used only if `options.is_reader`
+    sync::set_back set_back{tracker, committed, !options.stays_reader};  ///< see sets_back()
     sync::scan_queue scans{};  ///< any part adds scans, and folder_reader runs them
     unconfirmed_edits unconfirmed{};
     sync::link_targets link_targets{root.native_path};
@@ -85,6 +87,19 @@ struct mirror_context {
     void shorten_turns() { short_turns_until = now() + short_turns_for; }
     std::size_t turn_size(std::size_t usual) const {
         return now() < short_turns_until ? sync::detail::short_turn(usual) : usual;
+    }
+
+    /// Whether local edits at this path are set back, as on a reader, instead of being proposed.
+    bool sets_back(const std::string& path) const {
+        return options.is_reader || std::ranges::any_of(options.taken_volumes, [&](entry_id id) {
+                   const auto top = path_of_volume(id);
+                   return top && sync::lies_in(path, *top);
+               });
+    }
+    /// A disk that has replaced another has no record until it is scanned.
+    std::optional<std::string> path_of_volume(entry_id top) const {
+        auto path = tracker.local().path_of(top);
+        return path ? path : committed.path_of(top);
     }
 
     bool may_be_thin(std::uint64_t size) const { return node.thin && node.thin->concerns(size); }

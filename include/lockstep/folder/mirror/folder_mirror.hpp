@@ -113,14 +113,12 @@ public:
     bool is_first_scan() const noexcept { return !context_.scanned_once; }
     bool is_taking() const noexcept { return context_.options.is_taking; }
     std::string obstacle_to_taking() const { return taking_.obstacle(); }
-
     /// Call with entries that vanished together with the root's marker, before the marker is made again.
     void hold_removals(const std::vector<entry_id>& entries) { reader_.hold_removals(entries); }
     /// Call when the root's marker was made again.
     void root_repaired() {
         if (root_missing()) pause(paused_for_, {});
     }
-
     /// Call when the log entry at `index` has changed these files or directories in the committed tree.
     void stale(const std::vector<entry_id>& entries, log_index index, node_id author = no_node) {
         context_.committed_index = index;
@@ -314,9 +312,10 @@ public:
             tracker_.propose_again(*id, context_.generation);
             return collect() ? 1 : 0;
         }
-        const std::size_t decided = choice == removal_choice::accept
-                                        ? tracker_.accept_removals(path, context_.generation)
-                                        : tracker_.restore_removals(path);
+        const bool accepts = choice == removal_choice::accept;
+        if (!accepts) taking_.begin_on_other_disks(path);
+        const auto decided =
+            accepts ? tracker_.accept_removals(path, context_.generation) : tracker_.restore_removals(path);
         collect();
         writer_.plan_deferred();
         turn();
@@ -514,7 +513,7 @@ private:
     bool collect() {
         auto commands = tracker_.take_commands();
         const bool proposed = !commands.empty();
-        LOCKSTEP_ASSERT(!proposed || !context_.options.is_reader);
+        LOCKSTEP_ASSERT(!proposed || !context_.options.stays_reader);
         for (const folder::command& command : commands) writer_.proposed(tracker_.proposals().at(command.sequence));
         for (const folder::command& command : commands) ignore_.proposed(command);
         for (const std::string& path : tracker_.take_torn()) context_.reports.torn(path);
@@ -585,6 +584,7 @@ private:
 
     void scanned(const scan_done& scan) {
         if (scan.root_error) return root_trouble(scan.root_error);
+        taking_.begin(scan.older_volumes);
         collect_findings(scan.learned);
         for (const sync::scan_target& target : scan.targets) writer_.was_read(target.path);
         reader_.write_records();

@@ -1,6 +1,9 @@
-// Ends the taking of a node that has joined with the option `take`. Until then the mirror works as on a reader
-// (edits/set_back.hpp). Afterwards it proposes each difference between the disk and its records. So the taking may end
-// only when all that was in the directory before has a durable record of a committed entry, or is aside:
+// A node sends only files that it knows to be new. Where its records cannot tell, it takes the cluster's files: after a
+// join with the option `take`, in a restored directory, and on a disk that is older than its records, or has none.
+//
+// Meanwhile the mirror works there as on a reader (edits/set_back.hpp). Afterwards it proposes each difference between
+// the disk and its records. So the taking may end only when all that was there before has a durable record of a
+// committed entry, or is aside:
 //
 //   unseen ─► flushing ─► copying ─► clearing ─► the records and the end are made durable
 //
@@ -10,6 +13,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/folder/mirror/flush_starter.hpp>
 #include <lockstep/folder/mirror/local/journal_records.hpp>
+#include <lockstep/folder/mirror/local/volumes.hpp>
 #include <lockstep/folder/mirror/write/folder_writer.hpp>
 
 #include <algorithm>
@@ -29,6 +33,26 @@ public:
     taking(Context& context, flush_starter<Context>& flusher, const folder_writer<Context>& writer,
            displaced_edits<Context>& displaced, const large_file_reader<Context>& large, ignore_keeper& ignore)
         : context_(context), flusher_(flusher), writer_(writer), displaced_(displaced), large_(large), ignore_(ignore) {
+    }
+
+    /// Begins to take on volumes that a scan has found to be older. `tops` are their top directories.
+    void begin(const std::set<entry_id>& tops) {
+        for (const entry_id top : tops)
+            context_.node.observe({report::level::warning, sync::older_volume_text(local_, top)});
+        take(tops);
+    }
+
+    /// Call before the held paths at and below `path` are restored. Another disk in the place of a known one may have
+    /// been filled from a backup.
+    void begin_on_other_disks(const std::string& path) {
+        if (path.empty() || !context_.node.take || context_.options.stays_reader) return;
+        std::set<entry_id> tops;
+        for (const auto& [id, held] : context_.tracker.held()) {
+            const sync::known_record known = local_.find(id);
+            const bool is_replaced = held.why == sync::hold::covered && known && known->disk.mount == mount_point::yes;
+            if (is_replaced && sync::lies_in(held.path, path)) tops.insert(id);
+        }
+        take(tops);
     }
 
     /// Keeps a flush for the end, since a barrier must not pass while later edits would still go aside.
@@ -77,12 +101,25 @@ private:
         std::shared_ptr<const time_point> until;
     };
 
+    void take(const std::set<entry_id>& tops) {
+        if (tops.empty()) return;
+        context_.node.take(tops);
+        if (context_.options.is_reader) ignore_.follow_cluster();
+        context_.proposed_before_taking = context_.tracker.last_proposed();
+        stage_ = stage::unseen;
+        flush_.begin_anew();
+        for (const entry_id top : tops)
+            if (const auto path = context_.path_of_volume(top))
+                context_.scans.add({.path = *path, .inside = path->empty(), .deep = true}, context_.generation);
+    }
+
     /// A path with files that no scan has recorded, and that an ordinary node would send once it can read them.
     std::optional<skipped_path> hidden_path() const {
         using enum sync::skip_reason;
-        if (const auto& held = context_.tracker.held(); !held.empty())
-            return skipped_path{held.begin()->second.path, sync::explain(held.begin()->second)};
+        for (const auto& [id, held] : context_.tracker.held())
+            if (context_.sets_back(held.path)) return skipped_path{held.path, sync::explain(held)};
         for (const auto& [path, why] : context_.tracker.skipped()) {
+            if (!context_.sets_back(path)) continue;
             if (why == mounted_on_reader || why == in_use_by_node || why == rules_unknown)
                 return skipped_path{path, sync::explain(why)};
             if (why != unreadable) continue;
@@ -113,7 +150,7 @@ private:
     /// Whether set_back has recorded the directory, and the cluster lacks it.
     bool is_local_directory(const sync::local_record& record) const {
         return record.type == folder::entry_type::directory && record.placement_version == folder::version{} &&
-               !context_.committed.find(record.id);
+               !context_.committed.find(record.id) && !context_.tracker.has_edit(record.id);
     }
     bool must_leave(const sync::local_record& record) const {
         return sync::is_local_version(record) ||
@@ -148,8 +185,8 @@ private:
             const auto& [synced, noted] = results;
             if (!context_.reports.journal_goes_on(synced)) return;
             failure_ = noted.error();
-            if (noted) ended();
-            else retry_at_ = context_.now() + context_.options.retry_after;
+            if (!noted) retry_at_ = context_.now() + context_.options.retry_after;
+            else if (stage_ == stage::clearing) ended();  // or else a further volume has come meanwhile
             done();
             context_.node.progress();
         }));

@@ -15,6 +15,7 @@
 #include <lockstep/folder/node/parts/folder_recovery.hpp>
 #include <lockstep/folder/node/parts/folder_session.hpp>
 #include <lockstep/folder/node/parts/folder_start.hpp>
+#include <lockstep/folder/node/parts/folder_taking.hpp>
 #include <lockstep/folder/node/parts/log_pace.hpp>
 #include <lockstep/folder/node/parts/server_options.hpp>
 #include <lockstep/folder/node/parts/spare_budget.hpp>
@@ -305,7 +306,7 @@ private:
         member_callbacks callbacks;
         callbacks.begun = [this] {
             if (member_.kind() == member_kind::witness) tree_.keep_no_state();
-            begin_session();
+            if (!start_.refuses_files()) begin_session();
         };
         callbacks.is_full = [this] { return tree_.is_full(); };
         callbacks.apply = [this](const raft::entry& e) { return apply(e); };
@@ -390,12 +391,7 @@ private:
             auto write = [state = directory_, text = std::move(rules)] { return state->write_ignore_rules(text); };
             offload(rt_, lane::files, std::move(write), [](const result<>&) {});
         };
-        callbacks.note_taken = [state = directory_] { return state->note_taken(); };
-        callbacks.taken = [this] {
-            directory_->taken();
-            set_mirror_role();
-            observe(report::level::info, "this node has taken the cluster's files");
-        };
+        taking_.add_to(callbacks);
         return callbacks;
     }
 
@@ -423,6 +419,7 @@ private:
     void state_opened(typename state_type::opened opened) {
         LOCKSTEP_ASSERT(phase_ == folder_phase::starting && !directory_);
         directory_ = opened.state;
+        mirror_options_.follows_cut = opened.disk.was_cut;
         tree_.spares().set_budget(budget_.open(directory_->identity().has_budget));
         recovery_.open(directory_, std::move(opened.disk));
         for (std::string& text : opened.warnings) observe(report::level::warning, std::move(text));
@@ -467,18 +464,11 @@ private:
         if (phase_ != folder_phase::starting) return;
         LOCKSTEP_ASSERT(directory_ && !mirror_);
         if (member_.kind() == member_kind::witness) return begin_work(folder_phase::witnessing);
-        set_mirror_role();
+        taking_.begin(directory_);
         mirror_ = std::make_unique<mirror_type>(rt_, fs_, watcher_, directory_->journal(), tree_.exchange(),
                                                 root_location(), mirror_options_, shown(), callbacks_for_mirror());
         phase_ = folder_phase::recovering;
         begin_recovery();
-    }
-
-    void set_mirror_role() {
-        mirror_options_.is_taking = directory_->is_taking();
-        mirror_options_.stays_reader = kind() == member_kind::reader;
-        mirror_options_.is_reader = mirror_options_.stays_reader || mirror_options_.is_taking;
-        mirror_options_.may_have_taken = is_for_joining(directory_->files().purpose);
     }
 
     void begin_session() {
@@ -669,6 +659,7 @@ private:
     recovery_type recovery_;
     identity_renewal<member_type, runtime_type, state_type> renewal_;
     detail::folder_start<P, tree_type> start_;
+    detail::folder_taking<P> taking_{member_, rt_, mirror_options_};
     folder_readiness readiness_;
     spare_budget<member_type> budget_{member_, options_};
     detail::server_options<member_type, decltype(session_)> servers_{member_, session_, options_};

@@ -148,14 +148,19 @@ struct node_options {
     /// directory only once in this time. With 0 it never rests.
     duration rest_after = std::chrono::seconds(10);
 
-    /// With `join`, at the first start: the node makes its directory equal to the cluster's, and sends nothing that was
-    /// there. Other files go to `.lockstep/aside`, as do edits until the first copy is complete. A later start goes on
-    /// with that by itself, and ignores this option.
+    /// When the node joins a cluster: it makes its directory equal to the cluster's, and sends nothing that was there.
+    /// Other files go to `.lockstep/aside`, as do edits until the first copy is complete. A later start goes on with
+    /// that by itself, and ignores this option.
     bool take = false;
 
     /// For a `reader`: its directory holds only these paths, with all below them and the directories above them. They
     /// begin at the top, as in "site/public", need not exist, and follow no link. They may change between starts.
     std::vector<std::string> only{};
+
+    /// When the node joins a cluster: it sends the files of its directory to every node, even those that the cluster has
+    /// removed. With files, and neither this option nor `take`, the join fails with errc::not_empty. Founders and
+    /// readers need neither, and a later start ignores both.
+    bool merge = false;
 };
 
 namespace detail {

@@ -38,6 +38,9 @@ public:
         return {};
     }
 
+    /// The node may found a cluster, but not join one. If it finds one, it calls `refused`, which must destroy it.
+    void instead_of_joining(unique_function<void()> refused) { refused_ = std::move(refused); }
+
     const std::string& waiting_for() const noexcept { return waits_for_; }
 
 private:
@@ -55,6 +58,7 @@ private:
             case decision::what::found: return std::exchange(done_, {})(std::nullopt);
             case decision::what::join: break;
         }
+        if (refused_) return std::exchange(refused_, {})();
         // The members are asked in turn, since one may be cut off from its leader.
         const sighting& chosen = next.members[turn_++ % next.members.size()];
         next.request.highest = chosen.answer.highest;
@@ -84,6 +88,7 @@ private:
     public_key key_;
     unique_function<void(const report&)> observe_;
     handler done_;
+    unique_function<void()> refused_;
     std::string waits_for_ = "the listed nodes to answer";
     std::uint64_t turn_ = rt_.random();  ///< random, so that a fleet of readers asks all members
     prober<Runtime, Streams> prober_;

@@ -415,7 +415,8 @@ private:
     void was_read(const key& k, sync::finding found) {
         reading& r = readings_.at(k);
         context_.recent_contents.add_checksum(found.hash, found.size, r.cutter->checksum());
-        if (options_.is_reader) return finish(k, std::move(found));
+        if (options_.is_reader || (k.first.empty() && context_.sets_back(found.path)))
+            return finish(k, std::move(found));
         context_.recent_contents.add_cut(found.hash, r.cutter->take_ending(), r.chunks);
         const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !is_change(found));
         if (seen_before) return finish(k, std::move(found));

@@ -12,6 +12,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace lockstep {
@@ -39,6 +40,9 @@ struct folder_mirror_callbacks {
     /// Optional. Call folder_mirror::follow_rights() when the answer may have changed.
     unique_function<replicated_rights()> rights;
     unique_function<bool()> has_leader;  ///< optional
+    /// Optional. Adds volumes to mirror_options::taken_volumes. That must be durable before any later job of the lane
+    /// `files`.
+    unique_function<void(const std::set<entry_id>&)> take;
     /// Only for mirror_options::is_taking. Durably notes that the taking has ended. Blocking: runs on a lane.
     std::function<result<>()> note_taken;
     unique_function<void()> taken;  ///< after that; it must update the options

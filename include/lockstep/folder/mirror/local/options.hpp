@@ -1,12 +1,14 @@
 // The subset of the node's options that folder_mirror uses. See folder/node/options.hpp for their meanings and defaults.
 #pragma once
 
+#include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/content/chunk.hpp>
 #include <lockstep/folder/tree/metadata.hpp>
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 
 namespace lockstep {
@@ -53,8 +55,11 @@ struct mirror_options {
     bool is_reader = false;
     std::string owners_name;  ///< for messages; empty if the node has that option
 
-    /// The node has joined with the option `take`, and `is_reader` is set until its first copy is complete (taking.hpp).
+    /// The node takes the cluster's files on some volume (taking.hpp).
     bool is_taking = false;
+    /// The top directories of those volumes. `root_entry` stands for the whole directory, and comes with `is_reader`.
+    std::set<entry_id> taken_volumes{};
+    bool follows_cut = false;     ///< the last run may have ended with a power failure
     bool stays_reader = false;    ///< after the taking
     bool may_have_taken = false;  ///< so there may be files aside, even if the node is no reader
 };

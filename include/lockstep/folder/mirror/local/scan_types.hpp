@@ -76,6 +76,7 @@ struct scan_request {
     bool first_pass = false;
     /// False if a clean stop has proven that no volume is older than its records (folder/node/state/stop_marks.hpp).
     bool may_be_older = true;
+    bool follows_cut = false;  ///< a power failure may have taken back the last changes of a directory
     /// A program that has not written for this long is not in the middle of a save.
     std::int64_t quiet_ns = 500'000'000;
     bool is_reader = false;  ///< see mirror_options
@@ -290,6 +291,7 @@ struct scan_result {
     std::vector<scan_target> unreachable;
     /// Volumes seen in this scan that seem to store timestamps in whole seconds only.
     std::set<std::string> coarse_volumes;
+    std::set<entry_id> older_volumes;              ///< the top directories of volumes that are older than their records
     std::map<std::string, mapped_writes> volumes;  ///< those whose top directory was listed
     std::map<entry_id, std::string> mount_ids;     ///< of the same
     /// The records on those of them that were mounted anew (remounts.hpp). If there are any, the findings are invalid.

@@ -24,6 +24,14 @@ inline std::string volume_of(const local_tree& tree, std::string_view path) {
     return volume;
 }
 
+/// The warning about a volume that is older than its records. `top` is its top directory.
+inline std::string older_volume_text(const local_tree& tree, entry_id top) {
+    const std::string path = tree.path_of(top).value_or("");
+    return (path.empty() ? "the directory's disk" : "the disk at " + path) +
+           " is an older copy: files that differ from the cluster's go aside, into " +
+           folder::join(path, ".lockstep/aside");
+}
+
 /// The current path of the volume with this `number`. It differs from the earlier path, `volume`, if an ancestor of the
 /// mount point was renamed.
 inline std::string present_volume(const local_tree& tree, const std::string& volume, std::uint64_t number) {

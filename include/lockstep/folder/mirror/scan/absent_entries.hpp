@@ -40,7 +40,7 @@ public:
 
     /// Returns true if the finding must wait. Its path is scanned again later. May make it that of a new directory.
     bool postpones(sync::finding& found, std::uint64_t generation) {
-        if (context_.options.is_reader) return false;
+        if (context_.sets_back(found.path)) return false;
         if (waiter* const above = replaced_directory_at(sync::split_path(found.path).parent)) {
             hurry(*above, generation);
             return true;

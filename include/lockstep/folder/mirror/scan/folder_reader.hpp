@@ -47,6 +47,7 @@ struct scan_done {
     error_code root_error{};  ///< the root could not be read, and the paths are queued again
     bool learned = false;     ///< an unchanged file has a new stat result
     std::vector<sync::scan_target> targets{};
+    std::set<entry_id> older_volumes{};  ///< the mirror must take these. The paths are queued again
 };
 
 /// `Context` is a mirror_context. Runs on the event loop.
@@ -198,6 +199,8 @@ public:
     /// Starts a scan, and calls `done(scan_done)` later. Returns false instead if none can start.
     template <class Done>
     bool scan(Done done) {
+        const auto& undecided = tracker_.proposals();
+        if (!undecided.empty() && undecided.begin()->first <= context_.proposed_before_taking) return false;
         auto turn = turns_.next();
         if (!turn) return false;
         sync::scan_queue::batch& batch = turn->scans;
@@ -226,6 +229,7 @@ public:
         request.names_max = turn->names_max;
         request.bytes_max = turn->bytes_max;
         request.may_be_older = batch.generation > context_.current_until;
+        request.follows_cut = options_.follows_cut && !context_.scanned_once;
         request.first_pass = !context_.scanned_once;
         request.guesses_renames = context_.scanned_once && context_.watcher.counters().polling;
         request.open_max = open_max_;
@@ -359,12 +363,16 @@ private:
     scan_done scanned(sync::scan_result<directory> result, std::vector<sync::scan_target> targets,
                       std::uint64_t generation, bool in_background) {
         const std::uint64_t on_the_way = in_background ? sync::scan_queue::background : generation;
-        if (const error_code why = result.root_error ? result.root_error : why_unwatched_) {
+        std::erase_if(result.older_volumes, [this](entry_id top) {
+            return !context_.node.take || context_.sets_back(context_.path_of_volume(top).value_or(""));
+        });
+        const error_code why = result.root_error ? result.root_error : why_unwatched_;
+        if (why || !result.older_volumes.empty()) {
             for (const auto& target : targets) {
                 queue_.add(target, on_the_way);
                 if (!target.inside) queue_.restore_place(target.path);
             }
-            return {.root_error = why};
+            return {.root_error = why, .older_volumes = std::move(result.older_volumes)};
         }
         if (damage_.voids(result, targets, on_the_way)) return {};
         drop_outdated_listings(result.complete);
@@ -400,7 +408,7 @@ private:
             if (owners_.postpones(found, own_generation, is_awaited_by_barrier(own_generation))) continue;
             if (accounts_.withholds(found, own_generation) || waits_for_its_turn(found, own_generation)) continue;
             if (found.what == sync::finding::kind::large &&
-                (!options_.is_reader || context_.set_back.needs_hash(found))) {
+                (!context_.sets_back(found.path) || context_.set_back.needs_hash(found))) {
                 // A new scan of an open file would begin its wait for the writer again.
                 if (!found.has_writer && waits_for_room(found, own_generation)) continue;
                 read_large(std::move(found), own_generation, in_background);
@@ -517,7 +525,7 @@ private:
     /// Returns true, and schedules another scan, if the finding is a save of a file that was sent too often.
     bool waits_for_its_turn(const sync::finding& found, std::uint64_t generation) {
         const sync::known_record known = tracker_.local().find(found.entry);
-        if (options_.is_reader) return false;
+        if (context_.sets_back(found.path)) return false;
         if (!sync::is_save(found, known) || is_awaited_by_barrier(generation)) return false;
         if (known && sync::is_overtaken(*known, committed_, tracker_)) return false;
         const time_point now = context_.now();
@@ -590,7 +598,7 @@ private:
     void pass_on(sync::finding& found, std::uint64_t generation) {
         const sync::known_record known = tracker_.local().find(found.entry);
         context_.rights_log.found(found, known, context_.rights.metadata);
-        if (options_.is_reader) {
+        if (context_.sets_back(found.path)) {
             for (auto& target : context_.set_back.find(found, generation, context_.now()))
                 queue_.add(std::move(target), generation);
             return;

@@ -46,6 +46,11 @@ public:
 
     /// Call when a node that has worked as a reader begins to send edits. Precondition: may_scan().
     void follow_disk() noexcept { is_reader_ = false; }
+    /// Call when the node begins to work as a reader, since the file on its disk may be outdated.
+    void follow_cluster() noexcept {
+        is_reader_ = true;
+        adopted_hash_.reset();
+    }
 
     // --- what the cluster does --------------------------------------------------------------------------------------
 

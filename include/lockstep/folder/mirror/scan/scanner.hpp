@@ -12,6 +12,7 @@
 #include <lockstep/folder/mirror/scan/metadata_reader.hpp>
 #include <lockstep/folder/mirror/scan/mode_reader.hpp>
 #include <lockstep/folder/mirror/scan/new_mounts.hpp>
+#include <lockstep/folder/mirror/scan/older_volumes.hpp>
 #include <lockstep/folder/mirror/scan/read_content.hpp>
 #include <lockstep/folder/mirror/scan/remounts.hpp>
 #include <lockstep/folder/mirror/scan/removal_evidence.hpp>
@@ -82,6 +83,9 @@ public:
             note_away(path, why);
         }
         ignored_.fill(out_);
+        if (request_.may_be_older && !out_.findings.empty())
+            if (const auto top = fs_.status(*root_))
+                out_.older_volumes = older_volumes(request_, *top, fs_.clock_ns()).in(out_.findings);
         out_.stores_modes = modes_.take_probed();
         return std::move(out_);
     }

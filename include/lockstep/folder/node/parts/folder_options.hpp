@@ -31,7 +31,7 @@ inline member_options member_options_of(const node_options& o) {
     m.names = o.names;
     m.takes_all_kinds = true;
     m.reader = o.reader || !o.only.empty();  // any other kind would propose the missing files as removals
-    m.take = o.take;
+    m.take = o.take && o.cluster.empty();    // with names, the rendezvous makes the key
     m.rest_after = o.rest_after;
     m.upload_limit = o.upload_limit;
     m.disk_lanes.insert(m.disk_lanes.end(), {lane::scan, lane::large});

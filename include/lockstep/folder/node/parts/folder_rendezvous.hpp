@@ -9,7 +9,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/cluster/member/member.hpp>
 #include <lockstep/cluster/node/state/enrolment_files.hpp>
-#include <lockstep/folder/node/parts/folder_taking.hpp>
+#include <lockstep/folder/node/parts/joining_files.hpp>
 #include <lockstep/folder/node/parts/rendezvous_options.hpp>
 #include <lockstep/folder/node/parts/server_options.hpp>
 #include <lockstep/folder/node/state/state_locks.hpp>
@@ -50,7 +50,7 @@ public:
         const std::string wrong = check_rendezvous_options(options_, &member<P>::is_address);
         start_result refusal =
             wrong.empty() ? detail::check_server_options(fs_, options_) : start_result{errc::invalid_argument, wrong};
-        if (!refusal.code) refusal = detail::check_take(fs_, options_);
+        if (!refusal.code) refusal = detail::check_first_start(fs_, options_);
         if (refusal.code) return rt_.post(alive_.guard([this, refusal] { member_.life().refuse_start(refusal); }));
         if constexpr (member<P>::can_have_keys)
             if (!own_.names.empty() && options_.found_anew.empty()) return examine(std::move(enrol));
@@ -79,7 +79,8 @@ private:
             if (auto why = files.read(); why.code || !is_empty(files)) return why;
             if (auto why = check_unused(fs, options); why.code) return why;
             if (port.code) return port;
-            return files.held().key ? start_result{} : files.create(key, key_purpose::joining);
+            if (!files.held().key) return files.create(key, options.take ? key_purpose::taking : key_purpose::joining);
+            return options.take ? files.set_purpose(key_purpose::taking) : start_result{};
         };
         work(std::move(open), [this] { is_empty(*files_) ? meet() : finish(); });
     }
@@ -99,6 +100,10 @@ private:
     void meet() {
         newcomer_.emplace(rt_, streams_, own_, streams_.set_key(*files_->held().key),
                           [this](const report& r) { member_.observe(r.severity, r.text); });
+        // The node learns only from the others whether it founds or joins. It must not even ask if it may not join.
+        const bool takes = files_->held().purpose == key_purpose::taking;
+        if (start_result why = takes ? start_result{} : detail::check_joining_files(fs_, options_); why.code)
+            newcomer_->instead_of_joining([this, why] { refuse(why); });
         const result<> up = newcomer_->begin(options_.listen, [this](const auto& members) { met(members); });
         if (up) return turn_while_waiting();
         member_.life().refuse_start(
@@ -112,7 +117,16 @@ private:
         rt_.schedule(rt_.now() + options_.formation_interval, alive_.guard([this] { turn_while_waiting(); }));
     }
 
+    /// Leaves no state behind. Precondition: the node has not asked for its admission.
+    void refuse(start_result why) {
+        newcomer_.reset();
+        work([](files_type& files) { return files.undo(); },
+             [this, refusal = std::move(why)] { member_.life().refuse_start(refusal); });
+    }
+
     void met(const std::optional<raft::configuration_at>& members) {
+        if (start_result why = members ? start_result{} : detail::check_founding_files(fs_, options_); why.code)
+            return refuse(std::move(why));
         newcomer_.reset();
         member_.observe(report::level::info, members ? "the cluster has admitted this node"
                                                      : "all listed nodes are empty: this one founds the cluster");

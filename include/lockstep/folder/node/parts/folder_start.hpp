@@ -1,9 +1,11 @@
 // The steps of a folder_node before its member starts: it learns its id, and opens its state directory and its tree.
 #pragma once
 
+#include <lockstep/base/lifetime.hpp>
 #include <lockstep/cluster/member/former_members.hpp>
 #include <lockstep/cluster/node/state/node_start.hpp>
 #include <lockstep/folder/node/parts/folder_rendezvous.hpp>
+#include <lockstep/folder/node/parts/joining_files.hpp>
 #include <lockstep/folder/node/state/state_directory.hpp>
 
 #include <optional>
@@ -24,6 +26,7 @@ public:
     void stop() {
         rendezvous_.stop();
         first_steps_.stop();
+        alive_.end();
         former_members_.reset();
     }
 
@@ -48,6 +51,8 @@ public:
     void open_tree(typename state_type::opened& opened, member_start with, unique_function<void(member_start)> ready) {
         ready_ = std::move(ready);
         with.has_files = true;
+        const bool may_join = with.identity.session == 0 && !with.files.is_keyed();
+        if (may_join && !opened.state->is_taking()) unless_founder_ = check_joining_files(fs_, options_);
         with.note.find_journal_end = [journal = opened.state->journal()] {
             return journal_end{journal->salt(), journal->durable_records()};
         };
@@ -57,6 +62,14 @@ public:
             };
         tree_.open(opened.snapshot, opened.writer(),
                    [this, with = std::move(with)]() mutable { recall_commits(std::move(with)); });
+    }
+
+    /// Call when the cluster is known, since only then does a node without keys learn whether it is a founder. Returns
+    /// true, and stops the node, if it must not join with its files.
+    bool refuses_files() {
+        if (!unless_founder_.code || member_.members().is_founder()) return false;
+        rt_.post(alive_.guard([this] { member_.life().fail_with(unless_founder_); }));
+        return true;
     }
 
     void fill(node_status& s) const { rendezvous_.fill(s); }
@@ -82,6 +95,8 @@ private:
     folder_rendezvous<P> rendezvous_{member_, rt_, fs_, streams_, options_};
     std::optional<former_members<P>> former_members_;
     unique_function<void(member_start)> ready_;
+    start_result unless_founder_;
+    lifetime alive_;
 };
 
 }  // namespace lockstep::detail

@@ -13,10 +13,11 @@ namespace lockstep {
 
 /// A state directory may also hold files of its user. Those that make it a node's come first, and the marker last.
 inline constexpr std::string_view node_file_names[] = {
-    "rescued",  "identity", "key",      "members",        "synced",     "proposed",  "snapshot",  "boot",    "ignore",
-    "root",     "wal",      "chunks",   "reserve",        "admin.sock", "directory", "staging",   "carried", "marks",
-    "place",    "former",   "unmarked", "token",          "history",    "contents",  "committed", "checked", "damaged",
-    "diverged", "applied",  "moved",    "peer-addresses", "state-path", "stopped",   "user.sock", "top",     "marker"};
+    "rescued",   "identity",  "key",     "members",  "synced",   "proposed",   "snapshot",       "boot",
+    "ignore",    "root",      "wal",     "chunks",   "reserve",  "admin.sock", "directory",      "staging",
+    "carried",   "marks",     "place",   "former",   "unmarked", "token",      "history",        "contents",
+    "committed", "checked",   "damaged", "diverged", "applied",  "moved",      "peer-addresses", "state-path",
+    "stopped",   "user.sock", "top",     "taking",   "marker"};
 
 struct privacy_finding {
     privacy worst = privacy::kept;

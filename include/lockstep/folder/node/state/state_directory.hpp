@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/cluster/member/start/new_cluster.hpp>
 #include <lockstep/cluster/node/state/identity_store.hpp>
 #include <lockstep/cluster/node/state/rescued_state.hpp>
 #include <lockstep/folder/mirror/local/file_system_probe.hpp>
@@ -23,6 +24,7 @@
 #include <lockstep/folder/node/state/known_root.hpp>
 #include <lockstep/folder/node/state/state_locks.hpp>
 #include <lockstep/folder/node/state/stop_marks.hpp>
+#include <lockstep/folder/node/state/taking_note.hpp>
 #include <lockstep/folder/node/state/volume_mounts.hpp>
 #include <lockstep/storage/durable_file.hpp>
 #include <lockstep/storage/journal.hpp>
@@ -30,6 +32,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -74,7 +77,10 @@ public:
         s.marks_ = std::make_shared<directory>(std::move(*marks));
         if (auto why = s.try_file_system(*root, *staging, out.warnings); why.code) return failed(std::move(why));
         if (s.is_new_) s.keep_strays(*root, out);
+        if (s.is_new_) s.inherit_ignore_rules();
         if (auto why = s.is_new_ ? s.store_identity() : start_result{}; why.code) return failed(std::move(why));
+        const bool put_back = s.locks_.is_apart() && was_put_back(fs, s.control());
+        if (auto why = s.resume_taking(options, put_back); why.code) return failed(std::move(why));
         if (auto why = s.adopt_rescued(out.copied); why.code) return failed(std::move(why));
         if (auto why = s.remember(*root); why.code) return failed(std::move(why));
         if (auto why = s.mark(); why.code) return failed(std::move(why));
@@ -85,19 +91,11 @@ public:
         s.read_note();
         if (auto why = s.open_journal(options, *root, out); why.code) return failed(std::move(why));
         if (old_journal_ns) sync::mark_absent_bind_mounts(fs, *root, out.disk.synced, *old_journal_ns);
+        if (auto why = s.take_outdated(options, *root, put_back, out); why.code) return failed(std::move(why));
         s.check_boot(*root, out.disk);
-        const bool put_back = s.locks_.is_apart() && was_put_back(fs, s.control());
         if (s.identity_.unmatched || put_back)
             s.relocate(*root, out.disk, /*may_be_backup=*/put_back || !s.rescued_ || s.rescued_->under_backup);
-        if (put_back) {
-            // The restored files are older than the journal, and must not be mistaken for new edits. Files that differ
-            // from the cluster's version become conflict copies, and missing files are written again.
-            sync::doubt_contents(out.disk);
-            if (out.copied.text.empty())
-                out.copied.text = options.directory +
-                                  " was restored from a backup: files that differ from the cluster's version " +
-                                  (s.is_reader() ? "go aside" : "are kept as conflict copies");
-        }
+        if (put_back) sync::doubt_contents(out.disk);  // a copy may have other bytes under the same size and mtime
         if (s.is_copy_ || s.identity_.unmatched) s.keep_strays(*root, out);
         if (out.disk.damaged || s.identity_.unmatched || put_back) sync::forget_last_run(out.disk);
         else s.complete_proposals(out.disk);
@@ -108,7 +106,6 @@ public:
         (void)s.write_note(s.note_);  // record() tries again
         if (s.is_guarded(options) && sync::detail::conclusive(fs.status_at(s.control(), unmarked_name)))
             s.was_unmarked_ = true;
-        s.is_taking_ = s.files().purpose == key_purpose::taking;
         out.state = std::make_shared<state_directory>(std::move(s));
         return out;
     } catch (const sync::detail::shortage& met) {
@@ -158,6 +155,7 @@ public:
         stopped.journal_bytes = journal->size;
         if (has_read_all) stopped.was_cut = false;
         if (seen) {
+            stopped.stop_mark = 0;  // after a failure, some volumes may have lost the former one
             auto root = fs_.open_directory(locks_.root_path());
             if (root && detail::write_stop_marks(fs_, *root, *seen, mark)) stopped.stop_mark = mark;
         }
@@ -173,11 +171,20 @@ public:
 
     /// Durably notes that the node has taken the cluster's files. Precondition: is_taking(). Blocking.
     result<> note_taken() const {
+        LOCKSTEP_TRY(note_taking({}));
+        if (store::files_.purpose != key_purpose::taking) return {};
         return store::drawing([this] { return write_key(fs_, home(), *store::files_.key, key_purpose::joining); });
     }
-    // Both are for the event loop. Call taken() after note_taken().
-    bool is_taking() const noexcept { return is_taking_; }
-    void taken() noexcept { is_taking_ = false; }
+    /// Durably notes the volumes on which the node takes the cluster's files. Blocking.
+    result<> note_taking(const std::set<entry_id>& tops) const {
+        return store::drawing([&] { return detail::write_taking_note(fs_, home(), tops); });
+    }
+    // These are for the event loop. Call taken() after note_taken(), and note_taking() after take().
+    const std::set<entry_id>& taken_volumes() const noexcept { return taken_volumes_; }
+    bool is_taking() const noexcept { return !taken_volumes_.empty(); }
+    bool may_have_taken() const noexcept { return has_taking_note_ || is_for_joining(store::files_.purpose); }
+    void take(const std::set<entry_id>& tops) { taken_volumes_.insert(tops.begin(), tops.end()); }
+    void taken() noexcept { taken_volumes_.clear(); }
 
     state_locks<FileSystem>& locks() noexcept { return locks_; }
     /// The content that `.lockstep/state-path` must have.
@@ -308,6 +315,72 @@ private:
         return store::files_.members && store::files_.members->value.is_of_kind(identity_.node, member_kind::reader);
     }
 
+    /// `lockstep leave` puts the rules into `.lockstep` if they withhold files, so that the next node withholds them too.
+    void inherit_ignore_rules() {
+        if (!locks_.is_apart()) return;
+        const auto rules = sync::detail::conclusive(storage::read_file(fs_, control(), ignore_rules_file_name));
+        if (rules && sync::detail::conclusive(write_ignore_rules(as_text(byte_view(*rules)))))
+            (void)fs_.remove_file(control(), ignore_rules_file_name);
+    }
+
+    /// Goes on with the taking of an earlier run, or begins that of a first start. Call while the rescue is in place.
+    start_result resume_taking(const node_options& options, bool put_back) {
+        const auto noted = detail::read_taking_note(fs_, home());
+        has_taking_note_ = noted.has_value();
+        if (noted) take(*noted);
+        if (store::files_.purpose == key_purpose::taking) take({root_entry});
+        if (options.take && identity_.session == 0 && !store::files_.is_keyed()) return begin_taking({root_entry});
+        if (!rescued_) return {};
+        if (locks_.is_apart() ? put_back : rescued_->under_backup) return begin_taking({root_entry});
+        auto rescue = sync::detail::conclusive(fs_.open_directory_at(home(), rescued_directory_name));
+        const auto rescued = rescue ? detail::read_taking_note(fs_, *rescue) : std::nullopt;
+        return rescued ? begin_taking(*rescued) : start_result{};
+    }
+
+    /// Call while the disk still shows the cause, since the start may end at any call. A reader takes all the time.
+    start_result begin_taking(const std::set<entry_id>& tops) {
+        if (tops.empty() || is_reader()) return {};
+        take(tops);
+        return store_taking();
+    }
+    start_result store_taking() {
+        has_taking_note_ = true;
+        const result<> noted = note_taking(taken_volumes_);
+        return noted ? start_result{} : locks_.about_state(noted.error(), "/taking: ");
+    }
+
+    /// The records of an outdated state cannot tell which files are new. But if the cluster goes on from this state, no
+    /// other node has anything newer. The operator may declare that at a later start.
+    start_result take_for_copy(copied_state what, const node_options& options) {
+        const bool is_current = what == copied_state::newest || what == copied_state::alone;
+        if (!is_current && !founds_anew(identity_, options.found_anew))
+            return what == copied_state::older ? begin_taking({root_entry}) : start_result{};
+        const bool has_earlier_start_noted = is_taking() && !is_copy_ && identity_.unmatched;
+        if (!has_earlier_start_noted || store::files_.purpose == key_purpose::taking) return {};
+        taken();
+        return store_taking();
+    }
+
+    /// Takes the cluster's files in a directory that was put back, and on volumes that lack the mark of the last stop.
+    start_result take_outdated(const node_options& options, directory& root, bool put_back, opened& out) {
+        const bool is_source = identity_.copied_from.empty() || founds_anew(identity_, options.found_anew);
+        const bool has_come_with_state = identity_.unmatched && is_source && !rescued_;
+        if (put_back && !has_come_with_state) {
+            if (out.copied.text.empty())
+                out.copied.text =
+                    locks_.root_path() +
+                    " was restored from a backup: files that differ from the cluster's go aside, into .lockstep/aside";
+            return begin_taking({root_entry});
+        }
+        if (identity_.unmatched || !note_.running_in.empty() || note_.stop_mark == 0) return {};
+        // A root that contains its records cannot be older than they are. One that has lost `.lockstep` has no mark.
+        const bool may_root_be_older = locks_.is_apart() && !fs_.status_at(control(), unmarked_name);
+        auto older = detail::without_stop_mark(fs_, root, out.disk.synced, note_.stop_mark);
+        if (!may_root_be_older) older.erase(root_entry);
+        for (const entry_id top : older) out.warnings.push_back(sync::older_volume_text(out.disk.synced, top));
+        return begin_taking(older);
+    }
+
     start_result adopt_rescued(report& told) {
         if (!rescued_) return {};
         if (auto adopted = adopt_rescued_state(fs_, home(), *rescued_); !adopted)
@@ -324,6 +397,7 @@ private:
     start_result handle_copy(const node_options& options, disk_id fresh, report& told) {
         if (auto why = store::find_moved(); why.code) return why;
         const copied_state what = store::adopt_copy(options.state_moved, fresh);
+        if (auto why = take_for_copy(what, options); why.code) return why;
         if (what == copied_state::none) return {};
         if (what == copied_state::older && !identity_.founding)
             identity_.marked = false;  // lets mark() overwrite the marker file, which has the old disk id
@@ -545,7 +619,8 @@ private:
     std::string state_path_text_;
     std::string ignore_rules_;
     std::optional<rescued_state> rescued_;
-    bool is_taking_ = false;
+    std::set<entry_id> taken_volumes_;  ///< see mirror_options
+    bool has_taking_note_ = false;
     bool was_unmarked_ = false;  ///< the marker was made again, and the root may have been emptied with it
 };
 

@@ -168,6 +168,11 @@ private:
     result<> rescue(const harm& found) {
         auto home = state_->locks().make_home_again();
         if (!home) return home.error();
+        if (state_->is_taking()) {
+            auto place = sync::detail::subdirectory(fs_, *home, rescued_directory_name, /*make=*/true);
+            if (!place) return place.error();
+            LOCKSTEP_TRY(detail::write_taking_note(fs_, *place, state_->taken_volumes()));
+        }
         const bool keeps_log = found.spares_log || segments_.empty();
         return rescue_state(fs_, *home, member_.records().identity(), newest_files(), *journal_,
                             keeps_log ? &segments_ : nullptr);
