@@ -138,7 +138,11 @@ public:
         if (locks_.is_apart())
             if (auto placed = write_place(fs_, control()); !placed && placed.error() != errc::no_space) return placed;
         // Only now does the journal list the files to read after a reboot.
-        note_ = {note_.running_in, note_.running_in, note_.was_cut, /*has_durable_proposals=*/true};
+        note_ = {.recovered_in = note_.running_in,
+                 .running_in = note_.running_in,
+                 .was_cut = note_.was_cut,
+                 .has_durable_proposals = true,
+                 .mounts = note_.mounts};
         const auto noted = store::drawing([this] { return write_note(note_); });
         return recovered.state.rebooted ? noted : result<>();
     }
