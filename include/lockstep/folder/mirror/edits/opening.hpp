@@ -46,6 +46,7 @@ struct pending_reads {
 /// The work of one call of edit_tracker::advance_openings().
 struct opening_progress {
     static constexpr std::size_t visits_max = 4096;
+    std::size_t listed = 0;  ///< the openings, delayed moves and postponed scans that each call goes through
     std::size_t visits = 0;
     bool has_more() const noexcept { return visits >= visits_max; }
 };

@@ -31,7 +31,7 @@ public:
             !absent_.idle()};
         const sync::opening_progress progress = context_.tracker.advance_openings(now, pending);
         context_.collect_scans();
-        rests_until_ = now + rest_per_visit * static_cast<std::int64_t>(openings + progress.visits);
+        rests_until_ = now + rest_per_visit * static_cast<std::int64_t>(progress.listed + progress.visits);
         due_ = progress.has_more() ? rests_until_ : now + idle_pause;
     }
     time_point next_due() const noexcept { return context_.tracker.openings() == 0 ? never : due_; }

@@ -199,7 +199,7 @@ LOCKSTEP_DECL opening_progress edit_tracker::advance_openings(time_point now, co
         }
         return false;
     };
-    opening_progress progress;
+    opening_progress progress{.listed = openings_.size() + delayed_.entries().size() + postponed.for_decision.size()};
     std::vector<entry_id> ended;
     for (auto& [entry, o] : openings_) {
         while (!o.unvisited.empty() && !progress.has_more() && visit_next(entry, o, now, pending, postponed))
