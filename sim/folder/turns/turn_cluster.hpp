@@ -3,6 +3,7 @@
 
 #include <sim/core/cluster.hpp>
 #include <sim/folder/checkers/granted_rights.hpp>
+#include <sim/folder/checkers/kept_secrets.hpp>
 #include <sim/folder/checkers/provenance.hpp>
 #include <sim/folder/files_trace.hpp>
 #include <sim/folder/folder_program.hpp>
@@ -27,8 +28,10 @@ public:
             const server_tunables& servers = what.tuned.servers;
             m->disk().accounts = servers.accounts_of(m->id(), /*with_faults=*/false);
             provenance_.watch(m->id(), m->disk(), servers.parts_of(m->id()));
-            if (servers.any()) rights_.watch(m->id(), m->disk(), servers.parts_of(m->id()));
+            rights_.watch(m->id(), m->disk(), servers.parts_of(m->id()));
+            secrets_.watch(m->id(), m->disk());
         }
+        add_checker(secrets_);
         watch_logs(state);
         if (hooks.trace && hooks.trace->wants(traced::files))
             for (const auto& m : machines()) add_checker(traced_files_.emplace_back(*hooks.trace, *m, root_path));
@@ -67,7 +70,10 @@ private:
             applied(id, e, tree.digest());
             if (e.kind != raft::entry_kind::command) return;
             if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
-            if (const auto command = decode_command(e.data)) provenance_.applied(e.index, *command, tree);
+            if (const auto command = decode_command(e.data)) {
+                provenance_.applied(e.index, *command, tree);
+                secrets_.applied(e.index, *command, tree);
+            }
             rights_.applied(id, e.index, tree);
         };
         p->node.on_installed = [this, id](log_position at, const folder::tree& tree) {
@@ -126,6 +132,7 @@ private:
     played_story played_;
     provenance provenance_{w_, root_path};
     granted_rights rights_{w_, root_path};
+    kept_secrets secrets_{w_, root_path};
     standing_cache standings_;
     std::list<files_trace> traced_files_;
     std::uint64_t installed_ = 0;
