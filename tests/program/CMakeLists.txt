@@ -25,7 +25,8 @@ set_tests_properties(web_page web_metrics PROPERTIES TIMEOUT 600 LABELS program
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
 add_to_suites(long web_page web_metrics NEEDS lockstep_main)
 
-foreach(path barrier_paths locks/locks spares/spares spares/spares_room spares/verify spares/last_copy history/purge
+foreach(path size_limit disks/batches
+        barrier_paths locks/locks spares/spares spares/spares_room spares/verify spares/last_copy history/purge
         readers/reader_room web/readiness revival moved_rights secrets start_notice returns links watchers command_line
         disks/boots disks/memory disks/damage disks/power_cuts disks/quirks status_advice history/merge history/conflicts untrack laptop take
         history/restore web/ports withheld
