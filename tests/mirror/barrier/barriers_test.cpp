@@ -191,6 +191,17 @@ TEST_CASE("a follower learns from the leader's answer which nodes are in sync") 
     CHECK(a.results[0].not_waited_for == std::vector{node_id(3)});
 }
 
+TEST_CASE("a barrier waits for its own node, even if the leader has not") {
+    asked a(barrier_scope::reachable_nodes, node_id(2));
+    a.barriers_.handle(node_id(2), barrier_answer{a.id, true, "2 3"});
+    a.pass(5s);
+    CHECK(a.results.empty());
+    CHECK(std::holds_alternative<barrier_query>(a.host.sent.back().second));
+    a.barriers_.handle(node_id(2), barrier_answer{a.id, true, "1 2 3"});
+    REQUIRE(a.results.size() == 1);
+    CHECK(a.results[0].ok);
+}
+
 TEST_CASE("a follower asks the nodes itself if an older leader does not list them") {
     const barrier_scope scope = GENERATE(barrier_scope::reachable_nodes, barrier_scope::all_members);
     asked a(scope, node_id(2));

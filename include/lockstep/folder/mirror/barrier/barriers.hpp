@@ -362,8 +362,9 @@ private:
         return text;
     }
 
-    static bool can_conclude(const open_barrier& open, time_point now) {
-        if (!open.answer) return false;
+    /// A busy leader may take this very node for unreachable, and answer without it. It is then asked again.
+    bool can_conclude(const open_barrier& open, time_point now) const {
+        if (!open.answer || open.answer->unconfirmed.contains(member_.id())) return false;
         if (open.answer->unconfirmed.empty()) return true;
         return !has_all_members(open.scope) && std::min(open.answer->wait_until, *open.deadline) <= now;
     }
