@@ -332,6 +332,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     record.stamps_trusted = found.stamps_trusted;
     record.maybe_open = found.maybe_open;
     forget_doubts(record);
+    record.suspect = found.has_committed_content;
     record.mode = command.mode;
     record.local_bits = found.local_bits;
     record.mtime_ns = command.mtime_ns;
@@ -574,6 +575,7 @@ LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_i
     record.disk = found.disk;
     record.stamps_trusted = found.stamps_trusted;
     record.maybe_open = found.maybe_open;
+    record.suspect = found.has_committed_content;
     record.metadata = found.metadata.named;
     record.seen = found.metadata.seen;
     record.owes_names = !bare_accounts_of(*record.metadata, found.metadata.fit).empty();
