@@ -188,7 +188,7 @@ TEST_CASE("a reader follows the cluster's rules, and withholds what they no long
     CHECK(w.read(2, "a.tmp") == "cached");
     native::remove(w.path(1, ".lockstepignore"));
     w.settle();
-    w.set_back();
+    w.pass_seconds(5);
     CHECK(w.read(2, "a.tmp") == "cached");
     CHECK(w[2].sync->ignore().release("a.tmp") == 1);
     w.set_back();
