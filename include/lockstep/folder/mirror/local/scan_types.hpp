@@ -291,7 +291,8 @@ struct scan_result {
     std::vector<scan_target> unreachable;
     /// Volumes seen in this scan that seem to store timestamps in whole seconds only.
     std::set<std::string> coarse_volumes;
-    std::set<entry_id> older_volumes;              ///< the top directories of volumes that are older than their records
+    file_status root{};                ///< the stat result of the replicated directory; empty if that call has failed
+    std::set<entry_id> older_volumes;  ///< the top directories of volumes that are older than their records
     std::map<std::string, mapped_writes> volumes;  ///< those whose top directory was listed
     std::map<entry_id, std::string> mount_ids;     ///< of the same
     /// The records on those of them that were mounted anew (remounts.hpp). If there are any, the findings are invalid.

@@ -27,7 +27,7 @@ inline std::string volume_of(const local_tree& tree, std::string_view path) {
 /// The warning about a volume that is older than its records. `top` is its top directory.
 inline std::string older_volume_text(const local_tree& tree, entry_id top) {
     const std::string path = tree.path_of(top).value_or("");
-    return (path.empty() ? "the directory's disk" : "the disk at " + path) +
+    return (path.empty() ? "the directory" : "the disk at " + path) +
            " is an older copy: files that differ from the cluster's go aside, into " +
            folder::join(path, ".lockstep/aside");
 }

@@ -363,10 +363,15 @@ private:
     scan_done scanned(sync::scan_result<directory> result, std::vector<sync::scan_target> targets,
                       std::uint64_t generation, bool in_background) {
         const std::uint64_t on_the_way = in_background ? sync::scan_queue::background : generation;
+        const error_code why = result.root_error ? result.root_error : why_unwatched_;
+        if (!why && result.root.inode != 0) {
+            // Another directory that has this node's marker is a copy, of any age.
+            if (root_.inode != 0 && !sync::same_inode(root_, result.root)) result.older_volumes.insert(root_entry);
+            root_ = result.root;
+        }
         std::erase_if(result.older_volumes, [this](entry_id top) {
             return !context_.node.take || context_.sets_back(context_.path_of_volume(top).value_or(""));
         });
-        const error_code why = result.root_error ? result.root_error : why_unwatched_;
         if (why || !result.older_volumes.empty()) {
             for (const auto& target : targets) {
                 queue_.add(target, on_the_way);
@@ -651,6 +656,7 @@ private:
     sync::stale_listings listings_;
     sync::detail::unstamped_writes unstamped_{tracker_, queue_};
     detail::damage_watch<Context> damage_{context_, unstamped_};
+    file_status root_{};        ///< as the last scan has found it
     error_code why_unwatched_;  ///< of the root
     sync::detail::closing_files closing_;
     sync::open_file_pace open_files_{options_.open_file_rate};

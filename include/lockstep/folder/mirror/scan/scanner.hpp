@@ -83,9 +83,9 @@ public:
             note_away(path, why);
         }
         ignored_.fill(out_);
+        if (const auto top = fs_.status(*root_)) out_.root = *top;
         if (request_.may_be_older && !out_.findings.empty())
-            if (const auto top = fs_.status(*root_))
-                out_.older_volumes = older_volumes(request_, *top, fs_.clock_ns()).in(out_.findings);
+            out_.older_volumes = older_volumes(request_, out_.root, fs_.clock_ns()).in(out_.findings);
         out_.stores_modes = modes_.take_probed();
         return std::move(out_);
     }
