@@ -33,6 +33,8 @@ public:
     std::function<std::function<void()>(node_id)> on_backup;
     /// Called before files or state are replaced. Returns false to postpone the restore.
     std::function<bool(machine&, restored)> on_restore;
+    /// Optional. Called before the node starts on a restored state that it can recognise as a copy.
+    std::function<void(machine&)> on_copy;
     /// Called after the node has been started on a restored state.
     std::function<void(machine&)> on_old_state;
 
@@ -97,6 +99,7 @@ private:
         if (const auto identity = identity_on(m.disk(), m.options().state); identity && copy->identity_birth_ns)
             rolled_back_[m.id()].insert(identity->disk);
         if (copy->on_return) copy->on_return();
+        if (copy->what != restored::files && !copy->identity_birth_ns && on_copy) on_copy(m);
         ++count;
         m.start();
         if (copy->what != restored::files && on_old_state) on_old_state(m);

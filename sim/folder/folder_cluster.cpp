@@ -20,6 +20,7 @@
 #include <sim/folder/checkers/provenance.hpp>
 #include <sim/folder/checkers/purged_files.hpp>
 #include <sim/folder/checkers/remembered_log.hpp>
+#include <sim/folder/checkers/restored_files.hpp>
 #include <sim/folder/checkers/single_copies.hpp>
 #include <sim/folder/checkers/stand_ins.hpp>
 #include <sim/folder/checkers/stored_contents.hpp>
@@ -110,6 +111,9 @@ public:
         faults_->set_restores(restores_);
         set_intact([this](node_id id) { return !losses_.at(id).is_hit() && !members().is_lost(id); });
         restores_.on_backup = [this](node_id id) { return consensus().back_up(id); };
+        restores_.on_copy = [this](machine& m) {
+            if (members().has_data(m.id())) restored_.restored(m);
+        };
         restores_.on_restore = [this](machine& m, restored part) { return restoring(m, part); };
         faults_->set_proposing([this](const machine& m) {
             const node_type* node = node_of(m);
@@ -271,6 +275,7 @@ private:
     void barrier_passed(machine& m, const barrier_promise::question& asked) {
         const node_id id = m.id();
         note_recovery(id);
+        restored_.note_aside(m);
         if (asked.path.empty()) {
             losses_.at(id).caught_up(w_.now(), m.disk());
             excuse_strays(m);
@@ -329,6 +334,7 @@ private:
             node_type* const node = node_of(*m);
             const std::size_t restored = node ? settle_mounts(*node, m->id(), mounts_, w_.now()) : 0;
             if (restored != 0) provenance_.lost_records(m->id());
+            if (restored != 0) restored_.may_take(m->id());
             // A node holds the removal of its last files if `.lockstep` vanished at the same time.
             const bool holds_removals = m->clock_was_set_back() || directories_.has_lost_control(m->id());
             if (node && holds_removals) (void)accept_removals(*node);
@@ -516,6 +522,7 @@ private:
         if (!may_wipe_state(m.disk(), std::string(root_path) + "/.lockstep", history_)) return false;
         folders_.destroying(m.id(), std::string(root_path) + "/.lockstep");
         folders_.wiped(m.id());
+        restored_.losing_state(m);
         losses_.at(m.id()).replaced(std::max(record().log(m.id()).last(), record().committed().index));
         return true;
     }
@@ -532,6 +539,7 @@ private:
             return false;
         if (what != restored::files && !wiping(m)) return false;
         mistakes_.restored(m.id());
+        restored_.may_take(m.id());
         losses_.at(m.id()).lose_records();
         if (what != restored::state) folders_.destroying(m.id(), root_path);
         for (const disk_inode* file : files) {
@@ -558,6 +566,7 @@ private:
         for (auto& m : machines()) {
             if (!members().is_present(m->id())) trees_->leave_out(m->id());
             excuse_strays(*m);
+            restored_.note_aside(*m);
             for (const std::string& path : stand_ins_.lasting())
                 if (const inode_ptr narrowed = m->disk().find(root_path + ("/" + path)))
                     history_.gave_mode(narrowed->mode);
@@ -568,6 +577,7 @@ private:
     void command_applied(node_id on, log_index index, const folder::command& command, const folder::tree& tree) {
         if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
         takers_.applied(command);
+        restored_.applied(command);
         judge_stand_ins(index, command, tree);
         provenance_.applied(index, command, tree);
         rights_.applied(on, index, tree);
@@ -688,6 +698,7 @@ private:
         w_,      what_,          history_, members(),
         losses_, faults_->log(), owed_,    std::bind_front(&folder_cluster::running, this)};
     restore_faults restores_{w_, root_path};
+    restored_files restored_{w_, root_path, history_};
     wrong_options mistakes_;
     std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine
     lock_users locks_{w_,

@@ -1,0 +1,88 @@
+// Checks that a node whose state was restored from a backup sends none of the files that it finds. Each such restore
+// adds a file to the directory that no user has written and that the state does not know. That file must never be
+// committed. The other checkers let a node move its users' edits aside only if it had a cause to take.
+// Source: docs/operating/backups.md, "Restore a node".
+#pragma once
+
+#include <sim/checkers/state_files.hpp>
+#include <sim/computer/machine.hpp>
+#include <sim/disk/directory_copy.hpp>
+#include <sim/folder/users/edit_history.hpp>
+
+#include <lockstep/cluster/member/start_result.hpp>
+#include <lockstep/folder/tree/command.hpp>
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace lockstep::sim {
+
+/// Lifetime: `w` and `history` outlive it.
+class restored_files {
+public:
+    restored_files(world& w, std::string root, edit_history& history)
+        : world_(w), root_(std::move(root)), history_(history) {}
+
+    /// Call before a voter or learner starts from a backup that it can tell from its own state.
+    void restored(machine& m) {
+        may_take(m.id());
+        const auto identity = identity_on(m.disk(), m.options().state);
+        member_files files;
+        files.members = members_on(m.disk(), m.options().state);
+        if (!identity || lists_only_itself(*identity, files)) return;  // it joins anew, or is a cluster of its own
+        const std::string name = "outdated " + std::to_string(++planted_);
+        copied_thing file{file_type::regular, 0644, 1'000'000'000, {}, {}};
+        append_bytes(file.content, as_bytes("an " + name + " of no user\n"));
+        const auto top = m.disk().open_directory(sim_disk::user, root_);
+        if (!top) return;
+        put_back(m.disk(), *top, {.content = {}, .entries = {{name, file}}});
+        m.disk().close(*top);
+        history_.stood(file.content);
+        outdated_[m.id()][name] = edit_history::key(file.content);
+    }
+    /// Call before the node's state is wiped or replaced. A node with a new state joins with the option `merge`.
+    void losing_state(machine& m) {
+        note_aside(m);
+        outdated_.erase(m.id());
+    }
+    /// Call when the node has got another cause to take the cluster's files.
+    void may_take(node_id id) { takers_.insert(id); }
+
+    void applied(const folder::command& command) {
+        const auto planted = outdated_.find(command.session.node);
+        if (planted == outdated_.end()) return;
+        world_.judged(checker_id::taken_copy);
+        const auto file = planted->second.find(command.path);
+        if (file == planted->second.end() || file->second != edit_history::key(command.hash)) return;
+        world_.fail(exit_class::correctness,
+                    "node " + std::to_string(command.session.node.value) + " sent a file of a backup: " + command.path,
+                    "a restored node sent an old file");
+    }
+
+    /// What a node has moved aside is left to a person. Call before a checker looks for its users' contents.
+    /// Edits under a clock that is behind look like an older disk, too.
+    void note_aside(machine& m) {
+        if (takers_.contains(m.id()) || m.clock_was_set_back()) give_up_aside(*m.disk().root());
+    }
+
+private:
+    void give_up_aside(const disk_inode& directory) {
+        for (const auto& [name, inode] : directory.entries) {
+            if (!inode->is_directory()) continue;
+            if (name != "aside" || directory.name != ".lockstep") give_up_aside(*inode);
+            else for_each_file(*inode, [this](const disk_inode& file) { history_.given_up(file.content); });
+        }
+    }
+
+    world& world_;
+    std::string root_;
+    edit_history& history_;
+    std::uint64_t planted_ = 0;
+    std::set<node_id> takers_;
+    std::map<node_id, std::map<std::string, std::uint64_t>> outdated_;  ///< the keys of the contents, by path
+};
+
+}  // namespace lockstep::sim
