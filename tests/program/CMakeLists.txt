@@ -29,7 +29,7 @@ foreach(path size_limit disks/batches
         barrier_paths locks/locks spares/spares spares/spares_room spares/verify spares/last_copy history/purge
         readers/reader_room web/readiness revival moved_rights secrets start_notice returns links watchers command_line
         disks/boots disks/memory disks/damage disks/power_cuts disks/quirks status_advice history/merge history/conflicts untrack laptop take
-        history/restore web/ports withheld
+        history/restore web/ports withheld joining_files disks/older_copies
         readers/reader_part failover locks/lock_edits)
     get_filename_component(name ${path} NAME)
     add_test(NAME program_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${path}_test.py)

@@ -157,7 +157,8 @@ TEST_CASE("a node that leaves and joins again still withholds its private files"
     two.stop();
     one.ask({"member", "remove", "2"});
     CHECK(mentions(two.command({"leave", two.dir}).err, "withheld"));
-    two.join(one.invitation());
+    fs::remove_all(two.home / "state");
+    two.merge(one.invitation());
     two.barrier_for_all();
     CHECK(fs::exists(two.dir / "site/password"));
     CHECK_FALSE(fs::exists(one.dir / "site/password"));

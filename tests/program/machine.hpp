@@ -56,6 +56,7 @@ struct machine {
     }
     void found() { start({"--listen", listen}); }
     void join(const std::string& invited) { start({"--listen", listen, "--join", invited}); }
+    void merge(const std::string& invited) { start({"--listen", listen, "--join", invited, "--merge"}); }
 
     void barrier() const { ask({"barrier", "--timeout", barrier_timeout}); }
     void barrier_for_all() const { ask({"barrier", "--all", "--timeout", barrier_timeout}); }

@@ -19,7 +19,7 @@ TEST_CASE("a node that ran alone invites once it has an address, and the newcome
     std::ofstream(two.home / "invitation") << one.ask({"invite"});
     two.write("second", "2");
     two.write("both", "of two");
-    two.join("@invitation");
+    two.merge("@invitation");
     REQUIRE(within(seconds(60), [&] { return !mentions(two.ask({"members"}), "joining"); }));
     two.barrier();
     one.barrier();
@@ -68,7 +68,7 @@ TEST_CASE("the directory of another cluster joins only after leave") {
     check_refused(two.command({"run", two.dir, "--listen", two.listen, "--join", invitation}),
                   {"lockstep leave " + two.dir.string()});
     two.ask({"leave", two.dir});
-    two.join(invitation);
+    two.merge(invitation);
     CHECK(within(seconds(60), [&] { return text_of(one.dir / "file") == "x"; }));
 }
 
@@ -99,7 +99,7 @@ TEST_CASE("a removed node ends and keeps its files, and joins again after leave"
     check_refused(c.one.command({"member", "remove", "9"}, c.one.dir), {"9"});
 
     c.three.ask({"leave", c.three.dir});
-    c.three.join(c.one.invitation());
+    c.three.merge(c.one.invitation());
     CHECK(c.one.shows("4   voter"));
 }
 

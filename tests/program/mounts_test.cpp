@@ -259,7 +259,8 @@ TEST_CASE("mounting an older copy of a disk removes and replaces nothing on othe
     media.unmount();
     REQUIRE(older.mount(n.dir[1] / "media"));
     REQUIRE(
-        within(seconds(20), [&] { return n.names("media/film") && text_of(n.dir[1] / "media/photo") != "a photo\n"; }));
+        within(seconds(20), [&] { return text_of(n.dir[1] / "media/film") == "a film\n" && n.barrier(1).code == 0; }));
+    CHECK(text_of(n.dir[1] / "media/.lockstep/aside/photo.~1~") == "a photo\n");
     CHECK(text_of(n.dir[2] / "media/film") == "a film\n");
     for (std::size_t id : {1u, 2u, 3u}) CHECK(text_of(n.dir[id] / "media/photo") == "a better photo\n");
 }
@@ -445,6 +446,7 @@ TEST_CASE("an edit of a replaced file is kept and reported after the node has lo
         open << "the only copy\n";
     }
     fs::remove_all(n.state[1]);
+    n.options[1].push_back("--merge");
     std::string log;
     for (int starts = 0; starts < 2; ++starts) {
         n.start(1);

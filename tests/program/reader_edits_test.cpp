@@ -76,7 +76,7 @@ TEST_CASE("edits on a stopped reader go aside, and stay there when it leaves and
     nodes.origin.ask({"member", "remove", "2"});
     nodes.web.node->wait(seconds(60));
     CHECK(mentions(nodes.web.ask({"leave", nodes.web.dir}), ".lockstep/aside"));
-    nodes.web.join(nodes.origin.invitation());
+    nodes.web.merge(nodes.origin.invitation());
     nodes.web.barrier();
     CHECK((nodes.aside("video.~1~") == local));
     CHECK((tree_of(nodes.origin.dir) == site));

@@ -106,7 +106,7 @@ TEST_CASE_METHOD(listed_machines, "with two volumes lost, all wait until the sur
     expect_log(one, "the cluster waits for a leader");
     three.stop();
     three.ask({"leave", three.dir});
-    launch(three);
+    launch(three, {"--merge"});
     expect_three_voters();
     three.barrier_for_all();
     CHECK(text_of(one.dir / "file") == "kept");

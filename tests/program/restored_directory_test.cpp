@@ -10,13 +10,6 @@ void copy_into(const fs::path& from, const fs::path& to) {
     REQUIRE(std::system(("cp -a '" + from.string() + "/.' '" + to.string() + "'").c_str()) == 0);
 }
 
-/// Whether some file of a node holds this text, whatever its name is.
-bool has_text(const cluster& nodes, std::size_t id, const std::string& text) {
-    for (const auto& [path, line] : tree_of(nodes.dir[id]))
-        if (line.ends_with(text)) return true;
-    return false;
-}
-
 }  // namespace
 
 TEST_CASE("restoring a directory without its state loses no data on the other nodes") {
@@ -42,8 +35,8 @@ TEST_CASE("restoring a directory without its state loses no data on the other no
     nodes.settle();
     CHECK(text_of(nodes.dir[3] / "plan") == "the newest version");
     CHECK(text_of(nodes.dir[3] / "made since") == "the backup");
-    CHECK(has_text(nodes, 3, "the first version"));  // it may be a user's edit, so it becomes a conflict copy
-    CHECK(tree_of(nodes.dir[3]).size() == 4);
+    CHECK(text_of(nodes.dir[1] / ".lockstep/aside/plan.~1~") == "the first version");
+    CHECK(tree_of(nodes.dir[3]).size() == 3);
     const outcome ended = nodes.node[1]->end(SIGTERM);
     CHECK((ended.out + ended.err).find("was restored from a backup: files that differ") != std::string::npos);
 }

@@ -67,7 +67,7 @@ std::string log_of(cluster& nodes, std::size_t id) {
 
 }  // namespace
 
-TEST_CASE("a node restored from a backup catches up without voting, and keeps edits made after the restore") {
+TEST_CASE("a node restored from a backup catches up without voting, and moves edits of unknown age aside") {
     cluster nodes;
     const bool apart = GENERATE(false, true);  // true: only the state directory is restored
     INFO((apart ? "--state elsewhere" : "state in the directory"));
@@ -99,7 +99,8 @@ TEST_CASE("a node restored from a backup catches up without voting, and keeps ed
     nodes.settle();
     const auto tree = tree_of(nodes.dir[1]);
     CHECK(text_of(nodes.dir[1] / "edited") == "newest");
-    CHECK(text_of(nodes.dir[1] / "own") == "edited after the restore");
+    CHECK(text_of(nodes.dir[1] / "own") == "old own");
+    CHECK(text_of(nodes.dir[id] / ".lockstep/aside/own.~1~") == "edited after the restore");
     CHECK(text_of(nodes.dir[1] / "its new name") == "old renamed");
     CHECK(tree.size() == 5);
     CHECK(!tree.contains("removed"));

@@ -186,14 +186,14 @@ def a_first_start_needs_an_invitation(nodes: Cluster) -> None:
     assert not list(node.directory.iterdir()) and not state.exists()
 
 
-def a_plain_join_merges_and_names_the_option(nodes: Cluster) -> None:
+def a_later_start_ignores_the_option(nodes: Cluster) -> None:
     first = first_server(nodes, {})
     node = newcomer(nodes, {"old": "old\n"})
-    node.options.pop()
+    node.options[-1] = "--merge"
     node.start()
-    assert "--take" in node.log.read_text().splitlines()[0]
+    assert "are merged" in node.log.read_text().splitlines()[0]
     node.stop()
-    node.options.append("--take")
+    node.options[-1] = "--take"
     node.start()
     node.barrier()
     assert first.texts() == {"old": "old\n"}
@@ -204,4 +204,4 @@ if __name__ == "__main__":
                edits_go_aside_until_a_barrier_can_pass, ignored_files_stay_and_their_directory_is_not_sent,
                a_closed_directory_opens_only_after_its_old_files_have_left,
                a_reader_keeps_its_old_files_beyond_its_limits, a_first_start_needs_an_invitation,
-               a_plain_join_merges_and_names_the_option], sys.argv[1:])
+               a_later_start_ignores_the_option], sys.argv[1:])
