@@ -260,7 +260,7 @@ TEST_CASE("mounting an older copy of a disk removes and replaces nothing on othe
     REQUIRE(older.mount(n.dir[1] / "media"));
     REQUIRE(
         within(seconds(20), [&] { return text_of(n.dir[1] / "media/film") == "a film\n" && n.barrier(1).code == 0; }));
-    CHECK(text_of(n.dir[1] / "media/.lockstep/aside/photo.~1~") == "a photo\n");
+    CHECK(text_of(n.dir[1] / "media/.lockstep/aside/media/photo.~1~") == "a photo\n");
     CHECK(text_of(n.dir[2] / "media/film") == "a film\n");
     for (std::size_t id : {1u, 2u, 3u}) CHECK(text_of(n.dir[id] / "media/photo") == "a better photo\n");
 }

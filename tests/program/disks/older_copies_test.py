@@ -34,6 +34,12 @@ def aside(top: Path) -> dict[str, str]:
     return {str(file.relative_to(place)).removesuffix(".~1~"): file.read_text() for file in place.rglob("*~")}
 
 
+def replicated(node: Node) -> dict[str, str]:
+    """Like texts(), without the `.lockstep` of a disk."""
+    files = (file for file in node.directory.rglob("*") if file.is_file() and ".lockstep" not in file.parts)
+    return {str(file.relative_to(node.directory)): file.read_text() for file in files}
+
+
 def status(node: Node) -> str:
     return subprocess.run([os.environ["LOCKSTEP"], "status"], cwd=node.directory, capture_output=True, text=True).stdout
 
@@ -179,8 +185,8 @@ def an_older_disk_is_taken_and_edits_beside_it_are_sent(nodes: Cluster) -> None:
     node.save("beside")
     node.start()
     node.barrier()
-    assert steady.texts() == node.texts() == below("media", NEW) | {"beside": "text\n"}
-    assert (OLD | {"unknown": "of any age"}).items() <= aside(disk.top).items()
+    assert steady.texts() == replicated(node) == below("media", NEW) | {"beside": "text\n"}
+    assert below("media", OLD | {"unknown": "of any age"}).items() <= aside(disk.top).items()
 
 
 def an_older_disk_is_taken_while_the_node_runs(nodes: Cluster) -> None:
@@ -190,7 +196,7 @@ def an_older_disk_is_taken_while_the_node_runs(nodes: Cluster) -> None:
     disk.mount(disk.older)
     until("the disk is recognised", lambda: "the disk at media is an older copy" in node.log.read_text())
     node.barrier()
-    assert steady.texts() == node.texts() == below("media", NEW)
+    assert steady.texts() == replicated(node) == below("media", NEW)
     assert OLD["customers/meier"] in aside(disk.top).values()
     (disk.top / "later").write_text("sent")
     node.barrier()
@@ -210,8 +216,8 @@ def a_new_disk_that_was_filled_from_a_backup_is_taken(nodes: Cluster) -> None:
     until("the disk is missed", lambda: "held" in status(node))
     node.ask("restore-removals", "media")
     node.barrier()
-    assert steady.texts() == node.texts() == below("media", NEW)
-    assert aside(disk.top) == OLD
+    assert steady.texts() == replicated(node) == below("media", NEW)
+    assert aside(disk.top) == below("media", OLD)
 
 
 if __name__ == "__main__":
