@@ -352,6 +352,8 @@ with cluster() as nodes:
         third.save(f"../project/{number}")
     shutil.copytree(third.directory / "../project", third.directory / "project")
     third.barrier()
+    (third.directory / "project").chmod(0o750)
+    third.barrier()
     shutil.rmtree(third.directory / "project")
     second.save("report.txt", "new\n")
     (second.directory / "draft.txt").unlink()

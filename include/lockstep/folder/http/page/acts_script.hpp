@@ -28,7 +28,7 @@ inline constexpr asset acts_script{"/page-acts.js",
  * @property {Map<string, number>} counts of its changes, by kind
  * @property {RawPath} directory held all its paths before it began
  * @property {RawPath} scope has all its paths at or below it
- * @property {Set<RawPath>} edited
+ * @property {Map<RawPath, string>} edited the kind of change of each path
  * @property {Removals | null} removals
  * @property {boolean} isAlone no other record joins it
  */
@@ -55,10 +55,25 @@ function changesOf({ changes }) {
 /** @type {(record: LogRecord) => boolean} */
 const standsAlone = ({ node, changes }) => node === 0 || changes.some((change) => change.conflict_of);
 
-/** @type {(act: Act, change: Change) => boolean} */
+/**
+ * Whether both changes may be parts of one copy, or of one removal.
+ * @type {(act: Act, change: Change) => boolean}
+ */
 function continuesWork(act, change) {
-  const isSameKind = ["created", "removed"].includes(change.what) && change.what === act.lead?.what;
-  return (isSameKind || change.what === "attributes") && commonPath(act.scope, rawPath(change)) !== "";
+  const kinds = [change.what, act.lead?.what];
+  const copies = kinds.every((what) => what === "created" || what === "attributes");
+  return (copies || kinds.every((what) => what === "removed")) && commonPath(act.scope, rawPath(change)) !== "";
+}
+
+/**
+ * A second edit of a path is another act, or no row would lead to the version between the two. But a program that writes
+ * a file often sets its mode or time afterwards.
+ * @type {(act: Act, change: Change) => boolean}
+ */
+function repeats(act, change) {
+  const other = act.edited.get(rawPath(change)) ?? act.edited.get(formerPath(change));
+  const kinds = [change.what, other];
+  return other !== undefined && (kinds.includes("removed") || !kinds.includes("attributes"));
 }
 
 /** @type {(act: Act, record: LogRecord) => boolean} */
@@ -66,11 +81,8 @@ function belongsTo(act, record) {
   if (act.isAlone || standsAlone(record) || act.edited.size >= PATHS_MAX) return false;
   const time = Date.parse(record.time);
   const pause = Math.max(act.beganMs - time, time - act.endedMs);
-  // A second edit of a path is another act, or the version between the two could not be reached.
-  const repeats = (/** @type {Change} */ change) =>
-    change.what !== "attributes" && (act.edited.has(rawPath(change)) || act.edited.has(formerPath(change)));
   return changesOf(record).every(
-    (change) => !repeats(change) && pause <= (continuesWork(act, change) ? LONG_PAUSE_MAX_MS : PAUSE_MAX_MS),
+    (change) => !repeats(act, change) && pause <= (continuesWork(act, change) ? LONG_PAUSE_MAX_MS : PAUSE_MAX_MS),
   );
 }
 
@@ -91,7 +103,8 @@ function addChange(act, change, index) {
   act.scope = act.lead ? commonPath(act.scope, path) : path;
   if (!act.lead || outranks(change, act.lead)) act.lead = change;
   act.counts.set(change.what, (act.counts.get(change.what) ?? 0) + 1);
-  if (change.what !== "attributes" && !act.isAlone) act.edited.add(path).add(former);
+  const isNews = change.what !== "attributes" || !act.edited.has(path);
+  if (isNews && !act.isAlone) act.edited.set(path, change.what).set(former, change.what);
   if (change.what !== "removed") return;
   const known = act.removals ?? { path, first: index, last: index, count: 0 };
   act.removals = {
@@ -122,7 +135,7 @@ const emptyAct = (record) => ({
   counts: new Map(),
   directory: "",
   scope: "",
-  edited: new Set(),
+  edited: new Map(),
   removals: null,
   isAlone: standsAlone(record),
 });
