@@ -66,8 +66,8 @@ function continuesWork(act, change) {
 }
 
 /**
- * A second edit of a path is another act, or no row would lead to the version between the two. But a program that writes
- * a file often sets its mode or time afterwards.
+ * A second edit of a path is another act, or no row would lead to the version between the two. But a program that
+ * writes a file often sets its mode or time afterwards.
  * @type {(act: Act, change: Change) => boolean}
  */
 function repeats(act, change) {
