@@ -133,6 +133,7 @@ def barrier_says_that_a_node_still_joins(nodes: Cluster) -> None:
     newcomer = Node(nodes.root, 2, "--listen", nodes.free_address(), "--join", server.ask("invite").split()[-1])
     nodes.cleanup.callback(newcomer.kill)
     os.mkfifo(newcomer.directory / "plan")  # so that its first copy stays incomplete
+    newcomer.options.append("--merge")
     newcomer.start()
     until("it joins", lambda: '"joining":true' in server.ask("status", "--json"))
     newcomer.kill()
