@@ -508,6 +508,7 @@ private:
     LOCKSTEP_DECL bool visit_next(entry_id top, opening& o, time_point now, const pending_reads& pending,
                                   const postponed_paths& postponed);
     LOCKSTEP_DECL std::set<entry_id> move_out_of_openings();
+    LOCKSTEP_DECL void free_names_of_openings();
     LOCKSTEP_DECL postponed_paths list_postponed() const;
     LOCKSTEP_DECL bool is_out_of_reach(entry_id entry, const std::string& path) const;
     LOCKSTEP_DECL bool is_in_opening(entry_id entry) const;

@@ -176,6 +176,27 @@ LOCKSTEP_DECL std::set<entry_id> edit_tracker::move_out_of_openings() {
     return waiting;
 }
 
+/// A new entry waits until a moved directory has left its name. But that move may wait for a file which goes into the new
+/// entry. So the directory frees the name first, without leaving its old parent.
+LOCKSTEP_DECL void edit_tracker::free_names_of_openings() {
+    for (const entry_id id : delayed_.entries()) {
+        const auto scans = waiting_.find(id);
+        if (scans == waiting_.end() || by_entry_.contains(id) || !is_in_opening(id)) continue;
+        const local_record record = *local_.find(id);
+        const folder::placement from = delayed_.place(id);
+        const auto path = local_.path_of(from);
+        const auto is_successor = [&](const requested_scan& scan) { return scan.target.path == path; };
+        const auto successor = std::ranges::find_if(scans->second, is_successor);
+        if (record.type != folder::entry_type::directory || record.where == from || successor == scans->second.end())
+            continue;
+        const folder::placement aside{from.parent, temporary_name(from.name, next_id())};
+        sync_names_in(from.parent);
+        sync_names_in(record.where.parent);
+        delayed_.passed_to(id, aside);
+        propose(move_to(aside, record), successor->generation);
+    }
+}
+
 /// The paths whose scans wait in this tracker. A moved directory that waits for its own move is not among them.
 LOCKSTEP_DECL edit_tracker::postponed_paths edit_tracker::list_postponed() const {
     postponed_paths paths;
@@ -189,6 +210,7 @@ LOCKSTEP_DECL edit_tracker::postponed_paths edit_tracker::list_postponed() const
 }
 
 LOCKSTEP_DECL opening_progress edit_tracker::advance_openings(time_point now, const pending_reads& pending) {
+    free_names_of_openings();
     const std::set<entry_id> waiting = move_out_of_openings();
     const postponed_paths postponed = list_postponed();
     // A directory on the way may have been renamed, so that the scans below it have found nothing.
