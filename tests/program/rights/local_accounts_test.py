@@ -57,6 +57,14 @@ class LocalAccounts(Servers):
         self.assertEqual(rights("a"), before)
         self.assertEqual({mode(f"b/{name}") for name in CLOSED}, {0o600})
 
+    def test_the_authors_file_outlasts_a_move_to_another_disk(self) -> None:
+        self.edits("a", "mkdir disk")
+        self.mount("mount -t tmpfs -o mode=755 none", "a/disk")
+        self.edits("a", "mkdir -m 770 d; echo 1 >d/f; chmod 660 d/f; chgrp -R team d")
+        before = rights("a/d")
+        self.edits("b", "mv d disk")
+        self.assertEqual((mode("a/disk/d"), rights("a/disk/d")), (0o770, before))
+
     def test_a_chmod_of_another_node_reaches_the_authors_file(self) -> None:
         self.edits("a", "echo 1 >f; chgrp team f; chmod 660 f")
         for wanted in (0o640, 0o600):

@@ -43,6 +43,23 @@ class Top(Servers):
             self.serve(name, "", root)
         self.assertEqual([mode(name) for name in "abc"], [0o755, 0o700, 0o755])
 
+    def test_a_private_top_closes_no_other_after_its_record_was_removed(self) -> None:
+        root.does("install -d -m 700 b")
+        for name in "ab":
+            self.serve(name, "", root)
+        root.does("rm -r b/.lockstep")
+        until("the node has its record again", Path("b/.lockstep/top").exists)
+        self.running["b"].stop()
+        self.serve("b", "", root)
+        self.assertEqual([mode(name) for name in "ab"], [0o755, 0o700])
+
+    def test_the_mode_arrives_in_a_snapshot(self) -> None:
+        self.serve("a", "--log-size 1M", root)
+        self.edits("a", "chmod 700 .; for n in $(seq 80); do head -c 60000 /dev/urandom >f$n; done")
+        until("the log is cut", Path("a.state/snapshot").exists)
+        self.serve("b", "", root)
+        self.assertEqual(mode("b"), 0o700)
+
     def test_a_teams_top_arrives_closed_and_can_be_set_up_on_each_node(self) -> None:
         root.does("install -d -g team -m 2770 a")
         for name in "ab":

@@ -401,6 +401,7 @@ private:
         callbacks.repaired = [this](const typename file_system_type::directory& marks, bool lacked_marker) {
             if constexpr (requires { watcher_.replace_marks(marks); }) watcher_.replace_marks(marks);
             tree_.spares().doubt_files();
+            top_.store_again();
             if (!lacked_marker) return;
             observe(report::level::info, options_.directory + "/.lockstep was removed or replaced, and is made again");
             if (replicates()) mirror_->root_repaired();

@@ -39,6 +39,11 @@ public:
         if (is_active_) member_.turn_soon();
     }
     void stop() { alive_.end(); }
+    /// Call when `.lockstep` was made again.
+    void store_again() {
+        is_stored_ = false;
+        if (is_active_) member_.turn_soon();
+    }
 
     /// Call before the mirror gets the hints.
     void hinted(const std::vector<hint>& hints) {
@@ -183,10 +188,9 @@ private:
     void take(top_step::close step) {
         if (due_ > rt_.now()) return;
         change_mode(step.mode, [this, bits = disk_->mode.whole ^ step.mode](error_code why) {
-            const std::string text = "its top directory to be closed as on the other nodes (`chmod " + chmod_of(bits) +
-                                     " " + root_.native_path + "`): " + why.message();
+            const std::string text = "`chmod " + chmod_of(bits) + " " + root_.native_path + "` fails: " + why.message();
             if (std::exchange(told_.obstacle, text) != text)
-                member_.observe(report::level::warning, "this node writes nothing, and waits for " + text);
+                member_.observe(report::level::warning, "this node writes nothing, and waits for " + told_.awaited());
             retry_later();
         });
     }

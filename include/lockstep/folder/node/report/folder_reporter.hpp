@@ -69,7 +69,8 @@ public:
         board_.fill(s, rt_.now());
         download_.fill(s);
         unsent_.fill(s);
-        if (const std::string& why = condition_.top.obstacle; !why.empty()) s.unwritable.add("", "it waits for " + why);
+        if (const std::string& why = condition_.top.obstacle; !why.empty())
+            s.unwritable.add(".", "more open than on the other nodes, and " + why);
         for (std::string& text : access_.warnings(s.id, condition_.options.names))
             s.warnings.push_back(std::move(text));
         for (skipped_path& left : s.left_over.first)

@@ -98,7 +98,7 @@ struct node_condition {
         if (auto why = member.condition().without_majority(); !why.empty()) return why;
         if (!works()) return member.leader() == no_node ? "a leader" : "the edits that it has missed";
         if (mirror() && mirror()->root_missing()) return "its directory, which is gone";
-        return top.obstacle;
+        return top.awaited();
     }
 
     /// Like waiting_for(), but also names the files that the node cannot read or that are held.
@@ -149,7 +149,7 @@ struct node_condition {
     /// there are none. Only edits at, above or below `path` count.
     std::string unwritable_at(log_index index, const std::string& path = {}) const {
         if (tree.is_full() && index > synced_index()) return tree.explain_full();
-        if (!top.obstacle.empty()) return "it waits for " + top.obstacle;
+        if (!top.obstacle.empty()) return "into a top directory that it cannot close: " + top.obstacle;
         if (mirror()) return mirror()->unwritable_at(index, path);
         if (member.records().waits_for_room()) return full_state();
         const error_code why = recovery.error();

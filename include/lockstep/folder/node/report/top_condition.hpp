@@ -13,7 +13,11 @@ struct top_condition {
     std::uint64_t followed = 0;  ///< the number of the last folder::top_version that this disk has in full
     log_index followed_at{};     ///< up to this index, the cluster has had no later one
     bool has_edit = false;       ///< a user has changed the mode here, and that is not committed yet
-    std::string obstacle{};      ///< why the node writes nothing; or empty
+    std::string obstacle{};      ///< why the top cannot be closed, so that the node writes nothing; or empty
+
+    std::string awaited() const {
+        return obstacle.empty() ? obstacle : "its top directory to be closed as on the other nodes, but " + obstacle;
+    }
 };
 
 }  // namespace lockstep::detail
