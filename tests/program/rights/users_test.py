@@ -139,7 +139,7 @@ class Commands(Host):
             self.skipTest("no file is thin where files can be cloned")
         root.does("mkdir -p other")
         self.start_unit("shared", "--spare-max 0")
-        peer = self.start_unit("other", self.join("shared"))
+        peer = self.start_unit("other", "--merge " + self.join("shared"))
         index = status()["applied"]
         admin.does("cd shared; for name in a b; do head -c 1M /dev/urandom >$name; done")
         until("both are thin", lambda: status()["thin_files"] == 2)
@@ -154,7 +154,7 @@ class Team(Host):
         super().setUp()
         root.does("mkdir -p other/plans")
         self.start_unit("shared")
-        self.start_unit("other", self.join("shared"))
+        self.start_unit("other", "--merge " + self.join("shared"))
         self.settle()
         recipe = re.search(
             r"## A directory for a team.*?```sh\n(.*?)```", (SOURCE / "docs/operating/service.md").read_text(), re.S
