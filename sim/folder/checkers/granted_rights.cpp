@@ -86,6 +86,9 @@ public:
             const inode_rights found = only_parts(parts_, inode->rights());
             const inode_rights wanted = only_parts(parts_, committed_.of_entry[e.id].back().rights);
             if (narrowed.contains(path) && found.is_within(wanted)) return;
+            // A group or ACL that stays on this node keeps its bits here. trees_equal compares whom the disks let in.
+            const bool is_local = inode->metadata.group != 0 || !inode->metadata.access.empty();
+            if (disk_.accounts.are_told && is_local && (found.mode & (wanted.mode | ~077u)) == wanted.mode) return;
             if (found != wanted) text = on_node(path) + " has " + found.text() + " instead of " + wanted.text();
         });
         return text;
