@@ -118,6 +118,7 @@ public:
                 w.wiped = w.disks;
                 if (w.log) w.log->wiped();
                 if (w.ledger) w.ledger->wiped();
+                w.snapshot->wiped();
                 return seen_.wiped(id);
         }
     }

@@ -34,6 +34,8 @@ public:
     }
     /// After a power failure, an unsynced name may have reached the disk anyway.
     void power_lost() { look(); }
+    /// The checkers have forgotten the snapshot. A record that has stayed is reported again.
+    void wiped() noexcept { serial_ = 0; }
     /// The position that a starting process would read, whether or not it is durable.
     log_position found() const {
         const inode_ptr file = record();

@@ -12,13 +12,15 @@
 
 namespace lockstep::sim {
 
-/// The note as a power failure would leave it. It is empty while a write of it is not synced.
+/// The note as a power failure would leave it. It is empty if it is torn, or a write of it is not synced.
 inline log_note durable_note(const sim_disk& disk, const std::string& state) {
     constexpr std::size_t header_size = storage::durable_file_format::header_size;
     const inode_ptr home = disk.find(state), file = disk.find(state + "/" + std::string(applied_file_name));
     if (!file || !disk.is_durable_name(*home, applied_file_name)) return {};
-    if (file->durable || file->synced_bytes().size() < header_size) return {};
-    return decode_log_note(file->synced_bytes().subspan(header_size));
+    const byte_view bytes = file->synced_bytes();
+    if (bytes.size() < header_size || !equal(bytes, file->content)) return {};
+    const byte_view note = bytes.subspan(header_size);
+    return equal(storage::detail::framed(note), bytes) ? decode_log_note(note) : log_note{};
 }
 
 struct last_write {

@@ -26,6 +26,8 @@ public:
     void set_wiping(std::function<bool(machine&)> wiping) { wiping_ = std::move(wiping); }
     /// Sets a callback that runs after a node's state was wiped, before the node starts again.
     void set_wiped(std::function<void(machine&)> wiped) { on_wiped_ = std::move(wiped); }
+    /// Sets a callback that runs before a node's log loses its last write.
+    void set_losing_write(std::function<void(machine&)> losing) { on_losing_write_ = std::move(losing); }
     /// Tells the atlas who may vote, in a cluster whose members can change.
     void set_voters(std::function<voter_bounds()> voters) { atlas_.set_voters(std::move(voters)); }
     /// Sets the test for whether the cluster is founded. No disk is damaged earlier, because founding happens once and
@@ -157,6 +159,7 @@ private:
     void rot_last_write(machine& m, std::uint64_t pick, std::uint64_t& count) {
         if (m.running() || !m.in_service() || world_.now() >= end_) return;
         if (const auto last = m.is_down() ? noted_last_write(m.disk(), m.options().state) : std::nullopt) {
+            if (on_losing_write_) on_losing_write_(m);
             random_generator random(mix64(pick));
             const std::uint64_t at = last->offset + random.below(last->bytes);
             last->segment->content[static_cast<std::size_t>(at)] ^= std::byte{1} << random.below(8);
@@ -174,6 +177,7 @@ private:
     time_point end_{};
     std::function<bool(machine&)> wiping_;
     std::function<void(machine&)> on_wiped_;
+    std::function<void(machine&)> on_losing_write_;
     std::function<bool()> founded_;
     std::map<std::pair<node_id, fault_kind>, time_point> until_;
     std::uint64_t wiped_ = 0;

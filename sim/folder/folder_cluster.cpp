@@ -92,6 +92,8 @@ public:
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
         }
         faults_->disks().set_wiping([this](machine& m) { return wiping(m); });
+        faults_->disks().set_losing_write(
+            [this](machine& m) { losses_.at(m.id()).lose_entries(record().log(m.id()).last()); });
         watch_logs(state_path());
         log_files_ = std::make_unique<log_file_checker>(disks, root_path);
         trees_ = std::make_unique<trees_equal>(std::move(disks), root_path,

@@ -39,9 +39,11 @@ public:
     }
     /// The state is wiped, or a backup replaces it. Neither its log nor the cluster's commits go beyond `last`.
     void replaced(log_index last) {
-        replaced_at_ = std::max(replaced_at_, last);
+        lose_entries(last);
         lose_records();
     }
+    /// The log loses its last write, which ends at `last`, and with it the small contents in there.
+    void lose_entries(log_index last) { replaced_at_ = std::max(replaced_at_, last); }
     /// The records of the node's files are missing, or describe other files.
     void lose_records() {
         records_ = records::lost;

@@ -77,7 +77,7 @@ def damaged_last_write_costs_the_vote_after_a_kill(nodes: Cluster) -> None:
 def lose_thesis(nodes: Cluster) -> tuple[Node, Node, Node]:
     """Only the first node has the file `thesis`, and is down. The others have gone on without it.
 
-    The third node has acknowledged the file while it ran on a copy of itself. So its original is like a rolled back image.
+    The third node has acknowledged the file while it ran on a copy, so its original is like a rolled back image.
     """
     one, two, three = three_voters(nodes)
     two.stop()
