@@ -7,10 +7,12 @@
 #include <sim/folder/users/rights_edits.hpp>
 
 #include <lockstep/folder/tree/conflict_original.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <algorithm>
 #include <optional>
 #include <set>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -82,7 +84,7 @@ public:
         committed_.tree.for_each([&](const folder::entry& e) {
             const std::string path = *committed_.tree.path_of(e.id);
             const inode_ptr inode = disk_.find(root_ + "/" + path);
-            if (!inode || !text.empty()) return;
+            if (!inode || !text.empty() || !is_listed(path)) return;
             const inode_rights found = only_parts(parts_, inode->rights());
             const inode_rights wanted = only_parts(parts_, committed_.of_entry[e.id].back().rights);
             if (narrowed.contains(path) && found.is_within(wanted)) return;
@@ -106,6 +108,18 @@ private:
         std::optional<time_point> edited_at;  ///< unless the node has changed the rights since
     };
 
+    /// Where case is ignored, the path `A` finds the file `a`, while the node keeps `A` under a temporary name.
+    bool is_listed(const std::string& path) const {
+        inode_ptr at = disk_.find(root_);
+        for (std::string_view rest = path; at && !rest.empty();) {
+            const auto [name, below] = folder::split_first(rest);
+            const auto found = at->entries.find(name);
+            at = found == at->entries.end() ? nullptr : found->second;
+            rest = below;
+        }
+        return at != nullptr;
+    }
+
     void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
 
     void names_changed(std::span<const name_edit> edits) override {
@@ -114,6 +128,11 @@ private:
             if (!e.after || !is_below(path, root_) || (path + "/").find("/.lockstep/") != path.npos) continue;
             const auto [known, is_new] = inodes_.try_emplace(e.after->serial);
             known->second.names.emplace(lasting_name(e.name));
+            // A temporary name that is taken too gets further dots.
+            for (std::string_view name = e.name; name.starts_with("..") && lasting_name(name) != name;) {
+                name.remove_prefix(1);
+                known->second.names.emplace(lasting_name(name));
+            }
             // A new version may arrive before the node takes back a move that the cluster has refused.
             if (is_new && e.before && disk_.actor() != sim_disk::user && inodes_.contains(e.before->serial))
                 known->second.names.merge(std::set(inodes_.at(e.before->serial).names));
