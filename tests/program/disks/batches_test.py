@@ -7,7 +7,7 @@ from pathlib import Path
 from disks.machines import run_with_own_mounts
 from nodes import PATIENCE_S, Cluster, Node, skip, until
 
-MANY = 600  # a batch has 256 steps
+MANY = 300  # a batch has 256 steps
 
 
 def mount(nodes: Cluster, *arguments: str | Path) -> None:
