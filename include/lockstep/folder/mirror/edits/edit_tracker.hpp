@@ -371,6 +371,7 @@ public:
     /// from skipped() and blocked(); find() adds a path again if its problem persists.
     LOCKSTEP_DECL void forget_skipped(const scan_target& target);
     LOCKSTEP_DECL void scan_ended();
+    LOCKSTEP_DECL void read_ended();  ///< like scan_ended(), for a large file; a scan may be running
     /// The oldest barrier generation among undecided commands, delayed moves and the scans that wait for either.
     LOCKSTEP_DECL std::optional<std::uint64_t> oldest_generation() const;
 

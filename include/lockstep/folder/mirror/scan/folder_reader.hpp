@@ -293,7 +293,7 @@ public:
         const auto now_known = tracker_.local().find_path(found.path);
         if (now_known && !sync::needs_read(*now_known, found.disk))
             queue_.add({.path = found.path}, std::max(generation, found.scanned_in));
-        tracker_.scan_ended();
+        tracker_.read_ended();
         return learned;
     }
 

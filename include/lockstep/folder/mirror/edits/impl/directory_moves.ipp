@@ -26,7 +26,8 @@ LOCKSTEP_DECL void edit_tracker::wait_for_directory(entry_id entry, const std::s
 LOCKSTEP_DECL bool edit_tracker::wait_for_arriving(const finding& found, std::uint64_t generation) {
     for (std::string above = found.path; !above.empty(); above = split_path(above).parent) {
         const auto at = arriving_.find(above);
-        if (at == arriving_.end() || at->second.scanned) continue;
+        // The read of a large file may end while the scan that covers the directory is still running.
+        if (at == arriving_.end() || (at->second.scanned && !found.chunked)) continue;
         if (has_edit(at->second.waits_for)) scan_when_decided(at->second.waits_for, found.path, generation);
         else scan_again({.path = found.path, .grace_over = true}, {}, generation);
         return true;

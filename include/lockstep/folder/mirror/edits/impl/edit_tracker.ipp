@@ -492,6 +492,10 @@ LOCKSTEP_DECL void edit_tracker::unblock(entry_id entry) {
 
 LOCKSTEP_DECL void edit_tracker::scan_ended() {
     std::erase_if(arriving_, [](const auto& place) { return place.second.scanned; });
+    read_ended();
+}
+
+LOCKSTEP_DECL void edit_tracker::read_ended() {
     for (entry_id entry : std::exchange(freed_, {}))
         if (!blocked_.contains(entry)) stale_.insert(entry);
 }
