@@ -49,7 +49,7 @@ def tag(path: Path) -> bytes:
 
 
 def tidy(top: Path, files: dict[str, bytes]) -> dict[str, bytes]:
-    """Changes each file as the name of its folder says, and writes to none. Returns the good bytes by their new paths."""
+    """Changes each file as its folder says, and writes to none. Returns the good bytes by their new paths."""
     after = {}
     for path, content in files.items():
         kind = path.split("/")[0]
