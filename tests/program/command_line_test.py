@@ -58,7 +58,13 @@ def each_example_of_the_help_works(nodes: Cluster) -> None:
     for path, content in (("report.txt", ""), ("node_modules/a.js", ""), ("both.txt", "one\n\ntwo\n")):
         node.save(path, content)
     node.barrier()
-    node.save(".lockstepignore", "node_modules/\n")
+    node.save(".lockstepignore", "node_modules/\n*.log\n")
+    node.save("notes.log")
+    for member in (node, third):
+        member.barrier()
+    third.save(".lockstepignore", "node_modules/\n")
+    for member in (third, node):
+        member.barrier()
     copy = make_conflict(node, third, "ONE\n\ntwo\n", "one\n\nTWO\n")
     for number, example in enumerate(examples):
         if example.startswith("run "):
