@@ -113,7 +113,7 @@ class Owners(Servers):
         self.serve("a", "")
         self.serve("b", "")
         root.does("lockstep barrier a")
-        self.assertEqual(rights("b")["home"], (SERVICE_ID, SERVICE_ID, "0o41750", {}))
+        self.assertEqual(rights("b")["home"], (SERVICE_ID, SERVICE_ID, "0o41700", {}))
         self.assertIn("only with --owners", self.running["a"].said())
         for name in ("b", "a"):
             self.running[name].stop()
@@ -160,7 +160,7 @@ class Owners(Servers):
     def test_a_conflict_copy_keeps_the_local_owner(self) -> None:
         for name in "ab":
             root.does(f"install -D -m 600 -o {ann.id} /dev/null {name}/plan.txt")
-            self.serve(name, "--hide-conflicts")
+            self.serve(name, "--hide-conflicts --merge" if name == "b" else "--hide-conflicts")
         self.running["b"].stop()
         root.does("echo a >a/plan.txt; echo b >b/plan.txt; lockstep barrier a")
         self.serve("b", "--hide-conflicts")
