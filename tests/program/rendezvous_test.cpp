@@ -91,7 +91,7 @@ TEST_CASE_METHOD(listed_machines, "members follow new names whatever their secre
     one.stop();
     fs::remove_all(one.home / "state");
     launch(one);
-    CHECK(one.node->wait().code == 3);
+    CHECK(one.node->wait().code == 1);  // the disk of the state may still be mounted
     fs::remove_all(one.home);
     fs::rename(old_volume, one.home);
     launch(one);
