@@ -23,17 +23,18 @@
 namespace lockstep::sync {
 
 /// Whether the file still has the inode of `found`, and has not shrunk. Looks at the name `staged` in staging, or at
-/// `path` if `staged` is empty.
+/// `path` if `staged` is empty. With `unwritten`, it must also have the same size and mtime.
 template <file_system FileSystem>
 bool still_there(FileSystem& fs, const root_location& where, const std::string& path, const std::string& staged,
-                 const file_status& found, const std::string& volume = {}) {
+                 const file_status& found, const std::string& volume = {}, bool unwritten = false) {
     auto root = open_root(fs, where);
     if (!root) return false;
     const split_path at(path);
     auto parent = staged.empty() ? fs.open_directory_at(root->root, at.parent) : open_staging(fs, *root, volume);
     if (!parent) return false;
     const auto now = fs.status_at(*parent, staged.empty() ? at.name : staged);
-    return now && same_inode(*now, found) && now->size >= found.size;
+    if (!now || !same_inode(*now, found)) return false;
+    return unwritten ? now->size == found.size && now->mtime_ns == found.mtime_ns : now->size >= found.size;
 }
 
 /// How long after a write the timestamps of a large file could hide another write.

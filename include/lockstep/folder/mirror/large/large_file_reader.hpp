@@ -94,6 +94,13 @@ public:
     void overtake(const std::string& path) {
         if (const auto at = readings_.find({{}, path}); at != readings_.end()) at->second.is_overtaken = true;
     }
+    /// Call when a directory has new rights. A file in it is then proposed only if it is still as it was read: it may be
+    /// a secret that its user has removed before opening the directory.
+    void demand_current(const std::string& directory) {
+        auto at = readings_.lower_bound({{}, directory + "/"});
+        for (; at != readings_.end() && at->first.first.empty() && sync::lies_in(at->first.second, directory); ++at)
+            at->second.must_be_current = true;
+    }
     /// Call when a name was removed. A new file has no record during its read, so only a later scan finds the removal.
     void scan_after_read(const std::string& path, std::uint64_t generation) {
         const auto at = readings_.find({{}, path});
@@ -184,7 +191,8 @@ private:
         std::optional<std::uint64_t> again;
         bool again_grace_over = false;
         bool is_overtaken = false;
-        bool is_ignored = false;  ///< by rules that came during the read
+        bool is_ignored = false;       ///< by rules that came during the read
+        bool must_be_current = false;  ///< see demand_current()
         /// Stat result from the latest repeated read(); it may be of a new file at the same path.
         file_status again_disk;
         std::optional<sync::local_record> known;
@@ -461,10 +469,18 @@ private:
         auto prepared = [this, k, read = std::move(found)]() mutable {
             abandoned_.erase(k);
             if (readings_.at(k).is_ignored) give_up(k, sync::finding::kind::changing);
+            else if (readings_.at(k).must_be_current) finish_if_current(k, std::move(read));
             else finish(k, std::move(read));
         };
         readings_.at(k).transfer_id = context_.exchange.prepare(manifest, alive_.guard(std::move(prepared)), file);
         check_prepared(k, readings_.at(k).number);
+    }
+
+    void finish_if_current(const key& k, sync::finding found) {
+        check_exists(k, {}, [this, k, read = std::move(found)](const reading& r, bool is_current) mutable {
+            if (is_current && !r.is_ignored) finish(k, std::move(read));
+            else give_up(k, sync::finding::kind::changing);
+        });
     }
 
     /// Stores chunks, and calls `then` if the file is still being read. On a full disk, waits for space, but gives up
@@ -533,8 +549,8 @@ private:
         offload(
             context_.rt, lane::reads,
             [&fs = context_.fs, root = context_.root, k, disk = waits.disk, volume = waits.volume,
-             samples = std::move(samples)] {
-                return sync::still_there(fs, root, k.second, k.first, disk, volume) &&
+             unwritten = waits.must_be_current, samples = std::move(samples)] {
+                return sync::still_there(fs, root, k.second, k.first, disk, volume, unwritten) &&
                        !sync::detail::is_rewritten(fs, root, k.second, disk, samples);
             },
             alive_.guard([this, k, number = waits.number, then = std::move(then)](bool there) mutable {

@@ -558,7 +558,9 @@ private:
         // The record has left this path since the scan began. Only another scan can tell a moved file from a new one.
         if (!known && found.entry != root_entry)
             return queue_.add({.path = found.path, .grace_over = found.grace_over}, generation);
+        const std::string directory_path = sync::split_path(found.path).parent;
         large_.read(std::move(found), generation, known);
+        if (tracker_.is_arriving(directory_path)) large_.demand_current(directory_path);  // its chmod is not sent yet
         ++files_read_;
     }
 
@@ -609,6 +611,8 @@ private:
             return;
         }
         tracker_.note_replaced_directory(found, committed_);
+        if (found.what == sync::finding::kind::changed && found.disk.type == file_type::directory)
+            large_.demand_current(found.path);
         if (lacks_records_ && tracker_.recognise(found, generation, committed_)) {
             large_.overtake(found.path);
             return context_.rights_log.recognised(found);
