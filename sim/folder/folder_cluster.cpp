@@ -577,7 +577,10 @@ private:
     }
 
     void command_applied(node_id on, log_index index, const folder::command& command, const folder::tree& tree) {
-        if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
+        if (has_reached(probe::command_written_for_older_program)) {
+            provenance_.allow_old_formats();
+            secrets_.allow_old_formats();
+        }
         takers_.applied(command);
         restored_.applied(command);
         judge_stand_ins(index, command, tree);

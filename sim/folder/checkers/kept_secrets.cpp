@@ -91,7 +91,7 @@ private:
         }
         if (!public_files_.insert(inode.serial).second) return;
         const std::uint64_t content = edit_history::key(inode.content);
-        published_.insert(content);
+        if (!published_.insert(content).second) return;
         if (!above.judges || above.is_users || users_.contains(inode.serial) || !of_.committed_.contains(content))
             return;
         of_.world_.judged(checker_id::kept_secrets);
@@ -135,12 +135,17 @@ void kept_secrets::applied(log_index index, const folder::command& command, cons
 void kept_secrets::note_authors(const folder::command& command, const folder::tree& after) {
     const node_id node = command.session.node;
     const author by = disks_.contains(node) ? disks_.at(node)->as_author() : author();
-    after.for_each([&](const folder::entry& e) {
-        if (const folder::entry* const old = tree_.find(e.id); !old || *old != e) authors_[e.id].insert(by);
-    });
-    // A write that ends as a conflict copy, as that of a torn file does, leaves the old content in its place.
+    // A write that ends as a conflict copy, as that of a torn file does, leaves the old content in its place. The copy
+    // lies beside it, wherever other nodes have moved it.
     const folder::entry* const written = command.what == folder::operation::write ? after.find(command.entry) : nullptr;
-    if (written && written->hash != command.hash) authors_[written->id].insert(author());
+    const bool has_lost = written && written->hash != command.hash;
+    if (has_lost) authors_[written->id].insert(author());
+    const bool lacks_modes = has_old_formats_ && command.parent_modes.empty();
+    after.for_each([&](const folder::entry& e) {
+        const folder::entry* const old = tree_.find(e.id);
+        const bool has_guessed_mode = !old && lacks_modes && e.id.session.node == no_node;
+        if (!old || *old != e) authors_[e.id].insert(has_lost || has_guessed_mode ? author() : by);
+    });
 }
 
 bool kept_secrets::is_only_by(const author& one, const folder::tree& in, entry_id id) const {

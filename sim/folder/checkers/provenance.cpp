@@ -118,10 +118,17 @@ private:
         if (!claim(aspect::torn, content()) && !claim(aspect::content, content()) && !claim_with_its_directory() &&
             !claim_undamaged())
             return "a new file";
-        claim_along(aspect::arrival, type());
+        if (!precedes_move()) claim_along(aspect::arrival, type());
         claim_along(aspect::mode, command_.mode);
         claim_along(aspect::mtime, mtime());
         return {};
+    }
+
+    /// A write is committed before its file's move out of a closed directory, even if it becomes a conflict copy.
+    bool precedes_move() const {
+        const folder::entry* const old = before_.find(command_.entry);
+        return command_.what == folder::operation::write && old && old->where.parent != command_.where.parent &&
+               old->placement_version == command_.placement_base;
     }
 
     /// A write may be committed before the move of its directory. If another node then removes the old path, the moved

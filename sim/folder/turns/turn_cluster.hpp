@@ -69,7 +69,10 @@ private:
             standings_.forget(id);
             applied(id, e, tree.digest());
             if (e.kind != raft::entry_kind::command) return;
-            if (has_reached(probe::command_written_for_older_program)) provenance_.allow_old_formats();
+            if (has_reached(probe::command_written_for_older_program)) {
+                provenance_.allow_old_formats();
+                secrets_.allow_old_formats();
+            }
             if (const auto command = decode_command(e.data)) {
                 provenance_.applied(e.index, *command, tree);
                 secrets_.applied(e.index, *command, tree);
