@@ -386,8 +386,11 @@ TEST_CASE("a damaged file may become a conflict copy, but no edit") {
     if (has_name_of_copy) edit.path = edit.where.name = "save-rot.conflict-n1-2";
     logged.data = encode_command(edit);
     damage.applied(logged);
-    if (has_name_of_copy && !has_base) CHECK(b.verdict().empty());
-    else CHECK(b.failed_checker() == "contained_damage");
+    if (has_name_of_copy && !has_base) {
+        CHECK(b.verdict().empty());
+    } else {
+        CHECK(b.failed_checker() == "contained_damage");
+    }
 }
 
 TEST_CASE("each directory must end with a mode that a user gave") {
