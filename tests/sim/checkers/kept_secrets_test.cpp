@@ -1,0 +1,73 @@
+// Tests that a secret is found at a public path, both in the committed tree and on a receiver's disk.
+#include <tests/catch.hpp>
+#include <tests/sim/checkers/disk_bench.hpp>
+
+#include <sim/folder/checkers/kept_secrets.hpp>
+
+using namespace lockstep;
+using namespace lockstep::sim;
+
+namespace {
+
+/// Node 1 has committed `private/report`, and the watched disk has it.
+struct disk_with_secret : disk_bench {
+    explicit disk_with_secret(node_id owner) {
+        make("/data", "private");
+        chmod("/data", "private", 0700);
+        write("/data/private", "report", "secret");
+        secrets.watch(owner, disk);
+        folder::entry closed;
+        closed.id = private_id;
+        closed.where = {root_entry, "private"};
+        closed.type = folder::entry_type::directory;
+        closed.mode = 0700;
+        commit(closed);
+        commit_report(private_id, "secret");
+    }
+
+    void commit_report(entry_id parent, std::string_view text) {
+        folder::entry report;
+        report.id = {author, 2};
+        report.where = {parent, "report"};
+        report.mode = 0644;
+        report.hash = sha256(as_bytes(text));
+        report.size = text.size();
+        commit(report);
+    }
+    void commit(const folder::entry& e) {
+        folder::command command;
+        command.session = author;
+        tree.put(e);
+        secrets.applied(++index, command, tree);
+    }
+
+    const session_id author{node_id(1), 1};
+    const entry_id private_id{author, 1};
+    kept_secrets secrets{w, "/data"};
+    folder::tree tree;
+    log_index index;
+};
+
+}  // namespace
+
+TEST_CASE("an author must not commit a move ahead of its redaction", "[kept_secrets]") {
+    const bool redacts_first = GENERATE(true, false);
+    disk_with_secret n(node_id(1));
+    n.write("/data/private", "report", "redacted");
+    n.rename("/data/private", "report", "/data", "report");
+    if (redacts_first) n.commit_report(n.private_id, "redacted");
+    n.commit_report(root_entry, redacts_first ? "redacted" : "secret");
+    CHECK(n.failed_checker() == (redacts_first ? "" : "kept_secrets"));
+}
+
+TEST_CASE("a receiver must not open a directory ahead of a redaction in it", "[kept_secrets]") {
+    const bool redacts_first = GENERATE(true, false);
+    disk_with_secret n(node_id(2));
+    n.commit_report(n.private_id, "redacted");
+    n.commit_report(root_entry, "redacted");
+    n.as_node([&] {
+        if (redacts_first) n.write("/data/private", "report", "redacted");
+        n.chmod("/data", "private", 0755);
+    });
+    CHECK(n.failed_checker() == (redacts_first ? "" : "kept_secrets"));
+}
