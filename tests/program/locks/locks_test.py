@@ -294,6 +294,8 @@ def unlock() -> None:
         one.kill()
         one.ask("recover", ".", "--force")
         one.start()
+        one.barrier()
+        fences.update({name: str(held["fence"]) for name, held in locks(one).items()})  # they have jumped
         frees("recovered")
         frees("own")
 
