@@ -71,7 +71,8 @@ TEST_CASE("a witness stands in for a server, learns nothing of the files, and el
     one.found();
     two.join(one.invitation());
     witness.write("own", "text");
-    witness.join(two.invitation({"--witness"}));
+    CHECK(mentions(two.ask({"invite", "--witness"}), " --merge --join "));
+    witness.merge(two.invitation({"--witness"}));
     REQUIRE(one.shows("1 voter may fail"));
     check_refusals(one, {{"invite", "--witness"}, {"transfer", "3"}}, "witness");
     check_refusals(witness, changing_commands, "this node is a witness");

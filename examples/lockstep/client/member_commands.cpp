@@ -212,8 +212,9 @@ int invite(const node_target& node, lockstep::node_id replaces, lockstep::newcom
                  "this node runs:\n",
                  replaces == lockstep::no_node ? "next machine" : ("machine that replaces node " + id).c_str(),
                  listens ? " and address" : "");
+    // A node cannot tell from its invitation that it will be a witness, which leaves its directory alone.
     std::printf("lockstep run DIR %s%s%s--join %s\n", is_reader ? "--reader " : "",
-                listens ? "--listen HOST:PORT " : "", is_witness ? "" : file_options_of(status.body).c_str(),
+                listens ? "--listen HOST:PORT " : "", is_witness ? "--merge " : file_options_of(status.body).c_str(),
                 shell_word(text_of(got.body, "invitation")).c_str());
     return 0;
 }
