@@ -93,6 +93,7 @@ namespace lockstep::sim {
     X(reader_parts)                                                                                                    \
     X(remembered_log)                                                                                                  \
     X(removals)                                                                                                        \
+    X(restored_files)                                                                                                  \
     X(rewound_log)                                                                                                     \
     X(running_node_wins)                                                                                               \
     X(same_machine)                                                                                                    \

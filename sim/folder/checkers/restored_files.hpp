@@ -40,8 +40,12 @@ public:
         if (!top) return;
         put_back(m.disk(), *top, {.content = {}, .entries = {{name, file}}});
         m.disk().close(*top);
-        history_.stood(file.content);
-        outdated_[m.id()][name] = edit_history::key(file.content);
+        had(m.id(), name, file.content);
+    }
+    /// The node must never send this file.
+    void had(node_id id, const std::string& path, byte_view content) {
+        history_.stood(content);
+        outdated_[id][path] = edit_history::key(content);
     }
     /// Call before the node's state is wiped or replaced. A node with a new state joins with the option `merge`.
     void losing_state(machine& m) {
@@ -54,7 +58,7 @@ public:
     void applied(const folder::command& command) {
         const auto planted = outdated_.find(command.session.node);
         if (planted == outdated_.end()) return;
-        world_.judged(checker_id::taken_copy);
+        world_.judged(checker_id::restored_files);
         const auto file = planted->second.find(command.path);
         if (file == planted->second.end() || file->second != edit_history::key(command.hash)) return;
         world_.fail(exit_class::correctness,

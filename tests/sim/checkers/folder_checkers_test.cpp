@@ -11,6 +11,7 @@
 #include <sim/folder/checkers/local_versions.hpp>
 #include <sim/folder/checkers/lock_holds.hpp>
 #include <sim/folder/checkers/nothing_lost.hpp>
+#include <sim/folder/checkers/restored_files.hpp>
 #include <sim/folder/checkers/stands_since.hpp>
 #include <sim/folder/checkers/successive_saves.hpp>
 #include <sim/folder/checkers/taken_copy.hpp>
@@ -722,6 +723,22 @@ TEST_CASE("a node that takes neither sends nor loses its old copy") {
         checker.ended();
         CHECK(b.failed_checker() == "taken_copy");
     }
+}
+
+TEST_CASE("a restored node sends no file of its backup, but its user may use that name") {
+    disk_bench b;
+    edit_history users;
+    restored_files checker(b.w, "/data", users);
+    checker.had(node_id(2), "f", as_bytes("old"));
+    folder::command sent;
+    sent.session.node = node_id(2);
+    sent.path = "f";
+    sent.hash = sha256(as_bytes("new"));
+    checker.applied(sent);
+    CHECK(b.verdict().empty());
+    sent.hash = sha256(as_bytes("old"));
+    checker.applied(sent);
+    CHECK(b.failed_checker() == "restored_files");
 }
 
 TEST_CASE("a reader deletes the oldest file that is aside, and only while it lacks room") {
