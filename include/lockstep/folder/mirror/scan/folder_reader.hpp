@@ -366,7 +366,10 @@ private:
         const error_code why = result.root_error ? result.root_error : why_unwatched_;
         if (!why && result.root.inode != 0) {
             // Another directory that has this node's marker is a copy, of any age.
-            if (root_.inode != 0 && !sync::same_inode(root_, result.root)) result.older_volumes.insert(root_entry);
+            if (root_.inode != 0 && !sync::same_inode(root_, result.root)) {
+                result.older_volumes.insert(root_entry);
+                scan_everything();
+            }
             root_ = result.root;
         }
         std::erase_if(result.older_volumes, [this](entry_id top) {
