@@ -63,6 +63,10 @@ void move_items(plain_tree& tree, const std::string& from, const std::string& to
 void copy_file(plain_tree& tree, item source, const std::string& to, std::uint64_t number) {
     const item& target = item_at(tree, to);
     if (source.type != item_type::file || (target.exists() && target.type != item_type::file)) return;
+    // Only an event shows a write that keeps size and mtime, and this model does not know which events a node has got.
+    const bool is_hidden = target.exists() && target.mtime_ns == source.mtime_ns &&
+                           target.bytes.size() == source.bytes.size() && target.bytes != source.bytes;
+    if (is_hidden) return;
     source.id = target.exists() ? target.id : number;
     put_item(tree, to, std::move(source));
 }
