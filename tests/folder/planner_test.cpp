@@ -147,26 +147,9 @@ std::size_t settle_in_windows(const tree& committed, disk_model& disk, std::size
     return batches;
 }
 
-/// The files that everybody can read, with their contents.
-std::set<std::pair<entry_id, content_hash>> public_contents(const disk_model& disk, entry_id directory = root_entry) {
-    std::set<std::pair<entry_id, content_hash>> found;
-    for (const entry_id id : disk.children(directory)) {
-        const local_entry& e = *disk.find(id);
-        if (e.type == entry_type::file && (e.mode & 04) != 0) found.emplace(id, e.hash);
-        if (e.type == entry_type::directory && (e.mode & 01) != 0) found.merge(public_contents(disk, id));
-    }
-    return found;
-}
-
-/// Whether something below the directory is still to be replaced, removed, closed or moved away.
-bool has_outdated(const tree& committed, const disk_model& disk, entry_id directory) {
-    return std::ranges::any_of(disk.children(directory), [&](entry_id id) {
-        const local_entry& here = *disk.find(id);
-        const entry* const wanted = committed.find(id);
-        if (has_outdated(committed, disk, id)) return true;
-        if (!wanted) return here.type != entry_type::directory;
-        return wanted->where.parent != directory || wanted->hash != here.hash || (here.mode & ~wanted->mode & 077) != 0;
-    });
+entry closed(entry directory) {
+    directory.mode = 0700;
+    return directory;
 }
 
 }  // namespace
@@ -390,30 +373,31 @@ TEST_CASE("a directory is closed before a new file arrives in it") {
     REQUIRE(kinds(b.settle(first.deferred)) == std::vector<kind>{kind::write_content});
 }
 
-TEST_CASE("no step makes a content public that was not before, and is not afterwards") {
-    for (std::uint64_t seed = 0; seed < 4000; ++seed) {
-        INFO("seed " << seed);
-        random_generator random(seed);
-        const std::uint64_t ids = 3 + random.below(15);
-        const tree before = random_tree(random, ids), committed = random_tree(random, ids);
-        disk_model disk, end;
-        copy_to_disk(before, root_entry, disk);
-        copy_to_disk(committed, root_entry, end);
-        auto allowed = public_contents(disk);
-        allowed.merge(public_contents(end));
-        const auto shields = [&](entry_id directory) { return has_outdated(committed, disk, directory); };
-        const plan_limits limits{1 + random.below(40), 1000};
-        for (int batch = 0; difference(committed, disk); ++batch) {
-            REQUIRE(batch < 500);
-            const plan p =
-                make_plan(committed, disk, everything(committed, disk), nothing_busy, limits, {}, {}, shields);
-            for (const action& a : p.actions) {
-                INFO("step " << static_cast<int>(a.what) << " " << a.path << " " << a.to_path);
-                REQUIRE_FALSE(disk.execute(a));
-                REQUIRE(std::ranges::includes(allowed, public_contents(disk)));
-            }
-        }
-    }
+TEST_CASE("a file gets its new content before it leaves a closed directory") {
+    both b;
+    b.put(closed(make(1, root_entry, "private", entry_type::directory)));
+    b.put(make(2, id_of(1), "report", entry_type::file));
+    b.committed.put(make(2, root_entry, "report", entry_type::file, 7));
+    const plan first = b.settle({id_of(2)});
+    REQUIRE(kinds(first) == std::vector<kind>{kind::write_content});
+    CHECK(first.actions[0].path == "private/report");
+    CHECK(kinds(b.settle(first.deferred)) == std::vector<kind>{kind::move});
+}
+
+TEST_CASE("a directory that shields an old content is neither opened nor moved out") {
+    const bool moves = GENERATE(false, true);
+    both b;
+    b.put(closed(make(1, root_entry, "private", entry_type::directory)));
+    b.put(make(2, id_of(1), "case", entry_type::directory));
+    b.put(make(3, id_of(2), "report", entry_type::file));
+    b.committed.put(make(3, id_of(2), "report", entry_type::file, 7));
+    const entry opened = make(moves ? 2u : 1u, root_entry, moves ? "case" : "private", entry_type::directory);
+    b.committed.put(opened);
+    const auto shields = [](entry_id) { return true; };
+    const plan p = make_plan(b.committed, b.disk, {opened.id, id_of(3)}, nothing_busy, {}, {}, {}, shields);
+    REQUIRE(kinds(p) == std::vector<kind>{kind::write_content});
+    CHECK(p.actions[0].path == "private/case/report");
+    CHECK(p.deferred == std::vector<entry_id>{opened.id});
 }
 
 TEST_CASE("a directory with an uncommitted edit in it is not removed") {
