@@ -57,7 +57,7 @@ const std::map<std::string, names>& folder_table() {
                                         "newer_format.",   "roster.",        "member_concepts."};
     static const names cluster_values = {"cluster_options.", "cluster_status.", "cluster_events.", "cluster_metrics.",
                                          "cluster_overview."};
-    static const names node_values = {"options.", "status.", "folder_changes.", "path_explanation."};
+    static const names node_values = {"options.", "status.", "folder_changes.", "path_explanation.", "top_condition."};
     static const std::map<std::string, names> table = {
         {"cluster/member/commands/", {"member_concepts."}},
         {"cluster/member/start/", member_values},

@@ -8,7 +8,7 @@
 #include <lockstep/folder/codec/command.hpp>
 #include <lockstep/folder/mirror/local/options.hpp>
 #include <lockstep/folder/node/parts/top_steps.hpp>
-#include <lockstep/folder/node/report/top_condition.hpp>
+#include <lockstep/folder/node/top_condition.hpp>
 
 #include <algorithm>
 #include <chrono>

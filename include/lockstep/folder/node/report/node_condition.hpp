@@ -11,8 +11,8 @@
 #include <lockstep/folder/mirror/local/status.hpp>
 #include <lockstep/folder/mirror/write/unwritable.hpp>
 #include <lockstep/folder/node/options.hpp>
-#include <lockstep/folder/node/report/top_condition.hpp>
 #include <lockstep/folder/node/status.hpp>
+#include <lockstep/folder/node/top_condition.hpp>
 #include <lockstep/folder/tree/path.hpp>
 #include <lockstep/folder/tree/top_mode.hpp>
 
