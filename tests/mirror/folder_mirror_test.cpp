@@ -452,8 +452,8 @@ TEST_CASE("an unreadable directory is reported, and its files are replicated onc
     const auto before = w.log().size();
     look_at(w, 1, "d");
     CHECK(skipped(w, 1).empty());
-    CHECK(w.log().size() == before + 2);  // the new file, and the mode
     w.settle();
+    CHECK(w.log().size() == before + 2);  // the new file, and then the mode
     CHECK(w.read(2, "d/g") == "g");
     w.write(2, "d/known", "two");
     w.settle();

@@ -40,7 +40,7 @@ std::vector<story> stories() {
         {"a move and a removal", moves({{"a", "c"}}), removes("c")},
         {"a directory's moves", moves({{"d", "e"}}), moves({{"e", "f"}})},
         {"two modes", sets_mode("a", 0666), sets_mode("a", 0600)},
-        {"a directory's modes", sets_mode("d", 0777), sets_mode("d", 0700)},
+        {"a directory's modes", sets_mode("d", 0710), sets_mode("d", 0700)},
         {"a finished job", writes("job"), moves({{"job", "done"}})},
         {"a job in a removed directory", writes("d/job"), removes("d")},
         {"a write and a move", writes("a"), moves({{"a", "c"}})},
