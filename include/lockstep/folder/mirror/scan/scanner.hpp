@@ -197,7 +197,7 @@ private:
         if (before && target.path.empty()) check_time_grain(target.path, *before);
         if (volume_of(request_.local, target.path) == target.path) {
             out_.volumes[target.path] = lockstep::detail::mapped_writes_in(fs_, *here);
-            if (!target.names_only) detail::check_mount(fs_, *root_, *here, target.path, request_, out_);
+            if (!target.names_only) detail::check_mount(fs_, handles_, *here, target.path, request_, out_);
         }
         auto items = handles_.checked(fs_.list(*here));
         if (!items) return note_directory(target.path);
