@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/watcher.hpp>
 #include <lockstep/folder/codec/command.hpp>
