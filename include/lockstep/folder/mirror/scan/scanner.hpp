@@ -207,8 +207,7 @@ private:
             bool complete = true;
             request_.local.for_each_child(*id, [&](const local_record& known) {
                 const std::string& name = known.where.name;
-                const bool there = std::binary_search(items->begin(), items->end(), directory_item{name, {}, 0},
-                                                      [](const auto& a, const auto& b) { return a.name < b.name; });
+                const bool there = std::ranges::binary_search(*items, name, {}, &directory_item::name);
                 if (!there) vanished(*here, join(target.path, name), known.id, target);
                 complete = complete && there && !was_replaced(fs_, *here, *items, known);
             });
