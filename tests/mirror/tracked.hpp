@@ -70,7 +70,7 @@ struct tracked {
         f.entry = tracker.local().resolve(path).value();
         f.disk = tracker.local().find(f.entry)->disk;
         f.grace_over = f.still = grace_over;
-        tracker.find(f, generation);
+        tracker.find(f, generation, log.committed);
         if (f.disk.type == file_type::directory) proposes_moves();
     }
     /// Proposes delayed moves, after the pause in which another directory could take an old name. `amount` is what

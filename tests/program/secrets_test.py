@@ -189,6 +189,23 @@ def author_is_stopped(nodes: Cluster) -> None:
     tell_all(nodes, during)
 
 
+def redaction_loses_a_conflict(nodes: Cluster) -> None:
+    author, other, third = nodes.add(), nodes.add(), nodes.add()
+    lay_out(author.directory, 100)
+    author.ask("barrier", "--all")
+    author.stop()
+    write(other.directory / "private/case/report", 200, SECRET)
+    other.barrier()
+    redact_and_move(author.directory, 300)
+    redacted = (author.directory / "public/report").read_bytes()
+    author.start()
+    for node in (author, other, third, author):
+        node.barrier()
+    for node in nodes.nodes:
+        assert (node.directory / "public/report").read_bytes() == redacted
+        assert (node.directory / "private/case/report").read_bytes().startswith(SECRET)
+
+
 def busy_file_keeps_no_directory_closed(nodes: Cluster) -> None:
     author, other = nodes.add(), nodes.add()
     (author.directory / "private").mkdir(0o700)
@@ -206,5 +223,5 @@ def busy_file_keeps_no_directory_closed(nodes: Cluster) -> None:
 
 
 os.umask(0o022)
-run_cases([all_nodes_run, author_is_slow_and_receiver_away, author_is_stopped, busy_file_keeps_no_directory_closed],
-          sys.argv[1:])
+run_cases([all_nodes_run, author_is_slow_and_receiver_away, author_is_stopped, redaction_loses_a_conflict,
+           busy_file_keeps_no_directory_closed], sys.argv[1:])

@@ -72,6 +72,25 @@ TEST_CASE("a move out of a closed directory waits for an earlier write, however 
     CHECK(t.tracker.idle());
 }
 
+TEST_CASE("a move out of a closed directory does not publish the version that has beaten the redaction") {
+    const bool is_moved_before_the_decision = GENERATE(false, true);
+    with_secret t;
+    t.log.add(t.other.write(t.log.committed, t.log.at("private/case/report"), "another secret"));
+    if (is_moved_before_the_decision)
+        for (int scan = 0; scan != 2; ++scan) t.moves("private/case/report", "public/report");
+    t.changes(is_moved_before_the_decision ? "public/report" : "private/case/report", 12, "redacted");
+    REQUIRE(t.decide() == std::vector{folder::outcome_kind::conflict_copy});
+    if (!is_moved_before_the_decision)
+        for (int scan = 0; scan != 2; ++scan) t.moves("private/case/report", "public/report");
+    t.waits();
+    REQUIRE(t.operations().empty());
+
+    t.appears("public/report", 12, "redacted");
+    t.decide();
+    CHECK(t.log.at("public/report").hash == sha256(shared_bytes::copy_of("redacted").view()));
+    CHECK(t.log.at("private/case/report").hash == sha256(shared_bytes::copy_of("another secret").view()));
+}
+
 TEST_CASE("a directory's wider mode waits for a removal below it") {
     with_secret t;
     t.sets_mode("private", 0755);

@@ -450,6 +450,8 @@ private:
                                 entry_id saved_file);
     LOCKSTEP_DECL void follow_lost_edits(const folder::command& command, const folder::outcome& outcome,
                                          const folder::tree& committed, std::uint64_t generation);
+    LOCKSTEP_DECL bool leave_winner_behind(const local_record& file, const std::string& path,
+                                           const folder::tree& committed, std::uint64_t generation);
     LOCKSTEP_DECL void withdraw_removed_save(const detail::edit_base& refused, const folder::tree& committed,
                                              std::uint64_t generation);
     LOCKSTEP_DECL void settle_successor(const std::string& path, const folder::tree& committed,
@@ -459,7 +461,7 @@ private:
     LOCKSTEP_DECL bool find_returned(const finding& found, local_record record, const folder::tree& committed,
                                      std::uint64_t generation);
     LOCKSTEP_DECL void find_replaced(const finding& found, const local_record& old, std::uint64_t generation);
-    LOCKSTEP_DECL void find_moved(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void find_moved(const finding& found, std::uint64_t generation, const folder::tree& committed);
     LOCKSTEP_DECL void order_move_and_rights(const finding& found, const local_record& old, std::uint64_t generation);
     LOCKSTEP_DECL void propose_delayed(const delayed_moves::step& step);
     LOCKSTEP_DECL void propose_rights_first(const finding& found, const local_record& old, std::uint64_t generation);

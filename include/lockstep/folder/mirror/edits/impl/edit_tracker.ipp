@@ -58,7 +58,7 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         case kind::appeared: return find_new(found, generation, committed);
         case kind::changed: return find_changed(found, generation, committed);
         case kind::refreshed: return refresh(found, generation);
-        case kind::moved: return find_moved(found, generation);
+        case kind::moved: return find_moved(found, generation, committed);
         case kind::vanished: return find_vanished(found, generation);
         case kind::new_mount_point:
             // Propose nothing. The cluster would merge the directory with the volume's entry, and this node would then

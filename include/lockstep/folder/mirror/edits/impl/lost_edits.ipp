@@ -52,6 +52,12 @@ LOCKSTEP_DECL void edit_tracker::withdraw(const folder::entry& copy, const folde
 /// the conflict copy of an earlier save, and a new file at the same path.
 LOCKSTEP_DECL void edit_tracker::follow_lost_edits(const folder::command& command, const folder::outcome& outcome,
                                                    const folder::tree& committed, std::uint64_t generation) {
+    const bool is_save = command.what == folder::operation::write && command.content_base != folder::version{};
+    if (is_save && delayed_.contains(command.entry)) {
+        const local_record file = *local_.find(command.entry);
+        const auto path = access_by_move(file.id, file.where).lets_in ? local_.path_of(file.id) : std::nullopt;
+        if (path && leave_winner_behind(file, *path, committed, generation)) return;
+    }
     // `mv f.bak f` is a write even if it brings the bytes of the base.
     if (command.what == folder::operation::write && bases_.copy_of(command.entry) == outcome.entry) {
         const known_record file = local_.find(command.entry);
@@ -68,6 +74,18 @@ LOCKSTEP_DECL void edit_tracker::follow_lost_edits(const folder::command& comman
     changed.insert(outcome.entry);  // a snapshot tells no more
     for (const entry_id id : changed)
         if (const auto path = local_.path_of(id)) settle_successor(*path, committed, generation);
+}
+
+/// Call for a file that was moved out of a closed directory to `path`. If its last save has lost a conflict, the move
+/// would publish the winner, which this user has neither seen nor redacted. So the winner stays where it is, and the
+/// file at `path` is proposed as a new one. Returns whether that is the case.
+LOCKSTEP_DECL bool edit_tracker::leave_winner_behind(const local_record& file, const std::string& path,
+                                                     const folder::tree& committed, std::uint64_t generation) {
+    if (!detail::own_conflict_copy(committed, session_.node, file, file.hash, bases_.copy_of(file.id))) return false;
+    scan_again({.path = path}, {}, generation);
+    unconfirmed_.insert(file.id);
+    forget(file.id);
+    return true;
 }
 
 /// The user has removed the save that the copy holds. A copy that has reached this disk stays, since the user may have

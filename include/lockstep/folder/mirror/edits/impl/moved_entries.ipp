@@ -8,7 +8,8 @@
 
 namespace lockstep::sync {
 
-LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t generation) {
+LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t generation,
+                                            const folder::tree& committed) {
     const local_record old = *local_.find(found.entry);
     if (old.type != folder::entry_type::directory) {
         absence& gone = missing_[old.id];
@@ -28,6 +29,7 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
     if (leaving && !is_directory) return scan_when_decided(*leaving, found.path, generation);
     const folder::detail::access_change move = access_by_move(old.id, *where), rights = access_by_rights(found, old);
     const bool is_file = old.type == folder::entry_type::file;
+    if (is_file && move.lets_in && leave_winner_behind(old, found.path, committed, generation)) return;
     if (is_file && move.lets_in && move.shuts_out &&
         (old.disk.size != found.disk.size || old.disk.mtime_ns != found.disk.mtime_ns)) {
         // The write may have come before the move or after it, so neither content may show at the other's place.
