@@ -52,7 +52,7 @@ void add_cluster_options(CLI::App& command, run_arguments& given) {
                      "join with an outdated copy of the files: get the cluster's, and send none; files that differ or "
                      "are extra move to .lockstep/aside");
     command.add_flag("--merge", given.merge,
-                     "join with files that are new to the cluster: send all of them to every node");
+                     "join, and force all files of this directory on the cluster, even those that it has removed");
     command.add_flag("--reader", given.reader,
                      "run only as a reader, which receives the files and changes none; it needs no --listen");
     command
@@ -72,8 +72,9 @@ void add_cluster_options(CLI::App& command, run_arguments& given) {
         "--found-on-request", given.found_on_request,
         "found a cluster with keys only if the state directory holds a file named found, as for a service");
     command.add_flag("--state-moved", given.state_moved,
-                     "let this node vote although its state directory is a copy. Use it after moving the node or "
-                     "restoring all nodes. It does nothing if the last start had it too");
+                     "force this node to vote although its state directory is a copy, after moving the node or "
+                     "restoring all nodes. An outdated copy can lose commits. It does nothing if the last start had "
+                     "it too");
     add_text(command, "--preferred-leader", "ID", given.preferred_leader,
              "the id of the voter that should lead, the same on every node; it takes over once it has kept up for 5 "
              "to 15 seconds");
@@ -152,8 +153,8 @@ void add_open_cluster_options(CLI::App& command, run_arguments& given) {
         ->type_name("ID=HOST:PORT")
         ->allow_extra_args(false);
     command.add_flag("--insecure", given.insecure,
-                     "allow addresses other than loopback for --admin and in an open cluster; these connections are "
-                     "not encrypted and not authenticated");
+                     "force addresses other than loopback on --admin, which is not encrypted, and on an open cluster, "
+                     "which is not authenticated either");
 }
 
 void add_run(CLI::App& app, command_line& line) {
@@ -426,7 +427,7 @@ void add_member_commands(CLI::App& app, command_line& line) {
     add_operand(recovering, "DIR", "the replicated directory");
     add_directory(recovering, "-C", line, "the same as DIR");
     recovering.add_flag("--force", line.force, "do not ask whether a former member knows a leader or has a newer log");
-    recovering.footer("Committed edits that had not reached this node are missing afterwards.");
+    recovering.footer("This forces a new cluster: committed edits that had not reached this node are missing.");
 }
 
 /// Sorts the commands under the headings of --help. help.awk knows a heading by its last word.
