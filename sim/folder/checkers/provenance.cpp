@@ -261,14 +261,20 @@ private:
 /// Damaged bytes are proposed under the name of a conflict copy, in case their file is removed first. Returns the
 /// command with the path at which the node's disk has them.
 folder::command with_path_on_disk(folder::command command, const edit_credits& credits) {
-    const std::size_t mark = command.path.rfind(".conflict-n");
-    if (command.hash.empty() || command.content_base != log_index{} || mark == std::string::npos) return command;
-    if (!folder::conflict_mark_of(command.where.name)) return command;
-    std::string original = command.path;
-    original.erase(mark, original.find('.', mark + 1) - mark);
+    if (command.hash.empty() || command.content_base != log_index{}) return command;
     const std::uint64_t content = edit_history::key(command.hash);
-    if (credits.find(original, aspect::content, content) || credits.find(original, aspect::torn, content))
-        if (!credits.find(command.path, aspect::content, content)) command.path = std::move(original);
+    if (credits.find(command.path, aspect::content, content)) return command;
+    // The damaged file may be a conflict copy itself, and the new mark can stand before or after the old one.
+    const std::string own_mark = ".conflict-n" + std::to_string(command.session.node.value) + "-";
+    for (std::size_t mark = command.path.find(own_mark, command.path.rfind('/') + 1); mark != std::string::npos;
+         mark = command.path.find(own_mark, mark + 1)) {
+        std::string original = command.path;
+        original.erase(mark, original.find('.', mark + 1) - mark);
+        if (credits.find(original, aspect::content, content) || credits.find(original, aspect::torn, content)) {
+            command.path = std::move(original);
+            break;
+        }
+    }
     return command;
 }
 
