@@ -62,10 +62,7 @@ public:
             else if (target.inside) scan_inside(target);
             else scan_path(target);
         }
-        const std::ptrdiff_t edits = std::ssize(out_.findings);
-        for (const std::string& path : closed_ancestors(fs_, handles_, request_.local, out_.findings))
-            scan_path({.path = path});
-        std::ranges::rotate(out_.findings, out_.findings.begin() + edits);  // what shuts people out comes first
+        put_closed_ancestors_first();
         // If file descriptors ran out, healthy paths may have looked missing or unreadable. Discard the findings.
         if (handles_.exhausted()) return failed(handles_.shortage());
         // If the root was unmounted or replaced during the scan, its files wrongly looked removed. Discard the
@@ -95,6 +92,16 @@ private:
         result_type none;
         none.root_error = why;
         return none;
+    }
+
+    /// What shuts people out comes before the edits below it.
+    void put_closed_ancestors_first() {
+        const std::ptrdiff_t edits = std::ssize(out_.findings), listings = std::ssize(out_.directories);
+        for (const std::string& path : closed_ancestors(fs_, handles_, request_.local, out_.findings))
+            scan_path({.path = path});
+        std::ranges::rotate(out_.findings, out_.findings.begin() + edits);
+        // While the directory's edit has to wait, each listing would find the same edits, and lead here again.
+        out_.directories.erase(out_.directories.begin() + listings, out_.directories.end());
     }
 
     /// Whether the finding is a file or a link in the place of a known directory.
