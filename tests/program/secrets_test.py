@@ -71,6 +71,11 @@ def close_and_write(top: Path, size: int) -> None:
     write(top / "public/notes/draft", size, SECRET)
 
 
+def keep_for_the_group_and_write(top: Path, size: int) -> None:
+    (top / "public").chmod(0o770)
+    write(top / "public/notes/draft", size, SECRET)
+
+
 def withdraw_and_write(top: Path, size: int) -> None:
     (top / "public/notes/draft").rename(top / "private/draft")
     write(top / "private/draft", size, SECRET)
@@ -91,7 +96,8 @@ def rename_close_and_write(top: Path, size: int) -> None:
 
 STORIES = (redact_and_move, redact_and_move_directory, redact_and_open_directory, redact_and_open_file,
            remove_and_open_directory, make_directory_anew, take_out_and_move_directory, close_inner_and_open_outer,
-           close_and_write, withdraw_and_write, withdraw_directory_and_write, rename_close_and_write)
+           close_and_write, keep_for_the_group_and_write, withdraw_and_write, withdraw_directory_and_write,
+           rename_close_and_write)
 
 
 def lay_out(top: Path, size: int) -> None:

@@ -105,6 +105,22 @@ TEST_CASE("a directory's wider mode waits for a removal below it") {
     CHECK(t.operations() == operations_t{operation::remove, operation::set_attributes});
 }
 
+TEST_CASE("of a mode that lets some in and shuts others out, the second part does not wait") {
+    with_secret t;
+    t.unread = {"public/notes/draft"};
+    t.sets_mode("public", 0770);
+    REQUIRE(t.operations() == operations_t{operation::set_attributes});
+    t.decide();
+    t.waits();
+    CHECK(t.log.at("public").mode == 0750);
+
+    t.unread.clear();
+    t.tracker.advance_openings(t.now, {[](const auto&) { return false; }, [](const auto&) { return false; }});
+    t.sets_mode("public", 0770);
+    t.decide();
+    CHECK(t.log.at("public").mode == 0770);
+}
+
 TEST_CASE("a move that lets nobody in waits for no read") {
     const std::string to = GENERATE("public/draft", "private/draft");
     with_secret t;

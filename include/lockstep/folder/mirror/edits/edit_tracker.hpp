@@ -463,6 +463,7 @@ private:
     LOCKSTEP_DECL void find_replaced(const finding& found, const local_record& old, std::uint64_t generation);
     LOCKSTEP_DECL void find_moved(const finding& found, std::uint64_t generation, const folder::tree& committed);
     LOCKSTEP_DECL void order_move_and_rights(const finding& found, const local_record& old, std::uint64_t generation);
+    LOCKSTEP_DECL void narrow_first(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void propose_delayed(const delayed_moves::step& step);
     LOCKSTEP_DECL void propose_rights_first(const finding& found, const local_record& old, std::uint64_t generation);
     LOCKSTEP_DECL void find_vanished(const finding& found, std::uint64_t generation);

@@ -98,6 +98,7 @@ LOCKSTEP_DECL void edit_tracker::order_move_and_rights(const finding& found, con
     if (has_rights_first && !rights_wait) propose_rights_first(found, old, generation);
     if (rights_wait || (move.lets_in && has_entries(old.id))) {
         begin_opening(found, rights_wait || move.shuts_out, generation);
+        if (rights_wait) narrow_first(found, generation);
     } else if (move.shuts_out) {
         end_opening(old.id);  // of a chmod, which a scan finds again after the move
     }

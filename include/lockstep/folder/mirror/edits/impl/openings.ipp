@@ -118,7 +118,26 @@ LOCKSTEP_DECL bool edit_tracker::waits_to_open(const finding& found, const local
         local_.put(record);
         drifted_.insert(old.id);
     }
+    if (access.lets_in) narrow_first(found, generation);
     return access.lets_in;
+}
+
+/// Call for a directory whose new rights have to wait. Proposes at once the part of its mode that shuts people out, as
+/// after `chmod 700 d; chown ann d`. No timestamp can prove that a write below it came before that.
+LOCKSTEP_DECL void edit_tracker::narrow_first(const finding& found, std::uint64_t generation) {
+    local_record record = *local_.find(found.entry);
+    const std::uint32_t lost_bits = folder::detail::wider_for_others(record.mode, found.mode());
+    if (lost_bits == 0) return;
+    record.mode ^= lost_bits;
+    record.metadata = folder::edited(record.metadata, record.mode);
+    folder::command command = describe(found, folder::operation::set_attributes);
+    command.entry = record.id;
+    command.where = record.where;
+    command.mode = record.mode;
+    closed_modes_.erase(record.id);
+    put(record);
+    syncs_.add({found.path, found.disk, found.sync});
+    propose(std::move(command), generation);
 }
 
 /// Ensures that each directory above the finding shuts people out on other nodes before they get this edit. Returns true
@@ -269,7 +288,8 @@ LOCKSTEP_DECL bool edit_tracker::visit_next(entry_id top, opening& o, time_point
             return false;
         }
         // The other move may be one that waits for this opening in turn, so this wait alone has a limit.
-        if (postponed.for_move.contains(*path) || (pending.is_searching && is_missing(id))) {
+        // An entry with a made-up name has lost its place to another, and its own move or removal is still to be found.
+        if (postponed.for_move.contains(*path) || made_up_.contains(id) || (pending.is_searching && is_missing(id))) {
             o.stalled_since = std::min(o.stalled_since, now);
             if (now - o.stalled_since < publication_wait::total_max) return false;
         }
