@@ -5,8 +5,10 @@
 #include <sim/folder/checkers/overlapping_faults.hpp>
 
 #include <lockstep/folder/tree/conflict_original.hpp>
+#include <lockstep/folder/tree/move_order.hpp>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -116,7 +118,7 @@ private:
     std::string new_file() {
         // The credit of a user who has moved the torn file since must stay.
         if (!claim(aspect::torn, content()) && !claim(aspect::content, content()) && !claim_with_its_directory() &&
-            !claim_undamaged())
+            !claim_undamaged() && !claim_lost_save())
             return "a new file";
         if (!precedes_move()) claim_along(aspect::arrival, type());
         claim_along(aspect::mode, command_.mode);
@@ -129,6 +131,16 @@ private:
         const folder::entry* const old = before_.find(command_.entry);
         return command_.what == folder::operation::write && old && old->where.parent != command_.where.parent &&
                old->placement_version == command_.placement_base;
+    }
+
+    /// If such a write has lost a conflict, the moved file is new, although the copy has spent its content's credit.
+    bool claim_lost_save() {
+        if (command_.what != folder::operation::create) return false;
+        bool has_copy = false;
+        before_.for_each([&](const folder::entry& e) {
+            has_copy |= e.hash == command_.hash && e.id.session.node == command_.session.node;
+        });
+        return has_copy && claim(aspect::arrival, type(), content());
     }
 
     /// A write may be committed before the move of its directory. If another node then removes the old path, the moved
@@ -188,8 +200,16 @@ private:
         // Two files that have had this path may have got the same mode.
         const folder::entry* const now = after_.find(command_.entry);
         const auto of_file = now && !is_directory() ? std::optional(edit_history::key(now->hash)) : std::nullopt;
-        return has_mode && !claim(aspect::mode, command_.mode, of_file) && !repeats_mode() ? "a change of the mode"
-                                                                                           : "";
+        if (!has_mode || claim(aspect::mode, command_.mode, of_file)) return {};
+        return repeats_mode() || narrows_first() ? "" : "a change of the mode";
+    }
+    /// Of a directory's new mode, the part that shuts people out may come first. The credit stays for the rest.
+    bool narrows_first() const {
+        if (!is_directory() || !command_.changes.empty()) return false;
+        return std::ranges::any_of(std::views::iota(0u, 02000u), [this](std::uint32_t mode) {
+            return folder::detail::wider_for_others(command_.mode, mode) == 0 &&
+                   credits_.find(command_.path, aspect::mode, mode);
+        });
     }
     /// New ACLs bring their mode along. An earlier command may have spent the credit of a mode that they leave alone.
     bool repeats_mode() const {
