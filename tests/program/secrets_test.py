@@ -197,6 +197,7 @@ def author_is_stopped(nodes: Cluster) -> None:
 
 def redaction_loses_a_conflict(nodes: Cluster) -> None:
     author, other, third = nodes.add(), nodes.add(), nodes.add()
+    until("all vote", lambda: "learner" not in author.ask("members"))
     lay_out(author.directory, 100)
     author.ask("barrier", "--all")
     author.stop()
