@@ -30,7 +30,7 @@ rule_file read_rule_file(FileSystem& fs, typename FileSystem::directory& root, c
     if (!bytes) return unreadable(bytes.error());
     auto [text, error] = folder::decode_ignore_file(as_text(byte_view(*bytes)));
     rule_file now{.error = std::move(error), .doubts = folder::doubtful_rules(text), .hash = sha256(byte_view(*bytes))};
-    now.rules = before.rules && before.rules->text() == text ? before.rules : rules_of(std::move(text));
+    now.rules = before.rules && before.rules->text() == text ? before.rules : rules_of(text);
     if (is_trusted) now.disk = *disk;
     return now;
 }

@@ -96,12 +96,14 @@ private:
 
     /// What shuts people out comes before the edits below it.
     void put_closed_ancestors_first() {
-        const std::ptrdiff_t edits = std::ssize(out_.findings), listings = std::ssize(out_.directories);
+        const std::ptrdiff_t edits = std::ssize(out_.findings);
+        // These directories are not listed again. While one's edit has to wait, each listing would find the same edits
+        // below it, and lead here.
+        auto to_list = std::exchange(out_.directories, {});
         for (const std::string& path : closed_ancestors(fs_, handles_, request_.local, out_.findings))
             scan_path({.path = path});
+        out_.directories = std::move(to_list);
         std::ranges::rotate(out_.findings, out_.findings.begin() + edits);
-        // While the directory's edit has to wait, each listing would find the same edits, and lead here again.
-        out_.directories.erase(out_.directories.begin() + listings, out_.directories.end());
     }
 
     /// Whether the finding is a file or a link in the place of a known directory.
