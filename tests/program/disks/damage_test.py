@@ -98,6 +98,21 @@ def tidying_on_a_stopped_node_spreads_no_damage(nodes: Cluster) -> None:
     check_tidying(nodes, act)
 
 
+def rotation_on_a_stopped_node_spreads_no_damage(nodes: Cluster) -> None:
+    sound, failing, files = pair(nodes, "logs")
+    decay(failing, *files)
+    failing.stop()
+    for path in files:
+        (failing.directory / path).rename(failing.directory / f"{path}.1")
+        (failing.directory / path).write_text("new")
+    failing.start()
+    settle(sound, failing)
+    for path, content in files.items():
+        rotated = sound.directory / f"{path}.1"
+        assert (sound.directory / path).read_text() == "new"
+        assert not rotated.exists() or rotated.read_bytes() == content, path
+
+
 def tidying_on_another_node_spreads_no_damage(nodes: Cluster) -> None:
     check_tidying(nodes, lambda sound, _, files: tidy(sound.directory, files))
 
@@ -213,6 +228,7 @@ def disk_that_returns_to_a_running_node_is_doubted(nodes: Cluster) -> None:
 run_with_own_mounts(
     tidying_spreads_no_damage,
     tidying_on_a_stopped_node_spreads_no_damage,
+    rotation_on_a_stopped_node_spreads_no_damage,
     tidying_on_another_node_spreads_no_damage,
     watched_edit_that_keeps_size_and_mtime_is_replicated,
     unwatched_edit_that_keeps_size_and_mtime_is_a_conflict_copy,

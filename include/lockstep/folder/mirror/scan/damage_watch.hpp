@@ -74,6 +74,7 @@ public:
         if (found.disk.type != file_type::regular) return true;
         const sync::known_record known = local_.find(found.entry);
         if (known && sync::same_inode(known->disk, found.disk)) return admits_known(found, *known, generation);
+        if (known && known->type == folder::entry_type::file) remember_replaced(*known);
         return context_.options.is_reader || found.hash.empty() || admits_new_name(found, generation);
     }
 
@@ -175,6 +176,11 @@ private:
         if (former_.size() == remembered_max) former_.erase(former_.begin());
         const std::uint64_t inode = file.good.disk.inode;
         former_.insert_or_assign(inode, std::move(file));
+    }
+    /// After `mv a b; echo new > a`, the scan of `b` may come when the record of `a` is the new file's.
+    void remember_replaced(const sync::local_record& file) {
+        const auto at = former_.find(file.disk.inode);
+        if (at == former_.end() || !sync::same_inode(at->second.good.disk, file.disk)) remember({file});
     }
     void forget_if_outdated(const sync::finding& found) {
         const auto at = former_.find(found.disk.inode);
