@@ -89,6 +89,11 @@ class LocalAccounts(Servers):
         self.spreads("a")
         self.assertEqual((mode("b/d"), mode("b/d/f")), (0o750, 0o640))
 
+    def test_a_file_that_leaves_a_directory_with_its_group_is_narrowed(self) -> None:
+        self.edits("a", "mkdir board; chgrp team board; chmod 2770 board; echo secret >board/f; chmod 640 board/f")
+        self.edits("a", "mv board/f moved")
+        self.assertEqual((mode("a/moved"), mode("b/moved")), (0o640, 0o600))
+
     def test_a_restore_opens_nothing_to_an_inherited_group(self) -> None:
         self.edits("a", "mkdir share; chgrp team share; chmod g+s share; mkdir -m 770 share/d; chgrp lockstep share/d")
         self.edits("a", "echo secret >share/d/f")

@@ -45,12 +45,12 @@ public:
         const std::uint32_t presumed = found.mode();
         if (found.unstored_mode) {
             if (known) found.unstored_mode = known->mode;
-        } else if (known && has_known_rights(found, *known)) {
+        } else if (known && has_known_rights(found, *known) && !takes_accounts_along(found, *known)) {
             found.local_bits = known->local_bits;
         } else {
             const auto bits = find_local_bits(parent, found);
             if (!bits) return bits.error();
-            found.local_bits = *bits;
+            found.local_bits = *bits | (known && has_known_rights(found, *known) ? known->local_bits : 0u);
         }
         const bool was_compared = found.what == finding::kind::changed || found.what == finding::kind::refreshed;
         if (known && was_compared && !found.content_changed && found.mode() != presumed)
@@ -68,6 +68,19 @@ private:
         if (found.disk.mode != known.disk.mode || (found.metadata.offers & ~xattrs_part) != 0) return false;
         if (known.disk.accounts.is_known()) return found.disk.accounts == known.disk.accounts;
         return request_.first_pass || found.disk.type == file_type::directory || same_state(known.disk, found.disk);
+    }
+
+    /// Whether a path has moved to another directory with a group or ACL that it may have inherited from the old one. It
+    /// may have left the only directory that kept other nodes' groups out.
+    bool takes_accounts_along(const finding& found, const local_record& known) const {
+        if constexpr (stores_metadata<FileSystem>) {
+            if (found.what != finding::kind::moved || !found.disk.accounts.is_known()) return false;
+            if (request_.local.resolve(split_path(found.path).parent) == known.where.parent) return false;
+            return found.disk.accounts.has_acl() ||
+                   system_account{found.disk.accounts.group} != fs_.own_accounts().group;
+        } else {
+            return false;
+        }
     }
 
     result<std::uint32_t> find_local_bits([[maybe_unused]] directory& parent, const finding& found) {
