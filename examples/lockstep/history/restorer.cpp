@@ -9,6 +9,7 @@
 #include <lockstep/folder/mirror/local/rights_fit.hpp>
 #include <lockstep/folder/spares/options.hpp>
 #include <lockstep/folder/tree/ignore_rules.hpp>
+#include <lockstep/folder/tree/move_order.hpp>
 #include <lockstep/folder/tree/path.hpp>
 
 #include <unistd.h>
@@ -17,6 +18,7 @@
 #include <chrono>
 #include <csignal>
 #include <filesystem>
+#include <ranges>
 #include <set>
 #include <vector>
 
@@ -73,7 +75,20 @@ void restorer::restore(const restore_plan& plan) {
         if (missing.contains(lockstep::folder::split_last(path).first) || !place(path, wanted)) missing.insert(path);
         else moved_.placed(path, wanted.item);
     }
-    if (asked_.deletes) remove_newer(plan, std::move(missing));
+    if (asked_.deletes) remove_newer(plan, missing);
+    open_directories(missing);
+}
+
+/// Whatever lets more people in comes last, since a newer file may be a secret. The deepest directories come first.
+void restorer::open_directories(const path_set& missing) {
+    for (const auto& [path, chosen] : still_closed_ | std::views::reverse) {
+        if (is_stopped()) return;
+        const auto below = missing.lower_bound(path + '/');
+        const auto set = [&](const path_rights& rights) { return disk_.set_directory_rights(path, rights); };
+        if (below != missing.end() && below->starts_with(path + '/'))
+            fail(path, "its mode is not widened, since not everything in it was restored");
+        else if (set_rights(path, chosen, set)) done(action::restore, path);
+    }
 }
 
 /// Edits may overtake each other, so a directory must be closed again on the other nodes before its files return.
@@ -84,7 +99,7 @@ void restorer::restore_existing_directories(const restore_plan& plan) {
         const auto seen = disk_.look(path);
         if (seen && *seen && (*seen)->type == lockstep::file_type::directory) place(path, wanted);
     }
-    const std::string missing = tally_.restored == 0 ? "" : pass_barrier(node_);
+    const std::string missing = tally_.restored == 0 && still_closed_.empty() ? "" : pass_barrier(node_);
     if (missing.empty()) return;
     complain(missing);
     is_hopeless_ = true;
@@ -172,6 +187,17 @@ bool restorer::restore_directory_rights(const std::string& path, const wanted_it
     item.mode |= seen.mode & ~known->second.mode & lockstep::folder::sticky_bit;  // the cluster does not know that one
     const auto chosen = rights_for(path, item, &known->second);
     const auto set = [&](const path_rights& rights) { return disk_.set_directory_rights(path, rights); };
+    const std::uint32_t gained = lockstep::folder::detail::wider_for_others(item.mode, known->second.mode);
+    if (chosen && gained != 0 && !asked_.is_dry) {
+        // Until then, it has only what both modes allow. Under other accounts, those bits would be for other people.
+        const bool keeps_accounts = (known->second.metadata->differences(*item.metadata) & ~lockstep::xattrs_part) == 0;
+        const std::uint32_t both = item.mode ^ lockstep::folder::detail::wider_for_others(item.mode, seen.mode);
+        const std::uint32_t mode = keeps_accounts ? both : both & ~077u;
+        if (mode != (seen.mode & 01777) && !check(path, set({mode}))) return false;
+        directories_[path] = {chosen->in_cluster};
+        still_closed_.emplace(path, *chosen);
+        return true;
+    }
     if (!chosen || !set_rights(path, *chosen, set)) return false;
     directories_[path] = {chosen->in_cluster};
     return done(action::restore, path);

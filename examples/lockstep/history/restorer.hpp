@@ -50,6 +50,7 @@ private:
 
     void restore_existing_directories(const restore_plan& plan);
     void remove_newer(const restore_plan& plan, path_set missing);
+    void open_directories(const path_set& missing);
     /// Like release(), for a file that no program may have open for writing.
     std::optional<old_entry> release_closed(const std::string& path);
     /// Call before an entry is overwritten or removed. Complains, and returns nothing, if the history would lack it.
@@ -88,6 +89,7 @@ private:
     moved_contents moved_;
     restored_metadata metadata_{node_, asked_.to};
     std::map<std::string, parent_directory, std::less<>> directories_{{"", metadata_.top()}};  ///< those in place
+    std::map<std::string, chosen_rights> still_closed_;  ///< directories whose wider modes wait for the end
     tally tally_;
     std::uint64_t announced_ = 0;
     bool has_missed_content_ = false;

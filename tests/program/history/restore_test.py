@@ -57,6 +57,21 @@ def chosen_removals_are_undone_and_nothing_else(nodes: Cluster) -> None:
     assert one.texts() == {"work/project/a": "old", "work/project/b": "written since", "work/project/edited": "new"}
 
 
+def a_restore_opens_a_directory_after_its_secrets_are_gone(nodes: Cluster) -> None:
+    node = nodes.add()
+    node.save("d/changed", "public")
+    (node.directory / "d").chmod(0o755)
+    before = index_after_barrier(node)
+    (node.directory / "d").chmod(0o700)
+    for path in ("d/changed", "d/new"):
+        node.save(path, "secret")
+    node.barrier()
+
+    steps = node.ask("restore", "d", "--at", str(before), "--delete", "--json").splitlines()
+    assert [json.loads(step)["path"] for step in steps] == ["d/changed", "d/new", "d"], steps
+    assert (node.directory / "d").stat().st_mode & 0o777 == 0o755 and node.texts() == {"d/changed": "public"}
+
+
 def wrong_indexes_are_refused(nodes: Cluster) -> None:
     node = nodes.add()
     node.save("file")
@@ -73,6 +88,7 @@ run_cases(
     [
         a_restore_names_the_newer_files_that_it_replaces,
         chosen_removals_are_undone_and_nothing_else,
+        a_restore_opens_a_directory_after_its_secrets_are_gone,
         wrong_indexes_are_refused,
     ],
     sys.argv[1:],
