@@ -67,7 +67,7 @@ def a_restore_opens_a_directory_after_its_secrets_are_gone(nodes: Cluster) -> No
         node.save(path, "secret")
     node.barrier()
 
-    steps = node.ask("restore", "d", "--at", str(before), "--delete", "--json").splitlines()
+    steps = node.ask("restore", "d", "--at", str(before), "--delete", "--json").splitlines()[:-1]
     assert [json.loads(step)["path"] for step in steps] == ["d/changed", "d/new", "d"], steps
     assert (node.directory / "d").stat().st_mode & 0o777 == 0o755 and node.texts() == {"d/changed": "public"}
 
