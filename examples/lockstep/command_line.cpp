@@ -427,7 +427,7 @@ void add_member_commands(CLI::App& app, command_line& line) {
     add_operand(recovering, "DIR", "the replicated directory");
     add_directory(recovering, "-C", line, "the same as DIR");
     recovering.add_flag("--force", line.force, "do not ask whether a former member knows a leader or has a newer log");
-    recovering.footer("This forces a new cluster: committed edits that had not reached this node are missing.");
+    recovering.footer("This forces a new cluster, which lacks the commits that this node has missed.");
 }
 
 /// Sorts the commands under the headings of --help. help.awk knows a heading by its last word.

@@ -165,7 +165,7 @@ TEST_CASE("decoding a message does not copy its entries and commands") {
 }
 
 TEST_CASE("truncated, damaged and newer messages are rejected") {
-    for (const auto& g : one_of_each()) torture(encode_envelope(group_id(1), g.body), decode_envelope<>, encode, 5);
+    for (const auto& g : one_of_each()) torture(encode_envelope(group_id(1), g.body), decode_envelope<>, encode, 6);
 }
 
 TEST_CASE("the message decoder survives random bytes") {
@@ -173,7 +173,7 @@ TEST_CASE("the message decoder survives random bytes") {
     for (std::size_t kind = 0; kind < values::kinds; ++kind) {
         for (int round = 0; round < 4; ++round) {
             const auto good = encode_envelope(group_id(1), v.body(kind));
-            fuzz(v.random(), good, 2000, decode_envelope<>, encode, 5);
+            fuzz(v.random(), good, 2000, decode_envelope<>, encode, 6);
         }
     }
 }
