@@ -470,7 +470,11 @@ struct linked_world : world {
     }
 };
 
-hint by_file(std::string path, bool open = false) { return {hint::kind::name, std::move(path), open, false, true}; }
+hint by_file(std::string path, bool open = false) {
+    hint h = name(std::move(path), open);
+    h.by_file = true;
+    return h;
+}
 
 }  // namespace
 
