@@ -181,6 +181,8 @@ private:
         if (lasting_name(command_.where.name) != command_.where.name) return {};
         const folder::entry* const old = before_.find(command_.entry);
         if (!old) return {};  // the entry was removed meanwhile, so nothing moves
+        // The write that precedes a move has beaten a removal, and so has brought the file back at its new place.
+        if (old->where == command_.where && old->placement_version != command_.placement_base) return {};
         const bool was_temporary =
             old->where.name != command_.where.name && lasting_name(old->where.name) == command_.where.name;
         if (was_temporary || claim(aspect::arrival, type(), edit_history::key(old->hash))) return {};
