@@ -63,6 +63,7 @@ void fail_each_call(const member_step& prepare, const member_step& check) {
 TEST_CASE("no failed call lets a restored state vote, or hides its notes") {
     const auto restore = [](stored_member& m) {
         m.store();
+        REQUIRE(storage::make_directories(m.fs(), m.path + "/chunks").has_value());  // marks the state as a machine's
         ++m.box.disk().find(m.path + "/identity")->birth_ns;
     };
     fail_each_call(restore, [](stored_member& m) {
