@@ -17,7 +17,8 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
     if (const auto restored = announced_.applied_to(found, local_)) {
         const std::uint64_t last_proposed = next_sequence_;
         find(*restored, generation, committed);
-        if (next_sequence_ != last_proposed) announced_.forget(found.path);
+        // While an opening waits, only a part of the rights has been proposed.
+        if (next_sequence_ != last_proposed && !openings_.contains(found.entry)) announced_.forget(found.path);
         return;
     }
     if (const auto kept = detail::with_kept_names(found, local_)) return find(*kept, generation, committed);
