@@ -191,8 +191,6 @@ public:
     /// Makes the next power failure lose all unsynced changes, instead of drawing their fates.
     void doom_unsynced() noexcept { is_doomed_ = true; }
     std::uint64_t power_losses() const noexcept { return power_losses_; }
-    /// The wall-clock time of the last power failure, or 0. The machine boots at once.
-    std::int64_t boot_ns() const noexcept { return boot_ns_; }
     const unsynced_counts& unsynced() const noexcept { return unsynced_; }
 
     /// Attributes disk calls to `owner` instead of a user while this guard exists. Observers read the owner from
@@ -320,7 +318,6 @@ private:
     std::uint32_t last_cookie_ = 0;
     std::uint64_t last_mark_ = 0;
     std::uint64_t power_losses_ = 0;
-    std::int64_t boot_ns_ = 0;
     std::uint64_t refused_for_room_ = 0;
     inode_ptr being_synced_;
     bool is_doomed_ = false;

@@ -180,7 +180,6 @@ public:
     /// Every second power failure keeps the boot id, as if only the disk had lost its power and had come back.
     std::string boot_id() const { return std::to_string((disk_.power_losses() + 1) / 2); }
     std::string mount_id(const directory&) const { return std::to_string(disk_.power_losses()); }
-    std::int64_t boot_ns() const { return disk_.boot_ns(); }
     std::int64_t clock_ns() const { return disk_.clock_ns(); }
 
     result<file> open_entry(const directory& d, std::string_view name) {

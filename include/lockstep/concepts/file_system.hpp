@@ -158,13 +158,6 @@ result<file_status> status_at(F& fs, typename F::directory& dir, std::string_vie
     return fs.status_at(dir, name);
 }
 
-/// Optional: a `file_system` may tell when the machine booted, on the clock of clock_ns(). No node uses that time: a
-/// volume may come from another machine, and a clock may be set after the boot.
-template <class F>
-concept tells_boot_time = requires(F& fs) {
-    { fs.boot_ns() } -> std::same_as<std::int64_t>;
-};
-
 /// Optional: a `file_system` may name the kind of network or shared file system that holds a directory, such as "NFS".
 /// Other machines can change files there without causing events on this one. Empty for a local file system.
 template <class F>

@@ -62,7 +62,6 @@ public:
     LOCKSTEP_DECL result<> set_mode_in(const directory& parent, const directory& dir, std::uint32_t mode);
     /// The kernel's id of the current boot, read from /proc. Empty if /proc is not mounted.
     LOCKSTEP_DECL std::string boot_id() const;
-    LOCKSTEP_DECL std::int64_t boot_ns() const noexcept;
     LOCKSTEP_DECL result<lock> lock_file(const directory& dir, std::string_view name);
     LOCKSTEP_DECL bool is_locked(const directory& dir, std::string_view name);
     LOCKSTEP_DECL bool has_lost_name(const directory& dir, std::string_view name, const file& opened);

@@ -120,7 +120,6 @@ public:
         return base_.ignores_case(dir, name);
     }
     std::string boot_id() { return base_.boot_id(); }
-    std::int64_t boot_ns() requires tells_boot_time<Base> { return base_.boot_ns(); }
     std::int64_t clock_ns() { return base_.clock_ns(); }
     result<lock> lock_file(directory& dir, std::string_view name) {
         return call([&] { return base_.lock_file(dir, name); });

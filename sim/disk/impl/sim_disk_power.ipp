@@ -157,8 +157,6 @@ LOCKSTEP_DECL void sim_disk::lose_power() {
     ++power_losses_;
     root_->pool->power_lost_ns = clock_ns();
     for (const inode_ptr& top : volumes_) top->pool->power_lost_ns = clock_ns();
-    // Every other time, the disk returns on a machine that has booted before the failure.
-    if (power_losses_ % 2 == 0) boot_ns_ = std::max(clock_ns(), clock_ ? clock_->wall_ns() : world_.wall_ns());
     for (auto& [f, d] : descriptors_) {
         --d.inode->open;
         --d.inode->pool->descriptors;

@@ -1,7 +1,6 @@
 // posix_file_system: directories and names.
 #pragma once
 
-#include <lockstep/os/boot_clock.hpp>
 #include <lockstep/os/impl/mount_id.hpp>
 #include <lockstep/os/impl/posix_calls.hpp>
 #include <lockstep/os/mount_points.hpp>
@@ -208,10 +207,6 @@ LOCKSTEP_DECL std::vector<std::string> posix_file_system::mounts_below(const dir
         text.append(piece.data(), static_cast<std::size_t>(got));
     }
     return mount_points_below(text, std::string_view(path.data(), static_cast<std::size_t>(length)));
-}
-
-LOCKSTEP_DECL std::int64_t posix_file_system::boot_ns() const noexcept {
-    return clock_ns() - boot_time().time_since_epoch().count();
 }
 
 LOCKSTEP_DECL std::string posix_file_system::boot_id() const {
