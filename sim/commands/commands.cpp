@@ -4,7 +4,8 @@
 
 #include <unistd.h>
 
-#include <charconv>
+#include <lockstep/base/parse_number.hpp>
+
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
@@ -20,15 +21,10 @@ int complain(const std::string& line) {
     return static_cast<int>(exit_class::usage);
 }
 
-bool parse_number(const std::string& text, std::uint64_t& out) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-    return error == std::errc{} && end == text.data() + text.size();
-}
-
 std::string parse_range(const std::string& text, std::uint64_t& from, std::uint64_t& to) {
     const auto dots = text.find("..");
-    const bool numbers = dots != std::string::npos && parse_number(text.substr(0, dots), from) &&
-                         parse_number(text.substr(dots + 2), to);
+    const bool numbers =
+        dots != std::string::npos && parse_into(text.substr(0, dots), from) && parse_into(text.substr(dots + 2), to);
     if (!numbers) return text + ": want A..B";
     return from <= to ? std::string{} : text + ": want A..B, with A not above B";
 }

@@ -37,8 +37,6 @@ int play(int argc, char** argv);
 
 /// Prints one line to stderr and returns the exit code for bad usage.
 int complain(const std::string& line);
-/// Parses an unsigned 64-bit number. Accepts decimal digits only.
-bool parse_number(const std::string& text, std::uint64_t& out);
 /// The upper bound of counts on the command line. It catches -1, which parses as a huge number.
 inline constexpr std::uint64_t number_max = 1'000'000'000;
 /// Parses "A..B", both included. Returns an error message, or nothing.

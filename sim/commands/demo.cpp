@@ -10,6 +10,8 @@
 #include <sim/user_machine/order_book.hpp>
 #include <sim/user_machine/run_trace.hpp>
 
+#include <lockstep/base/parse_number.hpp>
+
 #include <CLI/CLI.hpp>
 
 #include <cstdio>
@@ -118,7 +120,7 @@ int demo(int argc, char** argv) {
         return complain(error.what());
     }
     std::uint64_t seed = 0;
-    if (!parse_number(seed_text, seed)) return complain("seed " + seed_text + ": want a number of at most 64 bits");
+    if (!parse_into(seed_text, seed)) return complain("seed " + seed_text + ": want a number of at most 64 bits");
     if (page.empty()) return complain("--page: is empty");
     if (!can_be_written(page)) return complain(page + ": cannot be written");
 

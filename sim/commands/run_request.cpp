@@ -3,6 +3,8 @@
 #include <sim/commands/clean_text.hpp>
 #include <sim/commands/foreign_scenario.hpp>
 
+#include <lockstep/base/parse_number.hpp>
+
 #include <CLI/CLI.hpp>
 
 #include <utility>
@@ -41,7 +43,7 @@ std::string complete_request(run_request& r) {
     const bool is_campaign = !r.time_text.empty() && r.more_files.empty() && r.swarm_range.empty();
     if ((r.draws_all() || is_campaign) && r.seed_text.empty() && r.range.empty() && r.scenario_file.empty())
         r.range = r.time_text.empty() ? all_seeds : "0.." + std::to_string(number_max - 1);
-    if (!r.seed_text.empty() && !parse_number(r.seed_text, r.from))
+    if (!r.seed_text.empty() && !parse_into(r.seed_text, r.from))
         return "seed " + r.seed_text + ": want a number of at most 64 bits";
     r.to = r.from;
     if (!r.range.empty())
@@ -68,8 +70,8 @@ std::string complete_request(run_request& r) {
         return "--time-limit " + r.time_text + ": want a time such as 90s";
     if (!r.shard_text.empty()) {
         const auto slash = r.shard_text.find('/');
-        const bool numbers = slash != std::string::npos && parse_number(r.shard_text.substr(0, slash), r.shard) &&
-                             parse_number(r.shard_text.substr(slash + 1), r.shards);
+        const bool numbers = slash != std::string::npos && parse_into(r.shard_text.substr(0, slash), r.shard) &&
+                             parse_into(r.shard_text.substr(slash + 1), r.shards);
         if (!numbers || r.shard >= r.shards) return "--shard " + r.shard_text + ": want i/n, with i from 0 to n-1";
     }
     if (!r.kinds_text.empty() && !parse_kinds(r.kinds_text, r.trace.kinds))

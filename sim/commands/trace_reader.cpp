@@ -2,12 +2,13 @@
 
 #include <sim/trace/trace_file.hpp>
 
+#include <lockstep/base/parse_number.hpp>
+
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/locale/encoding_utf.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <exception>
 #include <optional>
 
@@ -52,9 +53,7 @@ bool is_lane(std::string_view name) {
     for (const std::string_view whose : {"node", "user", "client"}) {
         if (!name.starts_with(whose)) continue;
         name.remove_prefix(whose.size());
-        std::uint64_t number = 0;
-        const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
-        return error == std::errc{} && end == name.data() + name.size() && name.front() != '0';
+        return parse_number<std::uint64_t>(name) && name.front() != '0';
     }
     return false;
 }

@@ -26,3 +26,10 @@ TEST_CASE("a number that does not fit into its type is refused", "[base]") {
     CHECK_FALSE(parse_number<std::uint16_t>("65536"));
     CHECK_FALSE(parse_number<unsigned>("-1"));
 }
+
+TEST_CASE("a refused text leaves the variable as it is", "[base]") {
+    int number = 1;
+    CHECK(lockstep::parse_into("2", number));
+    CHECK_FALSE(lockstep::parse_into("3x", number));
+    CHECK(number == 2);
+}

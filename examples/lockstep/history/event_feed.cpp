@@ -1,5 +1,6 @@
 #include "event_feed.hpp"
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/query.hpp>
 
 #include <boost/json/parse.hpp>
@@ -12,7 +13,7 @@ answer event_feed::connect(const std::string& after) {
     answer got = node_.open(with_query("/events", {{"path", path_}, {"after", after}}));
     is_connected_ = got.status == 200;
     received_.clear();
-    if (is_connected_) position_ = lockstep::detail::parse_number(node_.header("Lockstep-Index")).value_or(0);
+    if (is_connected_) position_ = lockstep::parse_number<std::uint64_t>(node_.header("Lockstep-Index")).value_or(0);
     return got;
 }
 
@@ -50,7 +51,7 @@ std::vector<event_feed::event> event_feed::next(std::chrono::milliseconds patien
 void event_feed::take_line(std::string_view line, std::vector<event>& events) {
     constexpr std::string_view comment = ": ", data = "data: ";
     if (line.starts_with(comment))
-        position_ = lockstep::detail::parse_number(line.substr(comment.size())).value_or(position_);
+        position_ = lockstep::parse_number<std::uint64_t>(line.substr(comment.size())).value_or(position_);
     if (!line.starts_with(data)) return;
     line.remove_prefix(data.size());
     lockstep::error_code error;

@@ -2,6 +2,7 @@
 #include "event_feed.hpp"
 #include "history_commands.hpp"
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/base/sha256.hpp>
 #include <lockstep/folder/http/query.hpp>
 
@@ -44,7 +45,8 @@ private:
             size += piece.size();
         });
         if (!is_continued) return got;
-        if (got.status == 200) index_ = lockstep::detail::parse_number(node_.header("Lockstep-Index")).value_or(0);
+        if (got.status == 200)
+            index_ = lockstep::parse_number<std::uint64_t>(node_.header("Lockstep-Index")).value_or(0);
         printed_bytes_ = size;
         printed_hash_ = whole.finish();
         return got;

@@ -3,6 +3,7 @@
 #include "../printable.hpp"
 #include "when.hpp"
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/history/path_names.hpp>
 #include <lockstep/folder/http/history_json.hpp>
 #include <lockstep/folder/http/query.hpp>
@@ -31,7 +32,7 @@ lockstep::file_metadata metadata_in(const boost::json::object& line) {
 }
 
 std::uint64_t index_of_answer(const node_connection& node, const answer& got) {
-    return got.status == 0 ? 0 : lockstep::detail::parse_number(node.header("Lockstep-Index")).value_or(0);
+    return got.status == 0 ? 0 : lockstep::parse_number<std::uint64_t>(node.header("Lockstep-Index")).value_or(0);
 }
 
 /// The refusal of a moment before the history ends with a time of RFC 3339. People get the form of `lockstep log`.

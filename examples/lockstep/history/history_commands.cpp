@@ -6,6 +6,7 @@
 #include "../state_place.hpp"
 #include "when.hpp"
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/query.hpp>
 #include <lockstep/folder/http/wording/cluster_view.hpp>
 
@@ -42,8 +43,8 @@ constexpr history_command all_history_commands[] = {
 /// Reads "FIRST-LAST", or a single index.
 std::optional<index_range> parse_range(std::string_view text) {
     const std::size_t dash = text.find('-');
-    const auto first = lockstep::detail::parse_number(text.substr(0, dash));
-    const auto last = dash == text.npos ? first : lockstep::detail::parse_number(text.substr(dash + 1));
+    const auto first = lockstep::parse_number<std::uint64_t>(text.substr(0, dash));
+    const auto last = dash == text.npos ? first : lockstep::parse_number<std::uint64_t>(text.substr(dash + 1));
     if (!first || !last || *first > *last) return std::nullopt;
     return index_range{*first, *last};
 }
@@ -51,11 +52,11 @@ std::optional<index_range> parse_range(std::string_view text) {
 /// Returns what is wrong with the options, or nothing.
 std::string check_history_options(const command_line& line) {
     const history_arguments& given = line.history;
-    if (given.limit && !lockstep::detail::parse_number(*given.limit))
+    if (given.limit && !lockstep::parse_number<std::uint64_t>(*given.limit))
         return "-n " + *given.limit + ": expected a number";
-    if (given.after && !lockstep::detail::parse_number(*given.after))
+    if (given.after && !lockstep::parse_number<std::uint64_t>(*given.after))
         return "--after " + *given.after + ": expected an index, as `lockstep log` shows it";
-    if (given.unchanged_since && !lockstep::detail::parse_number(*given.unchanged_since))
+    if (given.unchanged_since && !lockstep::parse_number<std::uint64_t>(*given.unchanged_since))
         return "--unchanged-since " + *given.unchanged_since + ": expected an index, as `lockstep log` shows it";
     if (given.unchanged_since && given.to) return "--unchanged-since and --to exclude each other";
     if (given.removals && !parse_range(*given.removals))

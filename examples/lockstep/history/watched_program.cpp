@@ -1,5 +1,6 @@
 #include "watched_program.hpp"
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/query.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/os/file_error.hpp>
@@ -127,7 +128,8 @@ std::optional<std::string> read_cursor(const local_node& node, const std::string
     if (!bytes && bytes.error() != lockstep::errc::too_large) return refuse(bytes.error().message());
     std::string text(bytes ? lockstep::as_text(lockstep::byte_view(*bytes)) : "?");
     text.erase(text.find_last_not_of(" \r\n") + 1);
-    if (!text.empty() && !lockstep::detail::parse_number(text)) return refuse("it holds something other than an index");
+    if (!text.empty() && !lockstep::parse_number<std::uint64_t>(text))
+        return refuse("it holds something other than an index");
     return text;
 }
 

@@ -1,5 +1,6 @@
 #include "when.hpp"
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/query.hpp>
 #include <lockstep/folder/http/time_text.hpp>
 
@@ -94,7 +95,7 @@ std::string offset_text(std::int64_t time_ms) {
 
 parsed_when parse_when(const std::string& text, wall_time now) {
     using lockstep::detail::rfc3339_text;
-    if (lockstep::detail::parse_number(text) || lockstep::detail::parse_rfc3339(text)) return {text};
+    if (lockstep::parse_number<std::uint64_t>(text) || lockstep::detail::parse_rfc3339(text)) return {text};
     const std::int64_t now_ms = std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch()).count();
     if (const auto time_ms = parse_age(text, now_ms)) return {rfc3339_text(*time_ms)};
     auto local = parse_local_date(text);

@@ -3,6 +3,7 @@
 #include "../client/admin_client.hpp"
 #include "../client/node_connection.hpp"
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/query.hpp>
 #include <lockstep/os/descriptor.hpp>
 
@@ -53,7 +54,7 @@ inherited_files::inherited_files(local_node node) : node_(std::move(node)) {
     std::error_code error;
     for (std::filesystem::directory_iterator at("/proc/self/fd", error), end; at != end; at.increment(error)) {
         const auto number =
-            static_cast<int>(lockstep::detail::parse_number(at->path().filename().native()).value_or(0));
+            static_cast<int>(lockstep::parse_number<std::uint64_t>(at->path().filename().native()).value_or(0));
         file found{number, ::fcntl(number, F_GETFL), path_of_descriptor(number)};
         if (::fcntl(number, F_GETFD) != 0 || !found.path.starts_with(node_.directory + "/")) continue;
         if (::fstat(number, &found.status) != 0 || !S_ISREG(found.status.st_mode)) continue;

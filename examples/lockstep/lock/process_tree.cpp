@@ -1,5 +1,6 @@
 #include "process_tree.hpp"
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/query.hpp>
 
 #include <sys/wait.h>
@@ -45,7 +46,7 @@ std::vector<::pid_t> own_descendants(const std::vector<::pid_t>& spared) {
     std::multimap<::pid_t, ::pid_t> children;
     std::error_code error;
     for (std::filesystem::directory_iterator at("/proc", error), end; at != end; at.increment(error)) {
-        const auto number = lockstep::detail::parse_number(at->path().filename().native());
+        const auto number = lockstep::parse_number<std::uint64_t>(at->path().filename().native());
         const auto process = static_cast<::pid_t>(number.value_or(0));
         if (number && std::ranges::count(spared, process) == 0) children.emplace(parent_process(process), process);
     }

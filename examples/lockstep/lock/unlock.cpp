@@ -4,6 +4,7 @@
 #include "../client/node_connection.hpp"
 #include "lock.hpp"
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/query.hpp>
 #include <lockstep/folder/http/wording/json_fields.hpp>
 #include <lockstep/folder/tree/locks.hpp>
@@ -27,7 +28,7 @@ bool lists_fence(const answer& status, std::uint64_t fence) {
 int unlock_command(const command_line& line, const node_target& node) {
     if (line.operands.empty() || !lockstep::folder::valid_lock_name(line.operands.front()))
         return complain("the NAME of a lock is required: `lockstep status` shows it", wrong_usage);
-    const std::uint64_t fence = lockstep::detail::parse_number(line.lock.gone.value_or("")).value_or(0);
+    const std::uint64_t fence = lockstep::parse_number<std::uint64_t>(line.lock.gone.value_or("")).value_or(0);
     if (line.lock.gone && fence == 0)
         return complain("--gone " + *line.lock.gone + ": expected a fence, as `lockstep status` shows it", wrong_usage);
     if (!find_local_node(node)) return 1;

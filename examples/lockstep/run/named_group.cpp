@@ -1,6 +1,6 @@
 #include "named_group.hpp"
 
-#include <lockstep/admin/url_text.hpp>
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
 #include <limits>
@@ -12,7 +12,7 @@ namespace {
 
 /// chown() takes the highest number for "no change".
 std::optional<::gid_t> group_number(const std::string& text) {
-    const auto number = lockstep::detail::parse_number(text);
+    const auto number = lockstep::parse_number<std::uint64_t>(text);
     if (!number || *number >= std::numeric_limits<::gid_t>::max()) return std::nullopt;
     return static_cast<::gid_t>(*number);
 }

@@ -1,7 +1,8 @@
 // Shows any bytes as text, with \xNN for those that JSON or a terminal cannot take.
 #pragma once
 
-#include <charconv>
+#include <lockstep/base/parse_number.hpp>
+
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -44,12 +45,10 @@ inline std::string escaped(std::string_view bytes, bool keeps_controls) {
 inline std::string unescaped(std::string_view text, bool keeps_controls) {
     std::string bytes;
     for (std::size_t i = 0; i < text.size();) {
-        const char* const at = &text[i];
-        unsigned byte = 0;
-        const bool is_escape = text.size() - i >= 4 && at[0] == '\\' && at[1] == 'x' &&
-                               std::from_chars(at + 2, at + 4, byte, 16).ptr == at + 4;
-        bytes += is_escape ? static_cast<char>(byte) : *at;
-        i += is_escape ? 4 : 1;
+        const bool may_be_escape = text.size() - i >= 4 && text.substr(i, 2) == "\\x";
+        const auto byte = may_be_escape ? parse_number<unsigned char>(text.substr(i + 2, 2), 16) : std::nullopt;
+        bytes += byte ? static_cast<char>(*byte) : text[i];
+        i += byte ? 4 : 1;
     }
     return escaped(bytes, keeps_controls) == text ? bytes : std::string(text);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/admin/url_text.hpp>
+#include <lockstep/base/parse_number.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -73,7 +74,7 @@ private:
     }
 
     static bool parse(std::string_view text, std::uint64_t& number) {
-        const auto parsed = parse_number(text);
+        const auto parsed = parse_number<std::uint64_t>(text);
         if (parsed) number = *parsed;
         return parsed.has_value();
     }

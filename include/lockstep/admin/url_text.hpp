@@ -1,22 +1,13 @@
-// Numbers and bytes as the query of a URL writes them.
+// Bytes as the query of a URL writes them.
 #pragma once
 
-#include <charconv>
-#include <cstdint>
+#include <lockstep/base/parse_number.hpp>
+
 #include <optional>
 #include <string>
 #include <string_view>
 
 namespace lockstep::detail {
-
-/// Accepts only decimal digits.
-inline std::optional<std::uint64_t> parse_number(std::string_view text) {
-    std::uint64_t number = 0;
-    const char* const end = text.data() + text.size();
-    const auto parsed = std::from_chars(text.data(), end, number);
-    if (parsed.ec != std::errc{} || parsed.ptr != end) return std::nullopt;
-    return number;
-}
 
 inline std::string percent_encoded(std::string_view bytes) {
     static constexpr char digits[] = "0123456789ABCDEF";
@@ -39,10 +30,9 @@ inline std::optional<std::string> percent_decoded(std::string_view text) {
             continue;
         }
         if (text.size() - i < 3) return std::nullopt;
-        const char* const digits = text.data() + i + 1;
-        unsigned char byte = 0;
-        if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return std::nullopt;
-        bytes += static_cast<char>(byte);
+        const auto byte = parse_number<unsigned char>(text.substr(i + 1, 2), 16);
+        if (!byte) return std::nullopt;
+        bytes += static_cast<char>(*byte);
         i += 2;
     }
     return bytes;

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/base/sha256.hpp>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <compare>
 #include <cstdint>
 #include <optional>
@@ -28,10 +28,8 @@ struct public_key {
     static std::optional<public_key> from_string(std::string_view text) {
         public_key key;
         if (text.size() != 2 * key.bytes.size()) return std::nullopt;
-        for (std::size_t i = 0; i < key.bytes.size(); ++i) {
-            const char* const digits = text.data() + 2 * i;
-            if (std::from_chars(digits, digits + 2, key.bytes[i], 16).ptr != digits + 2) return std::nullopt;
-        }
+        for (std::size_t i = 0; i < key.bytes.size(); ++i)
+            if (!parse_into(text.substr(2 * i, 2), key.bytes[i], 16)) return std::nullopt;
         return key;
     }
 };

@@ -19,4 +19,12 @@ std::optional<T> parse_number(std::string_view text, int base = 10) noexcept {
     return number;
 }
 
+/// Like parse_number(), for a chain of conditions. Returns false, and leaves `number` as it is, if the text is refused.
+template <std::integral T>
+bool parse_into(std::string_view text, T& number, int base = 10) noexcept {
+    const std::optional<T> parsed = parse_number<T>(text, base);
+    if (parsed) number = *parsed;
+    return parsed.has_value();
+}
+
 }  // namespace lockstep

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
+#include <lockstep/base/parse_number.hpp>
 
-#include <charconv>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,11 +25,9 @@ namespace detail {
 inline std::optional<node_id> host_of(std::string_view address) {
     if (!address.starts_with(host_address_prefix)) return std::nullopt;
     address.remove_prefix(host_address_prefix.size());
-    node_id host;
-    const char* const end = address.data() + address.size();
-    const auto parsed = std::from_chars(address.data(), end, host.value);
-    if (parsed.ec != std::errc() || parsed.ptr != end || address.starts_with('0')) return std::nullopt;
-    return host;
+    const auto id = parse_number<std::uint64_t>(address);
+    if (!id || address.starts_with('0')) return std::nullopt;
+    return node_id(*id);
 }
 
 }  // namespace detail

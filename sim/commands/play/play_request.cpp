@@ -5,6 +5,8 @@
 #include <sim/core/scenario_examples.hpp>
 #include <sim/trace/trace_file.hpp>
 
+#include <lockstep/base/parse_number.hpp>
+
 #include <CLI/CLI.hpp>
 
 #include <limits>
@@ -112,9 +114,9 @@ std::optional<int> parse_play_request(int argc, char** argv, play_request& out) 
     if (const std::string wrong = idle_argument(app, r); !wrong.empty()) return complain(wrong);
     if (const std::string wrong = complete_request(r); !wrong.empty()) return complain(wrong);
     std::uint64_t port = 0;
-    if (!parse_number(port_text, port) || port > std::numeric_limits<std::uint16_t>::max())
+    if (!parse_into(port_text, port) || port > std::numeric_limits<std::uint16_t>::max())
         return complain("--port " + port_text + ": want 0 to 65535");
-    if (!parse_number(memory_text, out.limits.memory_mib) || out.limits.memory_mib == 0)
+    if (!parse_into(memory_text, out.limits.memory_mib) || out.limits.memory_mib == 0)
         return complain("--memory " + memory_text + ": want a number of MiB, at least 1");
     if (r.time_limit == duration::zero()) return complain("--time-limit: want more than 0s");
 

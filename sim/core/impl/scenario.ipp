@@ -3,6 +3,8 @@
 
 #include <sim/core/scenario.hpp>
 
+#include <lockstep/base/parse_number.hpp>
+
 #include <algorithm>
 #include <charconv>
 #include <concepts>
@@ -18,11 +20,6 @@ struct time_unit {
 };
 inline constexpr time_unit time_units[] = {
     {"ns", 1}, {"us", 1'000}, {"ms", 1'000'000}, {"s", 1'000'000'000}, {"m", 60'000'000'000}, {"h", 3'600'000'000'000}};
-
-inline bool parse_whole(std::string_view text, std::uint64_t& out) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-    return error == std::errc{} && end == text.data() + text.size() && !text.empty();
-}
 
 std::string to_text(std::unsigned_integral auto v) { return std::to_string(v); }
 inline std::string to_text(bool v) { return v ? "yes" : "no"; }
@@ -112,9 +109,9 @@ LOCKSTEP_DECL bool parse_duration(std::string_view text, duration& out) {
         // A million seconds, or a million of a larger unit.
         const auto whole_max =
             1'000'000 * static_cast<std::uint64_t>(std::max<std::int64_t>(1, 1'000'000'000 / unit.ns));
-        if (!detail::parse_whole(text.substr(0, dot), whole) || whole > whole_max) return false;
+        if (!parse_into(text.substr(0, dot), whole) || whole > whole_max) return false;
         std::string_view after = text.substr(std::min(dot + 1, text.size()));
-        if (dot != text.size() && (after.size() > 9 || !detail::parse_whole(after, part))) return false;
+        if (dot != text.size() && (after.size() > 9 || !parse_into(after, part))) return false;
         std::int64_t scale = unit.ns;
         for (std::size_t i = 0; i < after.size(); ++i) {
             if (scale % 10 != 0) return false;  // less than a nanosecond

@@ -6,8 +6,9 @@
 #include <sim/folder/rendezvous/draw_rendezvous.hpp>
 #include <sim/folder/users/rights_edits.hpp>
 
+#include <lockstep/base/parse_number.hpp>
+
 #include <algorithm>
-#include <charconv>
 #include <functional>
 #include <iterator>
 #include <optional>
@@ -18,20 +19,10 @@
 namespace lockstep::sim {
 namespace detail {
 
-inline bool parse_octal(std::string_view text, std::uint64_t& out) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out, 8);
-    return error == std::errc{} && end == text.data() + text.size() && !text.empty();
-}
-
-inline bool parse_signed(std::string_view text, std::int64_t& out) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-    return error == std::errc{} && end == text.data() + text.size() && !text.empty();
-}
-
 template <std::unsigned_integral Number>
 bool parse(std::string_view text, Number& out) {
     std::uint64_t wide = 0;
-    if (!parse_whole(text, wide) || !std::in_range<Number>(wide)) return false;
+    if (!parse_into(text, wide) || !std::in_range<Number>(wide)) return false;
     out = static_cast<Number>(wide);
     return true;
 }
@@ -109,16 +100,16 @@ private:
             check_later([this] { return has_turns() ? beyond_turns() : ""; });
             check_later([this] { return has_service() ? beyond_service() : ""; });
         } else if (what == "seed") {
-            ok = parse_whole(next(), s.seed);
+            ok = parse_into(next(), s.seed);
         } else if (what == "seeds") {
             return seeds();
         } else if (what == "nodes") {
-            ok = parse_whole(next(), s.nodes) && s.nodes >= 1 && s.nodes <= 9;
+            ok = parse_into(next(), s.nodes) && s.nodes >= 1 && s.nodes <= 9;
         } else if (what == "keys") {
             s.keys = true;
             check_later([this] { return has_clients() ? unavailable("keys:") : ""; });
         } else if (what == "founders") {
-            ok = parse_whole(next(), s.founders) && s.founders >= 1;
+            ok = parse_into(next(), s.founders) && s.founders >= 1;
             check_later([this] {
                 if (is_consensus() || out_.what.keys)
                     return "founders: not available with \"keys\" or \"workload consensus\"";
@@ -133,7 +124,7 @@ private:
         } else if (what == "idle") {
             ok = parse_duration(next(), s.idle);
         } else if (what == "alone") {
-            ok = parse_whole(next(), s.alone) && s.alone <= scenario_alone_max;
+            ok = parse_into(next(), s.alone) && s.alone <= scenario_alone_max;
             needs_machine("alone");
         } else if (what == "state-machine") {
             s.state_machine = next();
@@ -188,8 +179,8 @@ private:
         const std::string_view range = next();
         const auto dots = range.find("..");
         std::uint64_t first = 0, last = 0;
-        if (dots == range.npos || !parse_whole(range.substr(0, dots), first) ||
-            !parse_whole(range.substr(dots + 2), last) || last < first || last - first >= scenario_seeds_max)
+        if (dots == range.npos || !parse_into(range.substr(0, dots), first) ||
+            !parse_into(range.substr(dots + 2), last) || last < first || last - first >= scenario_seeds_max)
             return "seeds: want a range such as 0..19, of at most " + std::to_string(scenario_seeds_max) + " seeds";
         out_.what.seed = first;
         out_.what.more_seeds = last - first;
@@ -200,7 +191,7 @@ private:
     /// Parses a list of node ids, optionally followed by `down`.
     std::string without() {
         scenario& s = out_.what;
-        for (node_id id; at_ < words_.size() && parse_whole(peek(), id.value); next()) s.without.insert(id);
+        for (node_id id; at_ < words_.size() && parse_into(peek(), id.value); next()) s.without.insert(id);
         if (s.without.empty()) return "without: want node ids";
         if (peek() == "down") s.without_power = (next(), true);
         check_later([this] {
@@ -287,9 +278,9 @@ private:
 
     /// Parses a node id and a number prefixed with `letter`, such as "2 n17".
     bool node_and_number(char letter, node_id& node, std::uint64_t& number) {
-        const bool who = parse_whole(next(), node.value);
+        const bool who = parse_into(next(), node.value);
         const std::string_view which = next();
-        return who && which.starts_with(letter) && parse_whole(which.substr(1), number);
+        return who && which.starts_with(letter) && parse_into(which.substr(1), number);
     }
 
     std::string edit(duration when) {
@@ -311,7 +302,7 @@ private:
     std::string order(planned_edit& e) {
         if (peek() == "call") {
             next();
-            if (!parse_whole(next(), e.call) || e.call == 0)
+            if (!parse_into(next(), e.call) || e.call == 0)
                 return "edit: call wants a number; calls are counted from 1";
         }
         const auto verb = std::ranges::find(edit_grammars, next(), &edit_grammar::name);
@@ -331,9 +322,9 @@ private:
         }
         constexpr std::uint64_t saved_bytes_max = 2 * ordered_bytes_max;  // a drawn copy on a slow link is larger
         if (verb->number == edit_number::bytes &&
-            (!parse_whole(next(), e.what.number) || e.what.number > saved_bytes_max))
+            (!parse_into(next(), e.what.number) || e.what.number > saved_bytes_max))
             return name + ": want a number of bytes, up to " + std::to_string(saved_bytes_max);
-        if (verb->number == edit_number::mode && (!parse_octal(next(), e.what.number) || e.what.number > 07777))
+        if (verb->number == edit_number::mode && (!parse_into(next(), e.what.number, 8) || e.what.number > 07777))
             return name + ": want a mode such as 644";
         e.what.synced = verb->may_sync && peek() == "synced" && (next(), true);
         if (verb->opens && peek() == "held") {
@@ -359,7 +350,7 @@ private:
         return wrong.empty() ? rest() : wrong;
     }
     bool story_node(node_id& id) {
-        if (!parse_whole(next(), id.value)) return false;
+        if (!parse_into(next(), id.value)) return false;
         check_later([this, id] { return is_node(id) ? "" : no_such_node; });
         return true;
     }
@@ -369,7 +360,7 @@ private:
         step.how = static_cast<outage>(*how);
         if (peek() != "call" && peek() != "sync") return {};
         step.at_sync = next() == "sync";
-        return parse_whole(next(), step.call) && step.call != 0 ? "" : "crash: call and sync want a number from 1 on";
+        return parse_into(next(), step.call) && step.call != 0 ? "" : "crash: call and sync want a number from 1 on";
     }
     std::string story_edit(edit_order& what) {
         planned_edit e;
@@ -413,7 +404,7 @@ private:
         e.is_required = word == "require";
         e.kind = static_cast<expectation::what>(what.value_or(0));
         const auto place = probe_named(name);
-        const bool is_whole = e.of_probe() ? place.has_value() : parse_whole(name, e.number);
+        const bool is_whole = e.of_probe() ? place.has_value() : parse_into(name, e.number);
         if (!what || !e.of_run() || !is_whole) return word + ": want reached PROBE, not-reached PROBE or events LIMIT";
         if (e.of_probe()) e.place = *place;
         out_.what.expected.push_back(e);
@@ -428,19 +419,19 @@ private:
         std::string_view who = next();
         const bool of_operation = who.starts_with('o');
         if (of_operation) who.remove_prefix(1);
-        const bool named = parse_whole(who, of_operation ? e.number : e.node.value);
+        const bool named = parse_into(who, of_operation ? e.number : e.node.value);
         const auto what = place_of(next(), expectation_names);
         e.kind = static_cast<expectation::what>(what.value_or(0));
         if (!named || !what || e.of_run() || of_operation != e.of_operation())
             return word + ": want a node or an operation and its state, such as \"2 leads\" or \"o7 answered\"";
-        if (e.has_number() && !parse_whole(next(), e.number))
+        if (e.has_number() && !parse_into(next(), e.number))
             return word + " " + std::string(expectation_names[*what]) + ": want a number";
         if (e.kind == expectation::what::has) {
             e.path = next();
             if (!is_edited_path(e.path)) return word + " has: want a path below the directory";
             if (peek() == "mode") {
                 next();
-                if (!parse_octal(next(), e.mode.emplace()) || *e.mode > 07777)
+                if (!parse_into(next(), e.mode.emplace(), 8) || *e.mode > 07777)
                     return word + " has: want a mode such as 644";
             }
         }
@@ -467,7 +458,7 @@ private:
             else if (peek() == "next") who.next = true;
             else if (peek() == "it") who.it = true;
             else if (peek() == "others") who.others = true;
-            else if (parse_whole(peek(), id)) who.ids.insert(node_id(id));
+            else if (parse_into(peek(), id)) who.ids.insert(node_id(id));
             else break;
         }
         if (who.ids.contains(no_node) || (who.others && (who.leader || who.next || who.it || !who.ids.empty())))
@@ -503,13 +494,13 @@ private:
             if (how != "power" && how != "process") return "crash: want process or power";
             if (peek() == "call" || peek() == "sync") {
                 f.at_sync = next() == "sync";
-                if (!parse_whole(next(), f.call)) return "crash: call and sync want a number";
+                if (!parse_into(next(), f.call)) return "crash: call and sync want a number";
                 if (f.call == 0) return "crash: calls are counted from 1";
             }
             if (next() != "down" || !parse_duration(next(), f.lasts)) return "crash: want \"down\" and a time";
         } else {
             const fault_grammar& g = fault_grammars[static_cast<std::size_t>(f.kind)];
-            if (g.by && (next() != "by" || !parse_signed(next(), f.by)))
+            if (g.by && (next() != "by" || !parse_into(next(), f.by)))
                 return std::string(g.name) + ": want \"by\" and a number";
             if (g.by && (f.by < g.low || f.by > g.high))
                 return std::string(g.name) + ": want a number from " + std::to_string(g.low) + " to " +

@@ -1,9 +1,10 @@
 // A line `step` of a scenario: a command for the user's machine, a time or a snapshot. See docs/scenarios.md.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
+
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -47,24 +48,20 @@ struct script_line {
 /// `words` are those after "step".
 inline std::optional<script_line> parse_script_line(std::span<const std::string_view> words) {
     constexpr std::uint64_t index_and_time_max = std::uint64_t{1} << 62;
-    const auto read = [](std::string_view word, auto& number, int base) {
-        const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number, base);
-        return error == std::errc{} && end == word.data() + word.size();
-    };
     const auto verb = std::ranges::find(script_verb_names, words.empty() ? std::string_view() : words[0]);
     if (verb == script_verb_names.end()) return std::nullopt;
     script_line line{static_cast<script_verb>(verb - script_verb_names.begin())};
     if (words.size() != (line.verb == script_verb::apply ? 5U : line.has_time() ? 3U : 1U)) return std::nullopt;
-    if (line.has_time() && !(read(words[1], line.index, 10) && read(words[2], line.nanoseconds, 10)))
+    if (line.has_time() && !(parse_into(words[1], line.index) && parse_into(words[2], line.nanoseconds)))
         return std::nullopt;
     if (std::max(line.index, line.nanoseconds) > index_and_time_max) return std::nullopt;
     if (line.verb != script_verb::apply) return line;
 
     const std::string_view hex = words[4];
-    if (!read(words[3], line.version, 10) || !hex.starts_with('x') || hex.size() % 2 == 0) return std::nullopt;
+    if (!parse_into(words[3], line.version) || !hex.starts_with('x') || hex.size() % 2 == 0) return std::nullopt;
     for (std::size_t at = 1; at < hex.size(); at += 2) {
         unsigned char byte = 0;
-        if (!read(hex.substr(at, 2), byte, 16)) return std::nullopt;
+        if (!parse_into(hex.substr(at, 2), byte, 16)) return std::nullopt;
         line.bytes += static_cast<char>(byte);
     }
     return line;

@@ -3,13 +3,13 @@
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/cluster/groups/host_options.hpp>
 #include <lockstep/cluster/member/start_result.hpp>
 #include <lockstep/cluster/node/state/copied_state.hpp>
 #include <lockstep/cluster/node/state/member_files.hpp>
 #include <lockstep/storage/make_directories.hpp>
 
-#include <charconv>
 #include <map>
 #include <optional>
 #include <string>
@@ -172,8 +172,7 @@ private:
         for (const directory_item& item : *items) {
             if (!item.name.starts_with(prefix)) continue;
             const std::string digits = item.name.substr(prefix.size());
-            group_id group;
-            std::from_chars(digits.data(), digits.data() + digits.size(), group.value);
+            const group_id group(parse_number<std::uint64_t>(digits).value_or(0));
             if (digits == std::to_string(group.value)) found.push_back(group);
         }
         return found;

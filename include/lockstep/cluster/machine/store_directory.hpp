@@ -2,12 +2,12 @@
 // the suffix `.new` holds the machine. One with the suffix holds a checkpoint that is being made or received. Blocking.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/cluster/machine/byte_pipes.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/storage/make_directories.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <set>
 #include <string>
@@ -119,8 +119,7 @@ private:
     /// 0 for a name that the node has not given.
     static std::uint64_t number_of(std::string_view name) {
         if (name.ends_with(new_suffix)) name.remove_suffix(new_suffix.size());
-        std::uint64_t number = 0;
-        std::from_chars(name.data(), name.data() + name.size(), number);
+        const std::uint64_t number = parse_number<std::uint64_t>(name).value_or(0);
         return std::to_string(number) == name ? number : 0;
     }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/history_json.hpp>
 #include <lockstep/folder/http/history_source.hpp>
 
@@ -113,7 +114,8 @@ inline admin_answer foreign_index_answer(log_index index, const history::extent&
 inline admin_reaction get_events(const shared_history& source, const query& given, const http_request& asked) {
     const history::extent range = source->reader->range();
     const std::string_view resumed = asked["Last-Event-ID"];
-    const auto after = resumed.empty() ? given.number("after", range.newest.value) : parse_number(resumed);
+    const auto after =
+        resumed.empty() ? given.number("after", range.newest.value) : parse_number<std::uint64_t>(resumed);
     if (!after) return admin_answer::failure(http_status::bad_request, "after and Last-Event-ID must be an index");
     if (*after < range.oldest.value) return source->refusal(history::refusal::too_old);
     const bool tells_position = std::string_view(asked["Accept"]).find("text/event-stream") != std::string_view::npos;

@@ -3,6 +3,7 @@
 
 #include <lockstep/admin/escapes.hpp>
 #include <lockstep/admin/url_text.hpp>
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/query.hpp>
 #include <lockstep/folder/node/locks/lock_service.hpp>
 
@@ -46,7 +47,7 @@ inline std::optional<lock_event> read_lock_line(std::string_view line) {
     lock_event event{static_cast<lock_event::what>(found - lock_words.begin())};
     const std::string_view rest = line.substr(std::min(word.size() + 1, line.size()));
     if (event.kind != lock_event::what::granted) event.text = rest;
-    else if (const auto fence = parse_number(rest)) event.fence = *fence;
+    else if (const auto fence = parse_number<std::uint64_t>(rest)) event.fence = *fence;
     else return std::nullopt;
     return event;
 }

@@ -2,6 +2,7 @@
 // Also the two routes that serve it: POST /unlock and POST /replaced.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/admin_route.hpp>
 #include <lockstep/folder/http/lock_lines.hpp>
 #include <lockstep/folder/tree/locks.hpp>
@@ -109,7 +110,7 @@ public:
 
 private:
     static bool read_time(const std::string& text, duration& time) {
-        const auto ms = parse_number(text);
+        const auto ms = parse_number<std::uint64_t>(text);
         if (!ms || *ms > time_ms_max) return text.empty();
         time = std::chrono::milliseconds(*ms);
         return true;

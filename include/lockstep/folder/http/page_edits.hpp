@@ -1,6 +1,7 @@
 // POST /page-restore and POST /page-resolve: the only requests that edit files. API: docs/http_api.md.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/admin_route.hpp>
 
 #include <cstdint>
@@ -31,7 +32,8 @@ using page_editor = unique_function<void(const page_edit&, unique_function<void(
 namespace detail {
 
 inline admin_reaction begin_edit(const std::shared_ptr<page_editor>& editor, page_edit::what kind, const query& given) {
-    const auto at = parse_number(given.text("at")), seen = parse_number(given.text("seen"));
+    const auto at = parse_number<std::uint64_t>(given.text("at")),
+               seen = parse_number<std::uint64_t>(given.text("seen"));
     if (given.path().empty() || !seen)
         return admin_answer::failure(http_status::bad_request, "path is required, and seen must be an index");
     if (kind == page_edit::what::restore && !at)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/admin/url_text.hpp>
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/tree/tree_path.hpp>
 
 #include <algorithm>
@@ -48,7 +49,7 @@ public:
     /// Returns nothing if the value is not a number.
     std::optional<std::uint64_t> number(std::string_view name, std::uint64_t if_left_out) const {
         const std::string given = text(name);
-        return given.empty() ? if_left_out : parse_number(given);
+        return given.empty() ? if_left_out : parse_number<std::uint64_t>(given);
     }
 
 private:

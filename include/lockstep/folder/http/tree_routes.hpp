@@ -1,6 +1,7 @@
 // GET /tree, GET /conflicts, GET /file and GET /copy: the directory at one moment. API: docs/http_api.md.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/http/conflict_listing.hpp>
 #include <lockstep/folder/http/history_json.hpp>
 #include <lockstep/folder/http/history_source.hpp>
@@ -27,7 +28,7 @@ using entry_answerer = void (*)(const shared_history&, past_entry, answer_taker)
 inline admin_reaction with_entry(const shared_history& source, const query& given, entry_answerer answer_with) {
     history::moment at;
     const std::string when = given.text("at");
-    if (const auto index = parse_number(when)) at.index = log_index(*index);
+    if (const auto index = parse_number<std::uint64_t>(when)) at.index = log_index(*index);
     else at.time_ms = parse_rfc3339(when);
     if (!when.empty() && !at.index && !at.time_ms)
         return admin_answer::failure(http_status::bad_request,

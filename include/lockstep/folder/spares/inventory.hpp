@@ -2,12 +2,12 @@
 // or from cutting a file whose manifest is unknown.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/content/cutter.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/folder/spares/context.hpp>
 
-#include <charconv>
 #include <deque>
 
 namespace lockstep::spares {
@@ -17,11 +17,8 @@ inline std::optional<content_hash> hash_in(std::string_view name, std::string_vi
                                            std::string_view suffix = {}) {
     content_hash hash;
     if (name.size() != prefix.size() + 2 * hash.bytes.size() + suffix.size()) return std::nullopt;
-    const char* digits = name.data() + prefix.size();
-    for (std::uint8_t& byte : hash.bytes) {
-        (void)std::from_chars(digits, digits + 2, byte, 16);
-        digits += 2;
-    }
+    for (std::size_t i = 0; i < hash.bytes.size(); ++i)
+        if (!parse_into(name.substr(prefix.size() + 2 * i, 2), hash.bytes[i], 16)) return std::nullopt;
     return name == std::string(prefix) + hash.to_string() + std::string(suffix) ? std::optional(hash) : std::nullopt;
 }
 

@@ -2,12 +2,13 @@
 
 #include <lockstep/os/asio_streams.hpp>
 
+#include <lockstep/base/parse_number.hpp>
+
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/error.hpp>
 #include <boost/asio/write.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <memory>
 #include <utility>
@@ -57,10 +58,9 @@ LOCKSTEP_DECL result<host_and_port> split_address(std::string_view address) {
     } else if (host.find(':') != std::string_view::npos) {
         return error_code(errc::address_invalid);
     }
-    host_and_port parts{std::string(host), 0};
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), parts.port);
-    if (error != std::errc() || end != digits.data() + digits.size()) return error_code(errc::address_invalid);
-    return parts;
+    const auto port = parse_number<std::uint16_t>(digits);
+    if (!port) return error_code(errc::address_invalid);
+    return host_and_port{std::string(host), *port};
 }
 
 LOCKSTEP_DECL void tune_socket(int socket, duration unacknowledged_max) noexcept {

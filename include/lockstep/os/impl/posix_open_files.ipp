@@ -1,12 +1,12 @@
 // posix_file_system: the files that /proc shows open, through descriptors and shared mappings.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/os/impl/posix_calls.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
 #include <unistd.h>
 
-#include <charconv>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -56,9 +56,8 @@ inline void add_if_shared(std::string_view line, std::vector<open_inode>& files)
         field = line.substr(0, line.find(' '));
         line.remove_prefix(std::min(line.size(), field.size() + 1));
     }
-    const std::string_view permissions = fields[1], number = fields[4];
-    std::uint64_t inode = 0;
-    (void)std::from_chars(number.data(), number.data() + number.size(), inode);
+    const std::string_view permissions = fields[1];
+    const std::uint64_t inode = parse_number<std::uint64_t>(fields[4]).value_or(0);
     if (permissions.ends_with('s') && inode != 0) files.push_back({open_inode::any_device, inode});
 }
 

@@ -2,8 +2,9 @@
 
 #include <sim/commands/history/history_file.hpp>
 
+#include <lockstep/base/parse_number.hpp>
+
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 
@@ -23,12 +24,6 @@ std::string for_each_line(std::string_view text, F f) {
             return "line " + std::to_string(number) + ": " + wrong;
     }
     return {};
-}
-
-template <class Number>
-bool read_number(std::string_view text, Number& out) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-    return error == std::errc{} && end == text.data() + text.size();
 }
 
 inline constexpr std::string_view blanks = " \t";
@@ -101,7 +96,7 @@ public:
         if (take_word(text) != "-") return {};
         const std::string_view who = take_word(text), what = take_word(text), action = take_word(text), value = text;
         std::uint64_t client = 0;
-        if (!read_number(who, client)) return {};
+        if (!parse_into(who, client)) return {};
         if (what == ":invoke") return call(client, at, action, value);
         auto* const op = calls_.end(client);
         if (!op) return "client " + std::to_string(client) + " completes an operation that it did not invoke";
@@ -147,13 +142,13 @@ private:
             in.what = kind::read;
         } else if (action == ":write") {
             in.what = kind::write;
-            if (!read_number(value, in.value)) return "\"" + std::string(value) + "\" is not a number";
+            if (!parse_into(value, in.value)) return "\"" + std::string(value) + "\" is not a number";
         } else if (action == ":cas") {
             in.what = kind::compare_and_set;
             const bool is_pair = value.size() > 2 && value.starts_with('[') && value.ends_with(']');
             std::string_view second = is_pair ? value.substr(1, value.size() - 2) : std::string_view{};
             const std::string_view first = take_word(second);
-            if (!read_number(first, in.expected) || !read_number(second, in.value))
+            if (!parse_into(first, in.expected) || !parse_into(second, in.value))
                 return "\"" + std::string(value) + "\" is not a pair of numbers";
         } else {
             return "\"" + std::string(action) + "\" is not a register operation";
@@ -169,7 +164,7 @@ private:
             return done.value == op.input.value && done.expected == op.input.expected ? std::string{}
                                                                                       : another(op.client);
         }
-        if (value != "nil" && !read_number(value, op.output.value.emplace()))
+        if (value != "nil" && !parse_into(value, op.output.value.emplace()))
             return "\"" + std::string(value) + "\" is not a number";
         return {};
     }
@@ -187,7 +182,7 @@ public:
                    action = field(text, ":f ", false);
         const auto key = field(text, ":key ", true), value = field(text, ":value ", true);
         std::uint64_t client = 0;
-        if (!who || !what || !action || !key || !read_number(*who, client)) return "not a valid operation";
+        if (!who || !what || !action || !key || !parse_into(*who, client)) return "not a valid operation";
         if (*what == ":invoke") {
             using kind = testing::text_map_model::action;
             testing::text_map_model::input in{kind::get, std::string(*key), std::string(value.value_or(""))};

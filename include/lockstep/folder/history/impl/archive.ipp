@@ -1,10 +1,10 @@
 #pragma once
 
 #include <lockstep/base/assert.hpp>
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/history/archive.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 
 namespace lockstep::history {
@@ -19,12 +19,6 @@ inline std::string segment_name(log_index first) {
     constexpr std::size_t digits = 20;
     const std::string number = std::to_string(first.value);
     return std::string(digits - number.size(), '0') + number;
-}
-
-inline std::optional<log_index> index_in(std::string_view text) {
-    log_index index;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), index.value);
-    return error == std::errc{} && end == text.data() + text.size() ? std::optional(index) : std::nullopt;
 }
 
 inline std::size_t weight_of(const stored_record& r) noexcept { return std::max<std::size_t>(r.edits.size(), 1); }
@@ -114,8 +108,8 @@ LOCKSTEP_DECL result<log_index> archive::find_files() {
         if (name.starts_with(detail::purged_prefix)) {
             if (!purged_name_.empty()) (void)files_->remove(purged_name_);
             purged_name_ = name;
-            purged = detail::index_in(name.substr(detail::purged_prefix.size())).value_or(log_index{});
-        } else if (detail::index_in(name) || name == detail::unfinished_name) {
+            purged = log_index(parse_number<std::uint64_t>(name.substr(detail::purged_prefix.size())).value_or(0));
+        } else if (parse_number<std::uint64_t>(name) || name == detail::unfinished_name) {
             const auto read = files_->read(name, segment::head_bytes);
             if (holds_up_start(read.error())) return read.error();
             const auto found = read && name != detail::unfinished_name ? segment::open(read->bytes) : std::nullopt;

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/base/sha256.hpp>
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -26,8 +26,8 @@ struct aside_version {
 inline std::optional<aside_version> aside_version_of(std::string_view name) {
     const auto mark = name.rfind(".~");
     if (mark == name.npos || mark == 0) return std::nullopt;
-    aside_version version{std::string(name.substr(0, mark))};
-    std::from_chars(name.data() + mark + 2, name.data() + name.size(), version.number);
+    const std::string_view digits = name.substr(mark + 2, name.find('~', mark + 2) - (mark + 2));
+    aside_version version{std::string(name.substr(0, mark)), parse_number<std::uint64_t>(digits).value_or(0)};
     if (version.number == 0 || version.name() != name) return std::nullopt;
     return version;
 }

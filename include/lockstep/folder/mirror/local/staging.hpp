@@ -2,10 +2,10 @@
 // checked before they are deleted, so that a user's write at the last moment is not lost.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -44,8 +44,7 @@ inline std::optional<entry_id> entry_of_parked(std::string_view name) {
     std::string_view rest = name.substr(parked_prefix.size());
     for (std::uint64_t* number : {&id.session.node.value, &id.session.number, &id.sequence}) {
         const auto end = std::min(rest.find('-'), rest.size());
-        const auto [stop, error] = std::from_chars(rest.data(), rest.data() + end, *number);
-        if (error != std::errc{} || stop != rest.data() + end) return std::nullopt;
+        if (!parse_into(rest.substr(0, end), *number)) return std::nullopt;
         rest.remove_prefix(std::min(end + 1, rest.size()));
     }
     return parked_name(id) == name ? std::optional(id) : std::nullopt;

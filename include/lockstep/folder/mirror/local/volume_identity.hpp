@@ -3,9 +3,9 @@
 // volume, and in the local record of its top directory. Blocking.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 
-#include <charconv>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -29,9 +29,8 @@ result<std::uint64_t> volume_identity(FileSystem& fs, typename FileSystem::direc
     if (!bytes) return bytes.error();
     const std::string_view text = as_text(byte_view(*bytes));
     if (!text.starts_with(volume_identity_head)) return make_error_code(errc::corrupt);
-    std::uint64_t number = 0;
-    const char* const digits = text.data() + volume_identity_head.size();
-    std::from_chars(digits, text.data() + text.size(), number);
+    const std::string_view line = text.substr(volume_identity_head.size());
+    const std::uint64_t number = parse_number<std::uint64_t>(line.substr(0, line.find('\n'))).value_or(0);
     if (number == 0 || text != volume_identity_text(number)) return make_error_code(errc::corrupt);
     return number;
 }

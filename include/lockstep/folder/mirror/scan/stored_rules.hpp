@@ -1,11 +1,11 @@
 // What a node stores about ignore rules for its next start. Format: docs/internals/formats/commands.md. Pure.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/folder/mirror/local/withheld_paths.hpp>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -49,12 +49,7 @@ inline stored_rules decode_rules(std::string_view bytes) {
         bytes.remove_prefix(std::min(bytes.size(), text.size() + 1));
         return text;
     };
-    const auto number = [&] {
-        const std::string text = field();
-        std::uint64_t value = 0;
-        std::from_chars(text.data(), text.data() + text.size(), value);
-        return value;
-    };
+    const auto number = [&] { return parse_number<std::uint64_t>(field()).value_or(0); };
     stored_rules stored;
     while (!bytes.empty()) {
         if (const std::string text = field(); !text.empty()) {

@@ -2,8 +2,9 @@
 // rebooted, and how the last run has ended. Pure.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
+
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -36,12 +37,7 @@ struct boot_note {
             text.remove_prefix(std::min(text.size(), first.size() + 1));
             return first;
         };
-        const auto number = [&line] {
-            const std::string_view digits = line();
-            std::uint64_t value = 0;
-            (void)std::from_chars(digits.data(), digits.data() + digits.size(), value);
-            return value;
-        };
+        const auto number = [&line] { return parse_number<std::uint64_t>(line()).value_or(0); };
         return {
             std::string(line()), std::string(line()), number() != 0, number() != 0, number() != 0, number(), number(),
             std::string(line())};

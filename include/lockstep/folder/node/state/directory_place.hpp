@@ -2,12 +2,12 @@
 // `.lockstep/place` stores its own birth time and Btrfs subvolume. No copy preserves both. Blocking.
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/cluster/node/state/copied_state.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/folder/mirror/local/shortage.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
-#include <charconv>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -35,10 +35,10 @@ bool was_put_back(FileSystem& fs, typename FileSystem::directory& control) {
     const auto written = sync::detail::conclusive(storage::read_file(fs, control, place_file_name));
     if (!written) return false;
     const std::string_view text = as_text(byte_view(*written));
-    const char* const end = text.data() + text.size();
+    const auto space = text.find(' ');
     identity_file written_to;
-    const char* const rest = std::from_chars(text.data(), end, written_to.birth_ns).ptr;
-    if (rest != end) std::from_chars(rest + 1, end, written_to.subvolume);
+    parse_into(text.substr(0, space), written_to.birth_ns);
+    if (space != text.npos) parse_into(text.substr(space + 1), written_to.subvolume);
     return sync::detail::conclusive(detail::find_origin(fs, control, place_file_name, written_to)) ==
            detail::file_origin::copy;
 }
