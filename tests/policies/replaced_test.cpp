@@ -1,5 +1,6 @@
-// A shared folder whose transport, log storage and watcher are replaced, each by naming one type.
+// A shared folder whose transport, log storage, watcher and file system are replaced, each by naming one type.
 #include <tests/embed/folder_cluster.hpp>
+#include <tests/policies/minimal_file_system.hpp>
 
 #include <atomic>
 
@@ -18,6 +19,7 @@ struct counting_transport : standard_policies::transport {
 };
 
 struct replaced : standard_policies {
+    using file_system = testing::minimal_file_system;
     using transport = counting_transport;
     using log_storage = storage::memory_log<runtime>;
     using watcher = polling_watcher<runtime>;
@@ -30,7 +32,7 @@ static_assert(folder_policies<only_inotify>);
 
 }  // namespace
 
-TEST_CASE("a shared folder runs on a replaced transport, log storage and watcher") {
+TEST_CASE("a shared folder runs on a replaced transport, log storage and watcher, and a minimal file system") {
     embed_test::folder_cluster<replaced> nodes(3);
     for (auto& [id, options] : nodes.options) options.log_bytes_max = 16 << 10;
     nodes.start_all();

@@ -1,4 +1,5 @@
 // The `file_system` concept: the POSIX file system calls that the library uses, relative to open directories.
+// with_defaults.hpp shows what takes the place of a missing optional call.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -150,14 +151,6 @@ concept reuses_status = requires(F& fs, const typename F::directory& dir, std::s
     { fs.status_at(dir, name, known) } -> std::same_as<result<file_status>>;
 };
 
-/// Returns the status of a file. `known` is an earlier status that meets the precondition above, or nullptr.
-template <class F>
-result<file_status> status_at(F& fs, typename F::directory& dir, std::string_view name, const file_status* known) {
-    if constexpr (reuses_status<F>)
-        if (known) return fs.status_at(dir, name, *known);
-    return fs.status_at(dir, name);
-}
-
 /// Optional: a `file_system` may name the kind of network or shared file system that holds a directory, such as "NFS".
 /// Other machines can change files there without causing events on this one. Empty for a local file system.
 template <class F>
@@ -235,13 +228,6 @@ concept tells_lost_names = requires(F& fs, const typename F::directory& dir, std
                                     const typename F::file& file) {
     { fs.has_lost_name(dir, name, file) } -> std::same_as<bool>;
 };
-
-/// Whether `file` has lost its name. False if the file system does not say.
-template <class F>
-bool has_lost_name(F& fs, const typename F::directory& dir, std::string_view name, const typename F::file& file) {
-    if constexpr (tells_lost_names<F>) return fs.has_lost_name(dir, name, file);
-    return false;
-}
 
 /// Optional: a `file_system` may turn the path of an existing directory into an absolute one.
 template <class F>
@@ -345,22 +331,18 @@ enum class mapped_writes : std::uint8_t {
     unstamped,  ///< the files are in memory: they are cheap to read, and no disk can damage them
 };
 
-namespace detail {
 /// Optional: a `file_system` may tell that for the volume of a directory.
 template <class F>
-mapped_writes mapped_writes_in(F& fs, const typename F::directory& dir) {
-    if constexpr (requires { fs.mapped_writes_in(dir); }) return fs.mapped_writes_in(dir);
-    else return mapped_writes::unknown;
-}
+concept tells_mapped_writes = requires(F& fs, const typename F::directory& dir) {
+    fs.mapped_writes_in(dir);
+};
 
 /// Optional: a `file_system` may name the mount of the volume of a directory, by a word that changes whenever unsynced
 /// writes to it may have been lost without a boot. Empty if that is unknown.
 template <class F>
-std::string mount_id(F& fs, const typename F::directory& dir) {
-    if constexpr (requires { fs.mount_id(dir); }) return fs.mount_id(dir);
-    else return {};
-}
-}  // namespace detail
+concept names_mounts = requires(F& fs, const typename F::directory& dir) {
+    fs.mount_id(dir);
+};
 
 /// A file that a program has open, by the numbers of its file_status.
 struct open_inode {
@@ -432,13 +414,12 @@ result<typename F::directory> open_state_directory(F& fs, const std::string& nat
     return fs.open_directory(native_path);
 }
 
-/// Like set_mode(). Optional: if the group's bits change, a `file_system` may give an ACL the mask that a new file with
-/// this mode gets in `parent`.
+/// Optional: set_mode_in() is like set_mode() for an open file or directory. If the group's bits change, it gives an ACL
+/// the mask that a new file with this mode gets in `parent`.
 template <class F, class Handle>
-result<> set_mode_in(F& fs, [[maybe_unused]] const typename F::directory& parent, Handle& opened, std::uint32_t mode) {
-    if constexpr (requires { fs.set_mode_in(parent, opened, mode); }) return fs.set_mode_in(parent, opened, mode);
-    else return fs.set_mode(opened, mode);
-}
+concept inherits_masks = requires(F& fs, const typename F::directory& parent, Handle& opened, std::uint32_t mode) {
+    fs.set_mode_in(parent, opened, mode);
+};
 
 /// The result of copying or inheriting attributes.
 struct attributes_given {

@@ -8,8 +8,8 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/record_list.hpp>
 #include <lockstep/base/unique_function.hpp>
-#include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/log_storage.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/storage/journal_format.hpp>
 #include <lockstep/storage/journal_reader.hpp>
 #include <lockstep/storage/reserve.hpp>
@@ -212,7 +212,7 @@ public:
     bool was_taken_away() {
         if (!file_ || failed_) return false;
         const auto held = fs_.status(*file_);
-        return has_lost_name(fs_, dir_, name_, *file_) || (held && held->size < size_);
+        return with_defaults(fs_).has_lost_name(dir_, name_, *file_) || (held && held->size < size_);
     }
     /// The error that all later calls return, if any.
     const error_code& failed() const noexcept { return failed_; }

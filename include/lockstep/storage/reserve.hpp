@@ -6,7 +6,7 @@
 #include <lockstep/base/endian.hpp>
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/random.hpp>
-#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -140,14 +140,10 @@ private:
     }
 
     /// Takes the space of a piece without writing it. ZFS accepts that call and takes none, so the result is checked.
-    bool allocate([[maybe_unused]] directory& dir, [[maybe_unused]] const std::string& name,
-                  [[maybe_unused]] typename FileSystem::file& file) {
-        if constexpr (allocates_space<FileSystem> && requires { fs_.allocated_bytes_at(dir, name); }) {
-            if (!fs_.allocate(file, piece_bytes_)) return false;
-            const auto taken = fs_.allocated_bytes_at(dir, name);
-            return taken && *taken >= piece_bytes_;
-        }
-        return false;
+    bool allocate(directory& dir, const std::string& name, typename FileSystem::file& file) {
+        if (!with_defaults(fs_).allocate(file, piece_bytes_)) return false;
+        const auto taken = with_defaults(fs_).allocated_bytes_at(dir, name);
+        return taken && *taken >= piece_bytes_;
     }
 
     /// Zeros would take no space on a file system that compresses.

@@ -3,7 +3,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
-#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/storage/wal_blocks.hpp>
 #include <lockstep/storage/wal_format.hpp>
 #include <lockstep/storage/wal_recovery.hpp>
@@ -308,9 +308,8 @@ private:
     /// After a failure, the current segment is written through the page cache.
     void open_synchronous() {
         synchronous_.reset();
-        if constexpr (writes_synchronously<FileSystem>)
-            if (auto opened = fs_.open_synchronous(dir_, wal_format::segment_name(current_)))
-                synchronous_.emplace(std::move(*opened));
+        if (auto opened = with_defaults(fs_).open_synchronous(dir_, wal_format::segment_name(current_)))
+            synchronous_.emplace(std::move(*opened));
     }
 
     /// Extends the buffer with the zeros that follow it on the disk, to the end of a block. Preallocated blocks are not
@@ -356,7 +355,7 @@ private:
         const std::string name = wal_format::segment_name(current_);
         if (auto error = synchronous_ ? write_synchronously(name) : write_and_sync(name); error.code) return error;
         // The next start would not find these appends, so they must not count as durable.
-        if (has_lost_name(fs_, dir_, name, *file_))
+        if (with_defaults(fs_).has_lost_name(dir_, name, *file_))
             return failure(errc::not_found, name, "another program removed or replaced it");
         usual_write_bytes_ = (15 * usual_write_bytes_ + std::min(end - offset_, 2 * large_write_bytes)) / 16;
         offset_ = end;
@@ -460,9 +459,8 @@ private:
             if (made.error() == errc::already_exists) return remove_unfinished();
             if (!made) return failure(made.error(), wal_unfinished_name, "cannot create");
             unfinished_.emplace(unfinished{std::move(*made), 0});
-            if constexpr (allocates_space<FileSystem>)
-                if (usual_write_bytes_ >= large_write_bytes && fs_.allocate(unfinished_->handle, size))
-                    unfinished_->size = size;
+            if (usual_write_bytes_ >= large_write_bytes && with_defaults(fs_).allocate(unfinished_->handle, size))
+                unfinished_->size = size;
         }
         if (unfinished_->size < size) {
             return extend(unfinished_->handle, unfinished_->size, size, wal_unfinished_name);

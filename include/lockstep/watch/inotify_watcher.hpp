@@ -10,11 +10,11 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
-#include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/kernel_events.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/watcher.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/watch/file_watches.hpp>
 
 #include <map>
@@ -350,20 +350,15 @@ private:
     }
 
     void check_sharing(const std::string& path, const directory& dir) {
-        if constexpr (tells_sharing<FileSystem>) {
-            if (counters_.polling || told_shared_) return;
-            const std::string kind = fs_.sharing(dir);
-            if (kind.empty()) return;
-            sometimes(probe::shared_file_system_found);
-            told_shared_ = true;
-            const std::string what = (path.empty() ? "the directory" : path) +
-                                     " is on a network or shared file system (" + kind +
-                                     "), where the kernel reports no changes made by other machines: ";
-            if (options_.polls_shared) start_polling(what + "scanning for them every few seconds");
-            else
-                tell(what +
-                     "only the periodic full scan finds them (the automatic watcher would scan every few seconds)");
-        }
+        if (counters_.polling || told_shared_) return;
+        const std::string kind = with_defaults(fs_).sharing(dir);
+        if (kind.empty()) return;
+        sometimes(probe::shared_file_system_found);
+        told_shared_ = true;
+        const std::string what = (path.empty() ? "the directory" : path) + " is on a network or shared file system (" +
+                                 kind + "), where the kernel reports no changes made by other machines: ";
+        if (options_.polls_shared) start_polling(what + "scanning for them every few seconds");
+        else tell(what + "only the periodic full scan finds them (the automatic watcher would scan every few seconds)");
     }
 
     void give_up_watching() {

@@ -1,6 +1,7 @@
 // spares::files on a `file_system`.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/large/file_builder.hpp>
 #include <lockstep/folder/mirror/local/directory_sync.hpp>
 #include <lockstep/folder/mirror/local/volumes.hpp>
@@ -130,9 +131,7 @@ private:
             const auto writers = fs.has_writers(file);
             return writers && *writers;
         }
-        void release_cache([[maybe_unused]] std::uint64_t bytes) override {
-            if constexpr (releases_cache<FileSystem>) fs.release_cache(file, 0, bytes);
-        }
+        void release_cache(std::uint64_t bytes) override { with_defaults(fs).release_cache(file, 0, bytes); }
 
         FileSystem& fs;
         file_type file;

@@ -8,7 +8,7 @@
 #include <lockstep/cluster/codec/state.hpp>
 #include <lockstep/cluster/member/start/outdated_state.hpp>
 #include <lockstep/cluster/member/start_result.hpp>
-#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
 #include <string>
@@ -19,19 +19,11 @@ namespace lockstep {
 
 inline constexpr std::string_view identity_file_name = "identity";
 
-/// The Btrfs subvolume that holds a directory. 0: not on Btrfs, or the file system does not say.
-template <file_system FileSystem>
-std::uint64_t subvolume_of(FileSystem& fs, typename FileSystem::directory& directory) {
-    if constexpr (numbers_subvolumes<FileSystem>) return fs.subvolume_number(directory);
-    return 0;
-}
-
 /// A substitute for the birth time on file systems that store none: the inode's generation number, or 0 if unknown. The
 /// number is negated to distinguish it from a real birth time.
 template <file_system FileSystem>
 std::int64_t birth_substitute(FileSystem& fs, const typename FileSystem::file& file) {
-    if constexpr (tells_generations<FileSystem>) return -std::int64_t{fs.generation(file)};
-    return 0;
+    return -std::int64_t{with_defaults(fs).generation(file)};
 }
 
 /// Returns the inode number, birth time and Btrfs subvolume of a file. Together they distinguish it from its copies.
@@ -39,7 +31,7 @@ template <file_system FileSystem>
 identity_file identify_file(FileSystem& fs, typename FileSystem::directory& directory,
                             const typename FileSystem::file& file, const file_status& status) {
     return {status.inode, status.birth_ns != 0 ? status.birth_ns : birth_substitute(fs, file),
-            subvolume_of(fs, directory)};
+            with_defaults(fs).subvolume_number(directory)};
 }
 
 /// Fails with not_found if there is no identity file. Blocking.
@@ -71,10 +63,9 @@ template <file_system FileSystem>
 result<file_origin> find_origin(FileSystem& fs, typename FileSystem::directory& directory, std::string_view name,
                                 const identity_file& written_to) {
     using enum file_origin;
-    if constexpr (tells_sharing<FileSystem>)
-        if (!fs.sharing(directory).empty()) return original;
+    if (!with_defaults(fs).sharing(directory).empty()) return original;
     // A Btrfs snapshot preserves birth times, so only the subvolume number reveals such a copy.
-    const std::uint64_t subvolume = subvolume_of(fs, directory);
+    const std::uint64_t subvolume = with_defaults(fs).subvolume_number(directory);
     if (written_to.subvolume != 0 && subvolume != 0 && subvolume != written_to.subvolume) return copy;
     const auto file = fs.status_at(directory, name);
     if (!file) return file.error();

@@ -8,6 +8,7 @@
 #include <lockstep/cluster/node/state/member_files.hpp>
 #include <lockstep/cluster/node/state/state_files.hpp>
 #include <lockstep/concepts/subdirectory.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
 #include <cstdint>
@@ -79,7 +80,7 @@ result<> rescue_state(FileSystem& fs, typename FileSystem::directory& state, con
     LOCKSTEP_TRY(storage::detail::replace_durably(fs, *place, journal_file_name,
                                                   [&](auto& copy) { return detail::copy_content(fs, journal, copy); }));
     // The first and the eighth line of the note (docs/internals/formats/journal.md).
-    const std::string mount = detail::mount_id(fs, state);
+    const std::string mount = with_defaults(fs).mount_id(state);
     const std::string note = fs.boot_id() + std::string(7, '\n') + (mount.empty() ? "" : mount + " ");
     LOCKSTEP_TRY(storage::replace_file_durably(fs, *place, boot_file_name, as_bytes(note)));
     if (log) LOCKSTEP_TRY(storage::replace_file_durably(fs, *place, rescued_log_name, as_bytes(describe_files(*log))));

@@ -2,7 +2,7 @@
 // names twice. So a name with another inode was replaced by another program, as `sed -i` does. Blocking.
 #pragma once
 
-#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/storage/pack_format.hpp>
 #include <lockstep/storage/wal_format.hpp>
 
@@ -35,11 +35,9 @@ result<state_files> list_state_files(FileSystem& fs, typename FileSystem::direct
     if (!items && items.error() == errc::not_found) return files;
     if (!items) return items.error();
     for (const directory_item& item : *items) LOCKSTEP_TRY(add(*place, item, files));
-    if constexpr (tells_sharing<FileSystem>) {
-        // A network file system may renumber the inodes of closed files.
-        if (!fs.sharing(*place).empty())
-            for (auto& [unused, file] : files) file = {.size = file.size};
-    }
+    // A network file system may renumber the inodes of closed files.
+    if (!with_defaults(fs).sharing(*place).empty())
+        for (auto& [unused, file] : files) file = {.size = file.size};
     return files;
 }
 

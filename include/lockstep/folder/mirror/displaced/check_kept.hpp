@@ -4,6 +4,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/displaced/kept_files.hpp>
 #include <lockstep/folder/mirror/local/keep.hpp>
 #include <lockstep/folder/mirror/local/thin_files.hpp>
@@ -102,21 +103,18 @@ private:
 
     /// Call before the file is read. No program can newly open a file in staging, so the read sees all writes of the
     /// programs that closed it before the list was made. If the list cannot be made, every file counts as open.
-    bool is_listed_as_open([[maybe_unused]] const file_status& file) {
-        if constexpr (lists_open_files<FileSystem>) {
-            if (!open_files_) {
-                open_files_.emplace(fs_.open_files());
-                if (*open_files_) std::ranges::sort(**open_files_);
-            }
-            if (!*open_files_) return true;
-            const auto has = [&](std::uint64_t device) {
-                return std::ranges::binary_search(**open_files_, open_inode{device, file.inode});
-            };
-            const bool is_open = has(file.device) || has(open_inode::any_device);
-            sometimes(probe::kept_file_shown_open, is_open);
-            return is_open;
+    bool is_listed_as_open(const file_status& file) {
+        if (!open_files_) {
+            open_files_.emplace(with_defaults(fs_).open_files());
+            if (*open_files_) std::ranges::sort(**open_files_);
         }
-        return false;
+        if (!*open_files_) return true;
+        const auto has = [&](std::uint64_t device) {
+            return std::ranges::binary_search(**open_files_, open_inode{device, file.inode});
+        };
+        const bool is_open = has(file.device) || has(open_inode::any_device);
+        sometimes(probe::kept_file_shown_open, is_open);
+        return is_open;
     }
 
     void read(directory& staging, kept_check& out, const file_status& now, bool gives_way) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/content/chunk.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/mirror/local/sparse.hpp>
@@ -77,13 +78,10 @@ public:
     }
     /// Whether it is certain that no program can see a resumed file, through another link or an open handle.
     bool is_unshared() {
-        if constexpr (tells_other_handles<FileSystem>) {
-            const auto status = fs_.status(*file_);
-            const auto is_open = fs_.is_open_elsewhere(*file_);
-            sometimes(probe::twin_in_use, is_open && *is_open);
-            return status && status->links == 1 && is_open && !*is_open;
-        }
-        return false;
+        const auto status = fs_.status(*file_);
+        const auto is_open = with_defaults(fs_).is_open_elsewhere(*file_);
+        sometimes(probe::twin_in_use, is_open && *is_open);
+        return status && status->links == 1 && is_open && !*is_open;
     }
     /// Undoes resume(), without a write to that file. Call before the first add().
     void start_anew() {
@@ -153,10 +151,8 @@ private:
     /// Lets the disk work while the next piece arrives, and keeps a huge file from filling the page cache. A file that
     /// has changed is left there: it is likely to be read for its next version.
     void write_behind() {
-        if constexpr (releases_cache<FileSystem>) {
-            const std::uint64_t from = std::max(cached_bytes_max, written_ - std::min(written_, 2 * sync_bytes));
-            if (!replaces_file_ && from < written_) fs_.release_cache(*file_, from, written_ - from);
-        }
+        const std::uint64_t from = std::max(cached_bytes_max, written_ - std::min(written_, 2 * sync_bytes));
+        if (!replaces_file_ && from < written_) with_defaults(fs_).release_cache(*file_, from, written_ - from);
     }
 
     /// The bytes of a resumed file from written_ on.

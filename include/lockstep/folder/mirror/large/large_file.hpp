@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/content/cutter.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
@@ -252,14 +253,11 @@ private:
 
     /// The length of the hole at the read position, or 0. If the file was truncated meanwhile, ended() detects that.
     std::uint64_t hole_bytes() {
-        if constexpr (finds_data<FileSystem>) {
-            if (next_data_ <= read_) {
-                const auto next = fs_.next_data(*file_, read_);
-                next_data_ = next ? *next : read_;
-            }
-            return next_data_ - read_;
+        if (next_data_ <= read_) {
+            const auto next = with_defaults(fs_).next_data(*file_, read_);
+            next_data_ = next ? *next : read_;
         }
-        return 0;
+        return next_data_ - read_;
     }
 
     void read_again() {

@@ -2,6 +2,7 @@
 // Blocking: each call is one job on a lane.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/large/file_builder.hpp>
 
 #include <optional>
@@ -36,7 +37,7 @@ result<std::uint64_t> make_twin(FileSystem& fs, typename FileSystem::directory& 
     if (!file) return file.error();
     const auto status = fs.status(*file);
     if (!status || status->links != 1) return make_error_code(errc::busy);
-    if constexpr (tells_other_handles<FileSystem>) LOCKSTEP_TRY(fs.is_open_elsewhere(*file));
+    LOCKSTEP_TRY(with_defaults(fs).is_open_elsewhere(*file));
     LOCKSTEP_TRY(fs.set_mode(*file, 0600));  // it may be read-only, or setuid
     return fs.available_bytes(staging);
 }

@@ -2,7 +2,7 @@
 // systems do not report what they lack. Blocking.
 #pragma once
 
-#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/staging.hpp>
 
 #include <string>
@@ -55,7 +55,7 @@ private:
     result<file_system_abilities> try_calls() {
         clear();
         file_system_abilities able;
-        if constexpr (tells_sharing<FileSystem>) able.sharing = fs_.sharing(staging_);
+        able.sharing = with_defaults(fs_).sharing(staging_);
         const auto first = make(one), second = make(two);
         if (!first || !second) return first ? second.error() : first.error();
         able.tells_case = inode(one_in_capitals) == 0;

@@ -3,6 +3,7 @@
 // still be found. These functions build the local record and the journal record of a kept file.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/journal_records.hpp>
 #include <lockstep/folder/mirror/local/staging.hpp>
 
@@ -37,11 +38,8 @@ displaced_item keep_unchanged(FileSystem& fs, typename FileSystem::directory& st
 template <file_system FileSystem>
 std::uint64_t disk_bytes(FileSystem& fs, typename FileSystem::directory& staging, const std::string& staged,
                          const file_status& status) {
-    std::uint64_t bytes = status.size;
-    if constexpr (requires { fs.allocated_bytes_at(staging, staged); }) {
-        if (const auto allocated = fs.allocated_bytes_at(staging, staged)) bytes = *allocated;
-    }
-    return bytes / std::max<std::uint64_t>(1, status.links);
+    const auto allocated = with_defaults(fs).allocated_bytes_at(staging, staged);
+    return (allocated ? *allocated : status.size) / std::max<std::uint64_t>(1, status.links);
 }
 
 /// The journal record that tells recovery about a displaced file (an old version that was moved to staging).

@@ -2,6 +2,7 @@
 // chunk is hashed as it is read, so a file that has changed cannot supply wrong data. Blocking: next() runs on a lane.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/content/cutter.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/mirror/local/staging.hpp>
@@ -93,10 +94,8 @@ private:
 
     /// Leaves out all but the last piece of a hole. The few chunks around it may then be cut differently, and are fetched.
     void skip_hole() {
-        if constexpr (finds_data<FileSystem>) {
-            const auto data = fs_.next_data(*file_, read_);
-            if (data && *data > read_ + buffer_.size()) read_ = *data - buffer_.size();
-        }
+        const auto data = with_defaults(fs_).next_data(*file_, read_);
+        if (data && *data > read_ + buffer_.size()) read_ = *data - buffer_.size();
     }
 
     FileSystem& fs_;

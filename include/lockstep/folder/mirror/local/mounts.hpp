@@ -2,6 +2,7 @@
 // unmounted volume are missing, but must not count as removed. Also finds the mount points in old journals.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/local_tree.hpp>
 #include <lockstep/folder/mirror/local/staging.hpp>
 #include <lockstep/folder/mirror/local/volume_identity.hpp>
@@ -25,11 +26,8 @@ bool is_subvolume_replaced(FileSystem& fs, typename FileSystem::directory& paren
     constexpr std::uint64_t placeholder_inode = 2;
     if (!is_subvolume(known) || same_inode(known.disk, now) || now.inode == placeholder_inode) return false;
     if (now.mount != mount_point::yes) return true;
-    if constexpr (tells_subvolumes<FileSystem>) {
-        const auto top = fs.open_directory_at(parent, name);
-        return top && fs.is_subvolume(*top);
-    }
-    return false;
+    const auto top = fs.open_directory_at(parent, name);
+    return top && with_defaults(fs).is_subvolume(*top);
 }
 
 /// Checks whether the volume of the local record `mount` is still mounted at `path`. If not, returns the reason.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/parse_number.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
 
 #include <algorithm>
@@ -180,7 +181,7 @@ displaced_state check_displaced(FileSystem& fs, typename FileSystem::directory& 
     // not change the mtime. So such a file must be hashed.
     const bool stamps_suffice = expected.stamps_trusted && !expected.unverified &&
                                 expected.disk.mtime_ns <= expected.disk.ctime_ns &&
-                                lockstep::detail::mapped_writes_in(fs, staging) != mapped_writes::unstamped;
+                                with_defaults(fs).mapped_writes_in(staging) != mapped_writes::unstamped;
     if (stamps_suffice && same_state_but_ctime(*status, expected.disk)) return same;
     if (status->size != expected.size) return edited;
     auto hash = hash_of(fs, staging, staged, *status);

@@ -1,6 +1,7 @@
 // State that all phases of recovery share: the open directories, and the local records being corrected. Blocking.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/journal_records.hpp>
 #include <lockstep/folder/mirror/local/mounts.hpp>
 #include <lockstep/folder/mirror/local/shortage.hpp>
@@ -141,8 +142,7 @@ struct recovering_disk {
         auto status = detail::conclusive(fs.status_at(*parent, at.name));
         if (!status) return std::nullopt;
         // If the file system ignores case, the stat of `a` may have found `A`. Then `a` counts as missing.
-        if constexpr (tells_case<FileSystem>)
-            if (fs.ignores_case(*parent, at.name) && !lists_name(fs, *parent, at.name)) return std::nullopt;
+        if (with_defaults(fs).ignores_case(*parent, at.name) && !lists_name(fs, *parent, at.name)) return std::nullopt;
         return *status;
     }
 };

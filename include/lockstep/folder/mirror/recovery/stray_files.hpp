@@ -2,6 +2,7 @@
 // unfinished copy or a user's edit, and the node cannot tell which. Blocking.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/journal_records.hpp>
 #include <lockstep/folder/mirror/local/shortage.hpp>
 #include <lockstep/folder/mirror/local/staging.hpp>
@@ -44,8 +45,7 @@ std::vector<std::string> keep_stray_files(FileSystem& fs, typename FileSystem::d
                                           const journal_state& known) {
     std::set<std::string> explained;
     for (const auto& [name, intent] : known.intents) explained.insert({name, replaced_name(name)});
-    std::vector<std::string> volumes;
-    if constexpr (lists_mounts<FileSystem>) volumes = fs.mounts_below(root);
+    std::vector<std::string> volumes = with_defaults(fs).mounts_below(root);
     volumes.emplace_back();
 
     std::vector<std::string> places;

@@ -2,6 +2,7 @@
 // timestamps, so this class reads the kernel's mount table. Blocking: a part of the scanner.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/mounts.hpp>
 
 #include <algorithm>
@@ -28,13 +29,11 @@ public:
     const std::vector<std::string>& paths() {
         if (paths_) return *paths_;
         paths_.emplace();
-        if constexpr (lists_mounts<FileSystem>) {
-            for (std::string& path : fs_.mounts_below(*root_)) {
-                const auto id = local_.resolve(path);
-                const known_record known = id ? local_.find(*id) : std::nullopt;
-                const bool is_known = known && (known->disk.mount == mount_point::yes || known->held != hold::none);
-                if (!is_known && !lies_in(path, std::string(control_directory))) paths_->push_back(std::move(path));
-            }
+        for (std::string& path : with_defaults(fs_).mounts_below(*root_)) {
+            const auto id = local_.resolve(path);
+            const known_record known = id ? local_.find(*id) : std::nullopt;
+            const bool is_known = known && (known->disk.mount == mount_point::yes || known->held != hold::none);
+            if (!is_known && !lies_in(path, std::string(control_directory))) paths_->push_back(std::move(path));
         }
         return *paths_;
     }

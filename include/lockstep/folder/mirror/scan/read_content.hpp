@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/own_watch.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/local/time_grain.hpp>
@@ -109,7 +110,7 @@ private:
         // If both reads agree, the file held exactly this content between them.
         if (found.has_writer && !reads_again(file, bytes)) return read_outcome::changing;
         // Another file may have taken the name while this one was read. Only the inode matters here.
-        if (auto again = status_at(fs_, parent, name, &*after); !again || !same_inode(*again, *after))
+        if (auto again = with_defaults(fs_).status_at(parent, name, &*after); !again || !same_inode(*again, *after))
             return read_outcome::changing;
         found.disk = *after;
         found.trusted_in_ns = until_stamps_reveal_writes(*after, now, request_.racy_ns);

@@ -2,6 +2,7 @@
 // again, its files are doubted as after a boot (recovery/unchanged_files.hpp). Blocking: a part of the scanner.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/scan/scan_handles.hpp>
 
@@ -39,7 +40,7 @@ template <file_system FileSystem, class Directory>
 void check_mount(FileSystem& fs, scan_handles<FileSystem>& handles, const Directory& top, const std::string& path,
                  const scan_request& request, scan_result<Directory>& out) {
     const auto id = request.local.resolve(path);
-    const std::string now = lockstep::detail::mount_id(fs, top);
+    const std::string now = with_defaults(fs).mount_id(top);
     if (!id || now.empty() || !out.mount_ids.emplace(*id, now).second) return;
     // The start has checked the volumes that were there (node/state/volume_mounts.hpp).
     const auto before = request.mount_ids.find(*id);

@@ -3,6 +3,7 @@
 // Blocking: a part of the scanner.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/scan/scan_handles.hpp>
 
@@ -54,22 +55,20 @@ public:
     /// system ignores case.
     std::string listed_name(typename FileSystem::directory& parent, const std::string& parent_path,
                             const std::string& name, const file_status& found) {
-        if constexpr (tells_case<FileSystem>) {
-            if (!fs_.ignores_case(parent, name)) return name;
-            // The listing is cached. Otherwise a directory with many new files would be listed once for each.
-            if (listed_path_ != parent_path || !listed_.contains(name)) {
-                const auto items = fs_.list(parent);
-                if (!items) return name;
-                listed_.clear();
-                for (const directory_item& item : *items) listed_.emplace(item.name, item.inode);
-                listed_path_ = parent_path;
-            }
-            if (listed_.contains(name)) return name;
-            const auto is_same = [&](const auto& item) {
-                return item.second == found.inode && may_be_one_name(item.first, name);
-            };
-            if (const auto at = std::ranges::find_if(listed_, is_same); at != listed_.end()) return at->first;
+        if (!with_defaults(fs_).ignores_case(parent, name)) return name;
+        // The listing is cached. Otherwise a directory with many new files would be listed once for each.
+        if (listed_path_ != parent_path || !listed_.contains(name)) {
+            const auto items = fs_.list(parent);
+            if (!items) return name;
+            listed_.clear();
+            for (const directory_item& item : *items) listed_.emplace(item.name, item.inode);
+            listed_path_ = parent_path;
         }
+        if (listed_.contains(name)) return name;
+        const auto is_same = [&](const auto& item) {
+            return item.second == found.inode && may_be_one_name(item.first, name);
+        };
+        if (const auto at = std::ranges::find_if(listed_, is_same); at != listed_.end()) return at->first;
         return name;
     }
 

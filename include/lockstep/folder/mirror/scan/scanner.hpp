@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/local/volumes.hpp>
 #include <lockstep/folder/mirror/scan/closed_ancestors.hpp>
@@ -205,7 +206,7 @@ private:
         const auto before = fs_.status(*here);
         if (before && target.path.empty()) check_time_grain(target.path, *before);
         if (volume_of(request_.local, target.path) == target.path) {
-            out_.volumes[target.path] = lockstep::detail::mapped_writes_in(fs_, *here);
+            out_.volumes[target.path] = with_defaults(fs_).mapped_writes_in(*here);
             if (!target.names_only) detail::check_mount(fs_, handles_, *here, target.path, request_, out_);
         }
         auto items = handles_.checked(fs_.list(*here));
@@ -276,7 +277,8 @@ private:
         const known_record known = request_.local.find_path(path);
         if (!folder::valid_name(name) || !folder::is_within_limits(path))
             return note(finding::kind::invalid_name, path, root_entry);
-        auto status = status_at(fs_, parent, name, known && known->stamps_trusted ? &known->disk : nullptr);
+        auto status =
+            with_defaults(fs_).status_at(parent, name, known && known->stamps_trusted ? &known->disk : nullptr);
         if (!status) {
             if (status.error() == errc::not_found) {
                 if (known) vanished(parent, path, known->id, how);

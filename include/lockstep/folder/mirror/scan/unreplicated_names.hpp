@@ -2,6 +2,7 @@
 // to a node.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/tree/tree.hpp>
 
@@ -46,8 +47,7 @@ bool is_renamed_control(FileSystem& fs, typename FileSystem::directory& parent, 
 template <file_system FileSystem>
 bool belongs_to_file_system(FileSystem& fs, const folder::tree& committed, typename FileSystem::directory& parent,
                             const std::string& path, const std::string& name) {
-    if constexpr (tells_own_names<FileSystem>) return fs.is_own_name(parent, name) && !committed.resolve(path);
-    else return false;
+    return with_defaults(fs).is_own_name(parent, name) && !committed.resolve(path);
 }
 
 }  // namespace lockstep::sync

@@ -2,6 +2,7 @@
 // for each file, so a search runs in steps, between which other scans get their turn. Blocking: runs on a lane.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/local_tree.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
@@ -72,7 +73,7 @@ private:
     template <file_system FileSystem>
     bool may_differ(FileSystem& fs, typename FileSystem::directory& parent, const local_record& file) const {
         const bool tells = file.stamps_trusted || stamps_reveal_writes(file.disk, fs.clock_ns(), grain_ns_);
-        const auto now = status_at(fs, parent, file.where.name, tells ? &file.disk : nullptr);
+        const auto now = with_defaults(fs).status_at(parent, file.where.name, tells ? &file.disk : nullptr);
         return now ? !(tells && same_state(*now, file.disk)) : lockstep::detail::is_transient(now.error());
     }
 

@@ -9,6 +9,7 @@
 // After a crash in between, recovery.hpp uses the intents to find out what happened.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/directory_sync.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
 #include <lockstep/folder/mirror/local/file_system_probe.hpp>
@@ -125,32 +126,24 @@ private:
     /// Whether the volume supports the operations that the steps need. Only network and other shared file systems may
     /// lack some, so only those are probed. The root's file system was probed when the node started.
     bool is_usable() {
-        if constexpr (tells_sharing<FileSystem>) {
-            if (request_.volume.empty() || fs_.sharing(*batch_.staging).empty()) return true;
-            const auto able = probe_file_system(fs_, *batch_.staging);
-            return !able || refusal(*able).empty();
-        }
-        return true;
+        if (request_.volume.empty() || with_defaults(fs_).sharing(*batch_.staging).empty()) return true;
+        const auto able = probe_file_system(fs_, *batch_.staging);
+        return !able || refusal(*able).empty();
     }
 
     void choose_volume_sync() {
-        if constexpr (syncs_volumes<FileSystem>) {
-            const auto files = std::ranges::count_if(request_.actions, syncs_file);
-            if (!batch_.staging || !fs_.prefers_volume_sync(*batch_.staging, static_cast<std::size_t>(files))) return;
-            if (const auto staging = fs_.status(*batch_.staging)) batch_.synced_device = staging->device;
-        }
+        const auto files = static_cast<std::size_t>(std::ranges::count_if(request_.actions, syncs_file));
+        if (!batch_.staging || !with_defaults(fs_).prefers_volume_sync(*batch_.staging, files)) return;
+        if (const auto staging = fs_.status(*batch_.staging)) batch_.synced_device = staging->device;
     }
 
     /// Makes the new files durable, and the users' edits that the batch confirms. An error need not be one of these
     /// files, so the node goes on. It builds them anew, and gives each file an fsync of its own.
     bool sync_volume() {
-        if constexpr (syncs_volumes<FileSystem>) {
-            if (!batch_.synced_device || fs_.sync_volume(*batch_.staging)) return true;
-            for (disk_step& step : steps_)
-                if (step.is_done()) postpone(step);
-            return false;
-        }
-        return true;
+        if (!batch_.synced_device || with_defaults(fs_).sync_volume(*batch_.staging)) return true;
+        for (disk_step& step : steps_)
+            if (step.is_done()) postpone(step);
+        return false;
     }
 
     static bool sets_rights(const disk_action& action) { return builds(action) || action.what == kind::set_attributes; }

@@ -5,6 +5,7 @@
 
 #include <lockstep/cluster/node/state/member_files.hpp>
 #include <lockstep/cluster/node/state/rescued_state.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/node/options.hpp>
 
@@ -23,8 +24,7 @@ bool has_files(FileSystem& fs, typename FileSystem::directory& place, bool may_b
     if (!items || depth == depth_max) return true;
     const auto counts = [&](const directory_item& item) {
         if (item.name == sync::control_directory) return false;
-        if constexpr (tells_own_names<FileSystem>)
-            if (fs.is_own_name(place, item.name)) return false;
+        if (with_defaults(fs).is_own_name(place, item.name)) return false;
         const auto status = fs.status_at(place, item.name);
         if (!status || status->type != file_type::directory) return true;
         auto below = fs.open_directory_at(place, item.name);

@@ -2,6 +2,7 @@
 // The node works without them, so errors are ignored. Blocking.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
 
 #include <string>
@@ -26,8 +27,7 @@ void protect_from_tidying(FileSystem& fs, typename FileSystem::directory& place,
 template <file_system FileSystem>
 std::string state_path_text(FileSystem& fs, const std::string& path) {
     if (path.empty()) return {};
-    if constexpr (resolves_paths<FileSystem>)
-        if (const auto absolute = fs.absolute_path(path)) return *absolute + "\n";
+    if (const auto absolute = with_defaults(fs).absolute_path(path)) return *absolute + "\n";
     return path + "\n";
 }
 

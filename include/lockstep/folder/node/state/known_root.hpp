@@ -4,7 +4,7 @@
 #pragma once
 
 #include <lockstep/cluster/node/state/copied_state.hpp>
-#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
 #include <cstdint>
@@ -27,7 +27,7 @@ result<std::string> describe_root(FileSystem& fs, typename FileSystem::directory
     // Device numbers may change at a reboot, so they are used only where the birth time is coarse, as after mkfs.
     const std::uint64_t device = status->birth_ns % second_ns == 0 ? status->device : 0;
     return std::to_string(status->inode) + " " + std::to_string(status->birth_ns) + " " +
-           std::to_string(subvolume_of(fs, root)) + " " + std::to_string(device);
+           std::to_string(with_defaults(fs).subvolume_number(root)) + " " + std::to_string(device);
 }
 
 /// Succeeds if the state directory `state` records `root` as its replicated directory. Fails with not_found if it does

@@ -6,6 +6,7 @@
 #include <lockstep/cluster/member/start/new_cluster.hpp>
 #include <lockstep/cluster/node/state/identity_store.hpp>
 #include <lockstep/cluster/node/state/rescued_state.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/file_system_probe.hpp>
 #include <lockstep/folder/mirror/local/journal_records.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
@@ -545,7 +546,7 @@ private:
     /// and the kernel then stops at a page.
     bool is_damaged_end(std::uint64_t torn_bytes) {
         const bool is_same_boot = !note_.running_in.empty() && note_.running_in == fs_.boot_id() &&
-                                  !detail::is_new_mount(note_, detail::mount_id(fs_, home()));
+                                  !detail::is_new_mount(note_, with_defaults(fs_).mount_id(home()));
         return is_same_boot && torn_bytes != 0 && (journal_->bytes() + torn_bytes) % sync::detail::page_bytes != 0;
     }
 

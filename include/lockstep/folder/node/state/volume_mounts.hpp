@@ -2,6 +2,7 @@
 // volume mounted anew counts as one after a boot. Blocking.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/local_tree.hpp>
 #include <lockstep/folder/node/state/boot_note.hpp>
 
@@ -20,10 +21,10 @@ inline bool is_new_mount(const boot_note& note, const std::string& id) {
 template <file_system FileSystem>
 void note_mounts(FileSystem& fs, typename FileSystem::directory& root, typename FileSystem::directory& state,
                  const sync::local_tree& records, boot_note& note) {
-    std::set<std::string> ids{mount_id(fs, root), mount_id(fs, state)};
+    std::set<std::string> ids{with_defaults(fs).mount_id(root), with_defaults(fs).mount_id(state)};
     records.for_each_mount_or_held([&](const sync::local_record& record, const std::string& path) {
         if (record.disk.mount != mount_point::yes) return;
-        if (const auto top = fs.open_directory_at(root, path)) ids.insert(mount_id(fs, *top));
+        if (const auto top = fs.open_directory_at(root, path)) ids.insert(with_defaults(fs).mount_id(*top));
     });
     ids.erase(std::string());
     const bool has_new_mount = std::ranges::any_of(ids, [&](const std::string& id) { return is_new_mount(note, id); });

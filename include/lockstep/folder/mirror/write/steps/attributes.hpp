@@ -1,6 +1,7 @@
 // Sets the permissions, metadata and modification time of an existing file or directory.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/local_attributes.hpp>
 #include <lockstep/folder/mirror/local/placement_watch.hpp>
 #include <lockstep/folder/mirror/write/steps/batch.hpp>
@@ -14,7 +15,7 @@ namespace detail {
 template <file_system FileSystem, class Journal, class Handle>
 result<> set_plain_mode(disk_batch<FileSystem, Journal>& batch, typename FileSystem::directory& parent, Handle& opened,
                         std::uint32_t mode) {
-    return batch.request.scope.has_owners() ? result<>() : set_mode_in(batch.fs, parent, opened, mode);
+    return batch.request.scope.has_owners() ? result<>() : with_defaults(batch.fs).set_mode_in(parent, opened, mode);
 }
 
 template <file_system FileSystem, class Journal>

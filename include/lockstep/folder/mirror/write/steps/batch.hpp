@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
 #include <lockstep/folder/mirror/local/staging.hpp>
 #include <lockstep/folder/mirror/local/thin_files.hpp>
@@ -106,14 +107,12 @@ struct disk_batch {
     }
     /// Whether each name in the path of an existing directory is spelled as readdir returns it.
     bool is_listed(const std::string& path) {
-        if constexpr (tells_case<FileSystem>) {
-            if (path.empty() || listed.contains(path)) return true;
-            const split_path at(path);
-            if (!is_listed(at.parent)) return false;
-            if (fs.ignores_case(*root, path))
-                if (auto above = rights.open(at.parent); above && !lists_name(fs, **above, at.name)) return false;
-            listed.insert(path);
-        }
+        if (path.empty() || listed.contains(path)) return true;
+        const split_path at(path);
+        if (!is_listed(at.parent)) return false;
+        if (with_defaults(fs).ignores_case(*root, path))
+            if (auto above = rights.open(at.parent); above && !lists_name(fs, **above, at.name)) return false;
+        listed.insert(path);
         return true;
     }
 
@@ -164,7 +163,7 @@ template <file_system FileSystem>
 bool is_as_expected(FileSystem& fs, typename FileSystem::directory& parent, const std::string& name,
                     const disk_action& action) {
     const bool is_known = action.expected && action.expected->stamps_trusted;
-    auto now = status_at(fs, parent, name, is_known ? &action.expected->disk : nullptr);
+    auto now = with_defaults(fs).status_at(parent, name, is_known ? &action.expected->disk : nullptr);
     if (!now) return now.error() == errc::not_found && !action.expected;
     // A local version goes aside with whatever a program has written since.
     if (action.expected && is_local_version(*action.expected)) return same_inode(*now, action.expected->disk);

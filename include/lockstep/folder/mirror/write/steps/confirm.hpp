@@ -2,6 +2,7 @@
 // the journal. Otherwise a power failure could bring an older state back, which would look like a new edit.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/volume_identity.hpp>
 #include <lockstep/folder/mirror/write/steps/batch.hpp>
 
@@ -47,7 +48,7 @@ void identify_volume(disk_batch<FileSystem, Journal>& batch, disk_step& step, ty
     const auto number = top ? give_volume_identity(batch.fs, *top, std::max<std::uint64_t>(1, batch.request.nonce))
                             : result<std::uint64_t>(top.error());
     step.outcome.record.volume = number ? *number : 0;
-    if constexpr (tells_subvolumes<FileSystem>) step.outcome.record.subvolume = top && batch.fs.is_subvolume(*top);
+    step.outcome.record.subvolume = top && with_defaults(batch.fs).is_subvolume(*top);
 }
 
 }  // namespace detail
@@ -61,7 +62,8 @@ void confirm(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const split_path at(action.path);
     auto parent = batch.rights.open(at.parent);
     if (!parent) return step.fail(parent.error());
-    auto now = status_at(batch.fs, **parent, at.name, action.record.stamps_trusted ? &action.record.disk : nullptr);
+    auto now = with_defaults(batch.fs).status_at(**parent, at.name,
+                                                 action.record.stamps_trusted ? &action.record.disk : nullptr);
     if (!now) return step.fail(now.error());
     if (!same_inode(*now, action.record.disk)) return step.retry();
     // A file that may be stored once keeps its fsync. Only that is sure to report a write that failed before the batch.

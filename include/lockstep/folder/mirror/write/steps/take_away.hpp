@@ -2,6 +2,7 @@
 // is unchanged and closed. Otherwise it stays, because it holds a user's edit or a program may still write to it.
 #pragma once
 
+#include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/keep.hpp>
 #include <lockstep/folder/mirror/write/steps/batch.hpp>
 
@@ -37,7 +38,7 @@ void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step, con
     // was moved just now.
     item.expected.doubted = item.expected.unverified = false;
     // The writer may have a mapping, and no event reports a close in staging.
-    const bool is_in_memory = lockstep::detail::mapped_writes_in(batch.fs, *batch.staging) == mapped_writes::unstamped;
+    const bool is_in_memory = with_defaults(batch.fs).mapped_writes_in(*batch.staging) == mapped_writes::unstamped;
     if (state == displaced_state::written || is_in_memory) item.expected.stamps_trusted = item.expected.suspect = false;
     if (keeps) item = keep_unchanged(batch.fs, *batch.staging, std::move(item));
     step.outcome.displaced = std::move(item);
