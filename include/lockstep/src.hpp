@@ -43,6 +43,7 @@
 #include <lockstep/folder/mirror/edits/impl/untracked_entries.ipp>
 #include <lockstep/folder/mirror/local/impl/journal_records.ipp>
 #include <lockstep/folder/mirror/local/impl/journal_replay.ipp>
+#include <lockstep/folder/mirror/recovery/impl/before_0_6.ipp>
 #include <lockstep/folder/mirror/recovery/impl/own_edits.ipp>
 #include <lockstep/folder/spares/impl/service.ipp>
 #include <lockstep/folder/tree/impl/apply.ipp>

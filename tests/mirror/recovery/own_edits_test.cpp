@@ -1,6 +1,8 @@
 // How the proposals of an earlier run update the local records, if the cluster accepted them.
 #include <lockstep/folder/mirror/recovery/own_edits.hpp>
 
+#include <lockstep/folder/mirror/recovery/before_0_6.hpp>
+
 #include <tests/catch.hpp>
 
 using namespace lockstep;

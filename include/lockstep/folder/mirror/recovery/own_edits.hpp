@@ -20,9 +20,6 @@ using entry_states = std::vector<known_record>;
 /// `state.owed`.
 LOCKSTEP_DECL std::map<entry_id, entry_states> take_own_edits(journal_state& state, const committed_changes& changes);
 
-/// Adds the proposals of the file `proposed`, in which versions up to 0.4 kept them. Skips unreadable records.
-LOCKSTEP_DECL void add_former_proposals(journal_state& state, const std::vector<byte_buffer>& records);
-
 }  // namespace lockstep::sync
 
 #ifndef LOCKSTEP_SEPARATE_COMPILATION

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/folder/mirror/local/directory_sync.hpp>
+#include <lockstep/folder/mirror/recovery/before_0_6.hpp>
 #include <lockstep/folder/mirror/recovery/in_place_steps.hpp>
 #include <lockstep/folder/mirror/recovery/intents.hpp>
 #include <lockstep/folder/mirror/recovery/stray_files.hpp>
@@ -115,28 +116,13 @@ private:
     /// Steps on a volume that is not mounted wait for a later start, unless their entry gets another record by then.
     std::vector<intent_record> steps_in_place(const std::vector<intent_record>& intents) {
         std::vector<intent_record> steps;
-        if (disk_.out.state.lacks_move_intents) steps = committed_moves();
+        if (disk_.out.state.lacks_move_intents) steps = detail::committed_moves(records_, changes_.now);
         for (const intent_record& intent : intents) {
             const known_record known = records_.find(intent.record.id);
             if (!intent.in_place || (known && known->placement_version > intent.record.placement_version)) continue;
             if (disk_.is_away(intent.record.where)) disk_.out.state.intents.emplace(intent.staged, intent);
             else steps.push_back(intent);
         }
-        return steps;
-    }
-
-    /// The moves that a run without intents is most likely to have made.
-    std::vector<intent_record> committed_moves() const {
-        std::vector<intent_record> steps;
-        records_.for_each([&](const local_record& record) {
-            const folder::entry* const now = changes_.now.find(record.id);
-            if (!now || now->where == record.where) return;
-            intent_record& step = steps.emplace_back();
-            step.expected = step.record = record;
-            step.record.where = now->where;
-            step.record.placement_version = now->placement_version;
-            step.record.parked = false;
-        });
         return steps;
     }
 

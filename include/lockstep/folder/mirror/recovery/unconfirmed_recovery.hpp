@@ -2,6 +2,7 @@
 // before it was proposed, so the disk has the last of them, also after a power failure. Blocking.
 #pragma once
 
+#include <lockstep/folder/mirror/recovery/before_0_6.hpp>
 #include <lockstep/folder/mirror/recovery/entry_finder.hpp>
 #include <lockstep/folder/mirror/recovery/own_edits.hpp>
 
@@ -27,10 +28,10 @@ public:
             if (states.back()) claim(*states.back());
         const journal_state& state = disk_.out.state;
         for (const auto& [id, states] : edited) {
-            if (state.rebooted && !state.has_durable_proposals) doubt(id, states);
+            if (state.rebooted && !state.has_durable_proposals) unsynced_edits(disk_, finder_).doubt(id, states);
             if (is_away(states)) continue;
             note_whole(states);
-            if (!state.has_durable_proposals) request_syncs(states);
+            if (!state.has_durable_proposals) unsynced_edits(disk_, finder_).request_syncs(states);
         }
     }
 
@@ -38,7 +39,6 @@ private:
     bool is_away(const entry_states& states) const {
         return std::ranges::any_of(states, [this](const known_record& s) { return s && disk_.is_away(s->where); });
     }
-    bool is_free(const folder::placement& where) const { return !records_.child(where.parent, where.name); }
 
     /// Whether the record's name belongs to another record. The disk decides that, and the cluster breaks a tie.
     bool has_lost_name(const local_record& record) {
@@ -52,40 +52,6 @@ private:
         if (!has_lost_name(record)) disk_.put(record);
     }
 
-    /// Versions up to 0.5 proposed an edit before it was durable, so a power failure may have undone any part of it.
-    /// With no versions and the rights of the disk in its record, whatever a scan finds yields to the committed entry.
-    void doubt(entry_id id, const entry_states& states) {
-        known_record record = records_.find(id);
-        if (!record) return;
-        if (const auto earlier = undone_rename(*record, states)) record->where = *earlier;
-        const known_record& durable = states.front();
-        if (!durable || durable->hash != record->hash || !same_inode(durable->disk, record->disk))
-            record->content_version = {};
-        record->placement_version = {};
-        record->listed_ns = 0;
-        record->seen = {};
-        auto found = finder_.occupant(*record);
-        if (!found) found = finder_.search(*record);
-        if (found && found->disk.type == record->disk.type && record->type != folder::entry_type::symlink) {
-            record->mode = recorded_mode(*record, found->disk.mode);
-            record->disk.mode = found->disk.mode;
-            if (record->type == folder::entry_type::file)
-                record->mtime_ns = record->disk.mtime_ns = found->disk.mtime_ns;
-        }
-        records_.put(*record);
-    }
-
-    /// The earlier name to which a file has returned. A scan waits before it proposes a file's move. The record gets its
-    /// versions back meanwhile, so that move would win.
-    std::optional<folder::placement> undone_rename(const local_record& last, const entry_states& states) {
-        if (last.type == folder::entry_type::directory || last.parked || finder_.in_place(last)) return std::nullopt;
-        for (const known_record& state : states)
-            if (state && !state->parked && same_inode(state->disk, last.disk) && is_free(state->where) &&
-                finder_.in_place(*state))
-                return state->where;
-        return std::nullopt;
-    }
-
     /// A file that has left its name may have another one by now. The power may fail before a scan finds it.
     void note_whole(const entry_states& states) {
         const known_record& old = states.front();
@@ -93,13 +59,6 @@ private:
         if (!disk_.out.state.rebooted && old->content_version == log_index{}) return;
         disk_.out.state.read.try_emplace(old->id,
                                          whole_record{old->id, old->disk.inode, old->hash, old->disk.mtime_ns});
-    }
-
-    void request_syncs(const entry_states& states) {
-        for (const known_record& state : states)
-            if (state) finder_.sync_parent(state->where);
-        if (const auto found = states.back() ? finder_.find(*states.back()) : std::nullopt)
-            disk_.sync_later(found->path, found->disk.type);
     }
 
     recovering_disk<FileSystem>& disk_;

@@ -12,7 +12,7 @@
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/mirror/local/shortage.hpp>
 #include <lockstep/folder/mirror/local/torn_bytes.hpp>
-#include <lockstep/folder/mirror/recovery/own_edits.hpp>
+#include <lockstep/folder/mirror/recovery/before_0_6.hpp>
 #include <lockstep/folder/mirror/recovery/recovery_job.hpp>
 #include <lockstep/folder/mirror/recovery/relocated_records.hpp>
 #include <lockstep/folder/mirror/recovery/stray_files.hpp>

@@ -2,9 +2,7 @@
 
 #include <lockstep/folder/mirror/recovery/own_edits.hpp>
 
-#include <lockstep/base/byte_reader.hpp>
 #include <lockstep/base/probe.hpp>
-#include <lockstep/folder/mirror/local/impl/journal_replay.ipp>
 #include <lockstep/folder/mirror/local/staging.hpp>
 #include <lockstep/folder/tree/apply.hpp>
 
@@ -195,36 +193,10 @@ private:
     std::map<entry_id, entry_states> states_;
 };
 
-/// Whether a record of the journal is newer than a proposal of the file `proposed`. The two files have no common order.
-inline bool is_newer(const local_record& record, const proposed_edit& edit) {
-    if (record.content_version > edit.content_base || record.placement_version > edit.placement_base) return true;
-    // Mode and mtime have no version number. A chmod of a directory by this node leaves the old ctime in its record.
-    if (edit.what != operation::set_attributes || !edit.record || !same_inode(record.disk, edit.record->disk))
-        return false;
-    const std::int64_t recorded_ns = record.disk.ctime_ns, edited_ns = edit.record->disk.ctime_ns;
-    return recorded_ns > edited_ns || (recorded_ns == edited_ns && record.mode != edit.record->mode);
-}
-
 }  // namespace detail
 
 LOCKSTEP_DECL std::map<entry_id, entry_states> take_own_edits(journal_state& state, const committed_changes& changes) {
     return detail::decided_edits(state, changes).run();
-}
-
-LOCKSTEP_DECL void add_former_proposals(journal_state& state, const std::vector<byte_buffer>& records) {
-    constexpr std::uint8_t version = 1, recorded_tag = 2;
-    for (const byte_buffer& bytes : records) {
-        byte_reader from{byte_view(bytes)};
-        if (from.number<std::uint8_t>() != version) continue;
-        if (from.number<std::uint8_t>() == recorded_tag) {
-            state.proposed.erase(detail::read_entry_id(from));
-            continue;
-        }
-        const proposed_edit edit = detail::read_proposal(from);
-        const known_record record = state.synced.find(edit.entry);
-        if (from.failed() || (record && detail::is_newer(*record, edit))) continue;
-        detail::replay(state, edit);
-    }
 }
 
 }  // namespace lockstep::sync
