@@ -4,11 +4,10 @@
 #include <sim/core/scenario.hpp>
 
 #include <string>
-#include <string_view>
 
 namespace lockstep::sim::commands {
 
-/// Why this program cannot run the scenario that was parsed from `source`; empty if it can.
-std::string why_foreign(const scenario& what, std::string_view source);
+/// Why this program cannot run the scenario; empty if it can.
+std::string why_foreign(const scenario& what);
 
 }  // namespace lockstep::sim::commands

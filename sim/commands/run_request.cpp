@@ -26,7 +26,7 @@ std::string read_scenario(const std::string& path, scenario& what, std::string& 
     if (std::string wrong = read_file(path, text); !wrong.empty()) return wrong;
     parsed_scenario parsed = parse_scenario(text);
     if (!parsed.wrong.empty()) return path + ": " + with_missing_end(parsed.refusal(), text);
-    if (const std::string why = why_foreign(parsed.what, text); !why.empty()) return path + ": " + why;
+    if (const std::string why = why_foreign(parsed.what); !why.empty()) return path + ": " + why;
     // A number that was cut off is another valid number.
     if (text.back() >= '0' && text.back() <= '9')
         (void)complain(path + ": no final newline: the file may be truncated. Running it anyway");

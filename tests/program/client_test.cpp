@@ -106,13 +106,3 @@ TEST_CASE("a status with numbers of the wrong kind does not crash the program") 
                 R"("held":[{}],"skipped":[{}]})";
     CHECK(node.ask({"status"}).code == 0);
 }
-
-TEST_CASE("a barrier for all members fails on a node of an earlier release") {
-    fixed_server earlier;
-    earlier.body = R"({"ok":true,"missing":""})";
-    CHECK(earlier.ask({"barrier"}).code == 0);
-    check_refused(earlier.ask({"barrier", "--all"}), {"--all", "earlier release"});
-    earlier.status = 400;
-    earlier.body = R"({"error":"timeout_ms must be a number of milliseconds"})";
-    check_refused(earlier.ask({"barrier", "--all"}), {"--all", "earlier release"});
-}

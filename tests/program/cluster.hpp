@@ -59,12 +59,12 @@ struct cluster {
     }
 
     /// A barrier leaves out a node that is starting, or that a busy machine has held up for a second. While all nodes
-    /// run, such a barrier is repeated.
+    /// run, such a barrier is repeated. The command is that of the node's own release.
     outcome barrier(std::size_t id, const std::string& time = barrier_timeout) const {
         const auto runs = [](const std::unique_ptr<process>& p) { return p && !p->has_ended(); };
         outcome last;
         within(seconds(10), [&] {
-            last = run_barrier(host, admin[id], time);
+            last = run_barrier(host, admin[id], time, program[id]);
             return last.err.find("did not wait for node") == std::string::npos ||
                    !std::all_of(node.begin() + 1, node.end(), runs);
         });
@@ -87,22 +87,19 @@ struct cluster {
                                    [&](const auto& file) { return file.second.find(text) != std::string::npos; });
     }
 
-    /// Runs a barrier on each node. Returns false if a node runs a release that may leave out a node without saying so.
-    bool pass_barriers() const {
-        bool is_certain = true;
+    void pass_barriers() const {
         for (std::size_t id : {1u, 2u, 3u}) {
             const auto reached = barrier(id);
             INFO("barrier on node " << id << ": " << reached.err << status(id));
             REQUIRE(reached.code == 0);
-            if (reached.err.find("earlier release") != std::string::npos) is_certain = false;
         }
-        return is_certain;
     }
 
     /// Runs a barrier on each node, then checks that the three directories are equal.
     void settle() const {
-        // After one round every edit is committed. In a second round, each node waits for its own disk.
-        if (!pass_barriers()) pass_barriers();
+        pass_barriers();
+        // A release that only writes a stored state for a test may leave out a node without saying so.
+        if (std::count(program.begin(), program.end(), LOCKSTEP_PROGRAM) < 3) pass_barriers();
         const auto first = tree_of(dir[1]);
         CHECK(first == tree_of(dir[2]));
         CHECK(first == tree_of(dir[3]));

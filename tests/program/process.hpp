@@ -202,8 +202,9 @@ inline outcome run(const scratch& s, const arguments& given) { return process(s,
 inline constexpr const char* barrier_timeout = "90s";
 
 /// Runs `lockstep barrier` on the node with this admin address. `timeout` must not exceed `barrier_timeout`.
-inline outcome run_barrier(const scratch& s, const std::string& admin, const std::string& timeout) {
-    return process(s, {"barrier", "--admin", admin, "--timeout", timeout}).wait(std::chrono::seconds(100));
+inline outcome run_barrier(const scratch& s, const std::string& admin, const std::string& timeout,
+                           const std::string& program = LOCKSTEP_PROGRAM) {
+    return process(s, {"barrier", "--admin", admin, "--timeout", timeout}, {}, program).wait(std::chrono::seconds(100));
 }
 
 /// Checks that the program failed with exactly one line on stderr, which contains all of `words`.

@@ -20,8 +20,8 @@ namespace {
 object good_status() {
     return boost::json::parse(R"({"id":1, "role":"leader", "state":"ready", "waiting_for":"", "leader":1, "commit":40,
         "synced":40, "behind_ms":0, "files":12408, "queue_depths":{"proposals":0}, "counters":{},
-        "peers":[{"id":2, "address":"127.0.0.1:8002", "connected":true, "match":40, "synced":40, "behind_ms":0, "silent_ms":9},
-                 {"id":3, "address":"127.0.0.1:8003", "connected":true, "match":40, "synced":40, "behind_ms":0, "silent_ms":9}]})")
+        "peers":[{"id":2, "address":"127.0.0.1:8002", "reachable":true, "match":40, "synced":40, "behind_ms":0, "silent_ms":9},
+                 {"id":3, "address":"127.0.0.1:8003", "reachable":true, "match":40, "synced":40, "behind_ms":0, "silent_ms":9}]})")
         .get_object();
 }
 
@@ -79,13 +79,9 @@ TEST_CASE("the status and the members name the preferred leader, and say if it c
 TEST_CASE("the status says which node is out of sync, why, and since when") {
     object status = good_status();
     SECTION("an unreachable node") {
-        node3(status)["connected"] = false;
+        node3(status)["reachable"] = false;
         node3(status)["silent_ms"] = 600'000;
         CHECK(sentence(status) == "Not in sync: node 3 is unreachable since HH:MM; 2 of 3 nodes hold 12,408 files");
-    }
-    SECTION("a node that is connected and does not answer") {
-        node3(status)["silent_ms"] = 600'000;
-        CHECK(sentence(status).starts_with("Not in sync: node 3 is unreachable since HH:MM;"));
     }
     SECTION("several unreachable nodes") {
         auto& peers = status["peers"].as_array();
@@ -93,8 +89,8 @@ TEST_CASE("the status says which node is out of sync, why, and since when") {
             peers.push_back(peers[0]);
             peers.back().as_object()["id"] = id;
         }
-        node3(status)["connected"] = false;
-        peers[2].as_object()["connected"] = false;
+        node3(status)["reachable"] = false;
+        peers[2].as_object()["reachable"] = false;
         node3(status)["silent_ms"] = peers[2].as_object()["silent_ms"] = 600'000;
         CHECK(sentence(status) == "Not in sync: 2 nodes are unreachable since HH:MM; 3 of 5 nodes hold 12,408 files");
     }
@@ -126,7 +122,7 @@ TEST_CASE("the status says which node is out of sync, why, and since when") {
     }
     SECTION("no majority") {
         status["leader"] = 0;
-        for (auto& peer : status["peers"].as_array()) peer.as_object()["connected"] = false;
+        for (auto& peer : status["peers"].as_array()) peer.as_object()["reachable"] = false;
         for (auto& peer : status["peers"].as_array()) peer.as_object()["silent_ms"] = 600'000;
         CHECK(sentence(status) == "Not in sync: only 1 of 3 nodes is reachable since HH:MM, so edits wait");
     }
@@ -165,14 +161,6 @@ TEST_CASE("a name escaped for the terminal can be converted back to its bytes") 
     }
     CHECK(program::printable("caf\xc3\xa9") == "caf\xc3\xa9");
     CHECK(program::printable("\xc2\x9b\xff") == "\\xc2\\x9b\\xff");
-}
-
-TEST_CASE("the status of a node of the first release is shown despite its missing fields") {
-    object status = good_status();
-    status.erase("behind_ms");
-    for (auto& peer : status["peers"].as_array())
-        for (const char* key : {"synced", "behind_ms", "silent_ms"}) peer.as_object().erase(key);
-    CHECK(sentence(status) == "Node 1 is in sync: it holds 12,408 files, and 3 of 3 nodes are reachable");
 }
 
 TEST_CASE("a node whose directory was moved away is not in sync, whichever node is asked") {
@@ -266,7 +254,7 @@ TEST_CASE("the status names learners and joining nodes, and says whether links a
 
 TEST_CASE("a learner that is away is no trouble, unless it still lacks its first copy") {
     object status = status_with_learners();
-    node3(status)["connected"] = false;
+    node3(status)["reachable"] = false;
     node3(status)["silent_ms"] = 600'000;
     CHECK(sentence(status).starts_with("Not in sync: node 3 is unreachable since HH:MM"));
     status["members"].as_array()[2].as_object()["joining"] = false;
@@ -279,11 +267,11 @@ TEST_CASE("a learner that is away is no trouble, unless it still lacks its first
 TEST_CASE("the status counts a majority of the voters, not of all nodes") {
     object status = status_with_learners();
     status["leader"] = 0;
-    status["members"].as_array()[1].as_object()["voter"] = true;
-    node3(status)["connected"] = false;
+    status["members"].as_array()[1].as_object() = {{"id", 2}, {"voter", true}, {"counts", true}};
+    node3(status)["reachable"] = false;
     CHECK(sentence(status) == "Not in sync: the nodes are electing a leader");
-    node3(status)["connected"] = true;
-    status["peers"].as_array()[0].as_object()["connected"] = false;
+    node3(status)["reachable"] = true;
+    status["peers"].as_array()[0].as_object()["reachable"] = false;
     CHECK(sentence(status).starts_with("Not in sync: only 1 of 2 voters is reachable"));
 }
 
@@ -299,8 +287,9 @@ TEST_CASE("a node without a leader says why, and names the way out only if the m
     object status = good_status();
     status["leader"] = 0;
     status["members"] = boost::json::parse(
-        R"([{"id":1, "voter":true}, {"id":2, "voter":true}, {"id":3, "voter":true, "needed":true}])");
-    node3(status)["connected"] = false;
+        R"([{"id":1, "voter":true, "counts":true}, {"id":2, "voter":true, "counts":true},
+            {"id":3, "voter":true, "counts":true, "needed":true}])");
+    node3(status)["reachable"] = false;
     CHECK(sentence(status) == "Not in sync: no leader can be elected without node 3");
     CHECK(count(text(status), "lockstep recover") == 0);
     node3(status)["silent_ms"] = 10'000;
@@ -318,8 +307,9 @@ TEST_CASE("an offline learner says which edits wait, and advises a repair only i
     object status = good_status();
     status["leader"] = 0;
     status["members"] = boost::json::parse(
-        R"([{"id":1}, {"id":2, "voter":true, "needed":true}, {"id":3, "voter":true, "needed":true}])");
-    for (auto& peer : status["peers"].as_array()) peer.as_object()["connected"] = false;
+        R"([{"id":1}, {"id":2, "voter":true, "counts":true, "needed":true},
+            {"id":3, "voter":true, "counts":true, "needed":true}])");
+    for (auto& peer : status["peers"].as_array()) peer.as_object()["reachable"] = false;
     for (auto& peer : status["peers"].as_array()) peer.as_object()["silent_ms"] = 600'000;
     status["unsent"] = boost::json::parse(R"([{"path":"monday.md", "why":"created"}])");
     status["counters"].as_object()["unsent_files"] = 3;
@@ -343,7 +333,7 @@ TEST_CASE("long work is shown with its size, its share and its time left") {
     work["what"] = "receiving";
     status["state"] = "starting";
     CHECK(sentence(status) == "Not in sync: node 1 catches up (1.0 KiB of 4.0 KiB, 25%, 6 min left)");
-    status["members"] = boost::json::parse(R"([{"id":2, "voter":true}])");
+    status["members"] = boost::json::parse(R"([{"id":2, "voter":true, "counts":true}])");
     work["done"] = 4096;
     work["left_ms"] = nullptr;
     CHECK(sentence(status) == "Not in sync: node 1 receives its first copy (4.0 KiB of 4.0 KiB, 99%)");
@@ -353,7 +343,8 @@ TEST_CASE("long work is shown with its size, its share and its time left") {
 
 TEST_CASE("the status names a restored node that does not vote") {
     object status = good_status();
-    status["members"] = boost::json::parse(R"([{"id":1, "voter":true}, {"id":2, "voter":true, "counts":false}])");
+    status["members"] =
+        boost::json::parse(R"([{"id":1, "voter":true, "counts":true}, {"id":2, "voter":true, "counts":false}])");
     CHECK(sentence(status) == "In sync: 3 of 3 nodes hold the same 12,408 files, but node 2 has lost its vote");
     CHECK(count(text(status), "`lockstep member promote 2`") == 1);
 }

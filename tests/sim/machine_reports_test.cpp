@@ -207,7 +207,7 @@ TEST_CASE("a failure shrinks to its commands, although their ids change, and its
     test.draw_from = [](auto&&...) { return hotel::book(); };
     CHECK(check_machine(test, saved).text == report.text);
     CHECK(check_machine(hotel_test(defect::none), saved).passed);
-    has_parts(commands::why_foreign(saved, to_text(saved)), {R"(for the state machine "hotel")"});
+    has_parts(commands::why_foreign(saved), {R"(for the state machine "hotel")"});
 }
 
 TEST_CASE("a failure shrinks, although it outlives the command that has granted its stale key") {
@@ -275,18 +275,12 @@ TEST_CASE("an abort ends the process after a report with the seed and the few co
     has_parts(said, {"seed 7: the machine or a check crashes at command ", "Shrunk to 4 commands", "4. renew{1, "});
 }
 
-TEST_CASE("lockstep-sim refuses the report of an earlier release, but no scenario of its own") {
+TEST_CASE("lockstep-sim refuses the scenario of a service, but no scenario of its own") {
     const auto is_refused = [](const std::string& text) {
-        return !commands::why_foreign(parse_scenario(text).what, text).empty();
+        return !commands::why_foreign(parse_scenario(text).what).empty();
     };
-    const std::string head = "scenario 1\nworkload machine\nseed 3\nnodes 1\n",
-                      report = head + "faulty 2s\ncalm 120s\n";
-    CHECK(is_refused(report));
     CHECK(is_refused("scenario 1\nworkload service\n"));
-    CHECK_FALSE(is_refused(report + "state-machine built-in\n"));
-    CHECK_FALSE(is_refused("# shrunk\n" + report));
-    CHECK_FALSE(is_refused(head + "faulty 20s\ncalm 120s\n"));
-    CHECK_FALSE(is_refused(head + "faulty 2s\n"));
+    CHECK_FALSE(is_refused("scenario 1\nworkload machine\nseed 3\nnodes 1\nfaulty 2s\ncalm 120s\n"));
     CHECK_FALSE(is_refused(to_text(draw_machine_scenario(3))));
 }
 

@@ -84,9 +84,7 @@ private:
         answer got;
         got.status = response.result_int();
         got.text = std::move(response.body());
-        boost::json::parse_options options;
-        options.allow_invalid_utf8 = true;  // earlier releases do not escape every text
-        auto body = boost::json::parse(got.text, error, {}, options);
+        auto body = boost::json::parse(got.text, error);
         if (!error && body.is_object()) got.body = std::move(body.get_object());
         return got;
     }
@@ -126,7 +124,7 @@ answer ask(const node_target& node, exchange& request) {
                      ". Is a node running with this --admin address?");
 }
 
-/// Recognises a status by keys that every release sends. Headers do not help, since a proxy may replace them.
+/// Recognises a status by its keys. Headers do not help, since a proxy may replace them.
 bool is_status(const boost::json::object& body) {
     using boost::json::kind;
     // A node that waits for the names of its --cluster has no id yet.

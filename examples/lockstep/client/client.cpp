@@ -24,13 +24,12 @@ using boost::json::kind;
 using std::chrono::steady_clock;
 
 bool is_barrier_result(const boost::json::object& body) {
-    return has(body, "ok", kind::bool_) && has(body, "missing", kind::string);
+    return has(body, "ok", kind::bool_) && has(body, "reason", kind::string) && has(body, "missing", kind::string) &&
+           has(body, "not_waited_for", kind::array);
 }
 
 /// Names the nodes that a barrier did not wait for. Empty if there are none.
 std::string not_waited_for_text(const node_target& node, const boost::json::object& result) {
-    if (!has(result, "not_waited_for", kind::array))
-        return "the node runs an earlier release, which does not name the nodes that it did not wait for";
     const boost::json::array& ids = result.at("not_waited_for").get_array();
     if (ids.empty()) return {};
     const boost::json::object status = ask_status(node).body;
@@ -76,16 +75,6 @@ int find_barrier_path(const node_target& node, steady_clock::time_point deadline
     return found ? 0 : wrong_usage;
 }
 
-/// Why the node has refused a barrier.
-std::string barrier_refusal_text(const node_target& node, const answer& got, lockstep::barrier_scope scope) {
-    const std::string earlier = ": the node runs an earlier release, which ";
-    const bool is_unknown = got.status == 400 && text_of(got.body, "error").starts_with("timeout_ms");
-    if (node.path && is_unknown) return "barrier: --path" + earlier + "waits only for the whole directory";
-    if (has_readers(scope) && got.status == 400) return "barrier: --readers" + earlier + "has no readers";
-    if (has_all_members(scope) && is_unknown) return "barrier: --all" + earlier + "cannot wait for every member";
-    return unexpected_answer_text(node, got);
-}
-
 }  // namespace
 
 int print_status(const node_target& node, status_form form) {
@@ -100,7 +89,6 @@ int print_status(const node_target& node, status_form form) {
 int print_page_address(const node_target& node) {
     const answer got = post(node, "/open-page", std::chrono::seconds(30));
     if (!got.problem.empty()) return complain(got.problem);
-    if (got.status == 404) return complain("page: the node runs an earlier release, which has no page");
     if (!has(got.body, "url", kind::string)) return complain(unexpected_answer_text(node, got));
     std::printf("%s\n", text_of(got.body, "url").c_str());
     return 0;
@@ -125,14 +113,12 @@ int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout,
         if (!got.problem.empty()) {
             missing = got.problem;
         } else if (is_barrier_result(body) && got.status == (is_true(body, "ok") ? 200u : 504u)) {
-            // Nodes of the first release give no reason.
-            const bool is_late = !body.contains("reason") || text_of(body, "reason") == "late";
-            if (is_true(body, "ok") || !is_late) return report_barrier(node, body, all);
+            if (is_true(body, "ok") || text_of(body, "reason") != "late") return report_barrier(node, body, all);
             missing = text_of(body, "missing");
         } else if (got.status >= 500) {  // the node is stopping or busy, or a proxy cannot reach it yet
             missing = has(body, "error", kind::string) ? text_of(body, "error") : unexpected_answer_text(node, got);
         } else {
-            return complain(barrier_refusal_text(node, got, scope));
+            return complain(unexpected_answer_text(node, got));
         }
         wait_for(
             std::clamp<steady_clock::duration>(deadline - steady_clock::now(), {}, std::chrono::milliseconds(100)));

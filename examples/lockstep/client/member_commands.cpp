@@ -31,7 +31,7 @@ constexpr std::chrono::milliseconds promotion_step{4000};
 void await_start(const node_target& node) {
     const auto is_starting = [](const answer& got) {
         if (!got.problem.empty()) return !got.is_hopeless;
-        return got.body.contains("members") && list_of(got.body, "members").empty();
+        return list_of(got.body, "members").empty();
     };
     const auto give_up_at = steady_clock::now() + node_start_max;
     while (is_starting(ask_status(node)) && steady_clock::now() < give_up_at) wait_for(std::chrono::milliseconds(50));
@@ -40,8 +40,7 @@ void await_start(const node_target& node) {
 /// A node that waits to be added knows no leader to which it could pass that request.
 bool is_waiting_newcomer(const node_target& node, lockstep::node_id id) {
     const answer got = ask_status(node);
-    return number_of(got.body, "id") == id.value && got.body.contains("members") &&
-           list_of(got.body, "members").empty();
+    return number_of(got.body, "id") == id.value && list_of(got.body, "members").empty();
 }
 
 struct change_words {
@@ -174,7 +173,6 @@ int print_members(const node_target& node, bool json) {
     await_start(node);
     const answer got = ask_settled_status(node);
     if (!got.problem.empty()) return complain(got.problem);
-    if (!got.body.contains("members")) return complain("the node runs an earlier release: use `lockstep status`");
     if (list_of(got.body, "members").empty())
         return complain("the node does not know its cluster yet: it waits for " + text_of(got.body, "waiting_for"));
     const auto now = std::chrono::system_clock::now();
@@ -194,8 +192,6 @@ int invite(const node_target& node, lockstep::node_id replaces, lockstep::newcom
         return complain("no member can be replaced while there is no leader: see `lockstep status`");
     const answer got = ask_for_invitation(node, replaces, role);
     if (!got.problem.empty()) return complain(got.problem);
-    if (got.status == 400 && role != lockstep::newcomer_role::member)
-        return complain("the node runs an earlier release, which has no roles: upgrade it");
     if (got.status != 200) return complain(unexpected_answer_text(node, got));
     if (is_machine) return report_machine_invitation(got, replaces);
     const bool is_reader =

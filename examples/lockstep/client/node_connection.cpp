@@ -84,6 +84,7 @@ std::string with_query(std::string route, std::initializer_list<std::pair<const 
 
 int complain_of(const answer& got) {
     if (!got.problem.empty()) return complain(got.problem);
+    // After an upgrade of the program, the node runs on until it is restarted. One of 0.6 has no /release or /withhold.
     if (got.status == 404 && text_of(got.body, "error").starts_with("no such page"))
         return complain("the node runs an earlier release, which lacks this command: restart it");
     return complain(unexpected_answer_text({}, got), got.status == 410 ? version_gone : 1);

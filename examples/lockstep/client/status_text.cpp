@@ -149,7 +149,7 @@ std::string node_lines(const cluster& all, wall_time now) {
     for (const auto& [id, line] : lines_of_nodes(all, now))
         text += "node " + std::to_string(id) + role_notes(all, id, hosts.of(id)) + ": " + line.text + "\n";
     for (const std::string& note : shape_notes(all)) text += note + "\n";
-    const bool may_be_new = all.status.contains("members") && all.is(lockstep::node_state::waiting);
+    const bool may_be_new = all.is(lockstep::node_state::waiting);
     // The founders of a state machine do not list a newcomer, so it has no peers yet.
     const bool lacks_answers = !all.unreachable().empty() || (replicates_machine(all.status) && all.peers.empty());
     if (all.members.empty() && may_be_new && lacks_answers)

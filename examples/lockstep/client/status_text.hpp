@@ -1,4 +1,4 @@
-// Formats the JSON from a node's admin port as the output of `lockstep status`. Earlier releases omit some keys.
+// Formats the JSON from a node's admin port as the output of `lockstep status`.
 #pragma once
 
 #include <boost/json/object.hpp>

@@ -107,11 +107,7 @@ answer read_listing(node_connection& node, const std::string& target,
 
 answer read_log(node_connection& node, const std::string& path, const std::string& limit,
                 const std::function<void(std::string_view, const boost::json::object&)>& take) {
-    const auto read = [&](const char* names) {
-        return read_listing(node, with_query("/log", {{"path", path}, {"limit", limit}, {"names", names}}), take);
-    };
-    const answer got = read("all");
-    return got.status == 400 ? read("") : got;  // a node of an earlier release refuses the parameter
+    return read_listing(node, with_query("/log", {{"path", path}, {"limit", limit}, {"names", "all"}}), take);
 }
 
 /// Each request begins at the newest record, since the node finds the former names on its way back.

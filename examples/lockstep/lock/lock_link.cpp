@@ -85,8 +85,6 @@ void lock_link::read_header() {
     lockstep::error_code incomplete;
     is_accepted_ = unread_.starts_with("HTTP/1.1 101");
     if (is_accepted_) unread_ = rest;
-    else if (unread_.starts_with("HTTP/1.1 404"))
-        end("this node runs an earlier release, which has no locks: upgrade it");
     else if (const auto body = boost::json::parse(rest, incomplete); body.is_object())
         end(lockstep::wording::text_of(body.get_object(), "error"));
 }

@@ -16,7 +16,7 @@ namespace program {
 
 /// What the node has committed under a lock. It is plain data, because it is sent to another process.
 struct lock_edits {
-    bool is_known = false;  ///< nodes of earlier releases do not tell
+    bool is_known = false;  ///< false if the node's line does not fit into `words`
     /// The rest of the node's line `edited`, ended by a NUL: a space, a slash and a percent-encoded path for each.
     std::array<char, lockstep::folder::path_bytes_max + 1> words{};
 

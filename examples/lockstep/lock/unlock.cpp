@@ -39,7 +39,6 @@ int unlock_command(const command_line& line, const node_target& node) {
     const answer got =
         post(node, with_query("/unlock", {{"name", name}, {"fence", std::to_string(fence)}}), unlock_time_max);
     if (!got.problem.empty()) return complain(got.problem);
-    if (got.status == 404) return complain(about + "this node runs an earlier release: upgrade it");
     if (got.status != 200) return complain(about + with_host_names(node, unexpected_answer_text(node, got)));
     while (std::chrono::steady_clock::now() < deadline) {
         const answer status = ask_status(node);

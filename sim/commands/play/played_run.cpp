@@ -49,7 +49,7 @@ void play_and_exit(std::string source, int output, pid_t parent) noexcept {
     if (const std::string wrong = clean_text(source); !wrong.empty()) refuse_to_play("the scenario: " + wrong);
     const parsed_scenario parsed = parse_scenario(source);
     if (!parsed.wrong.empty()) refuse_to_play(parsed.refusal());
-    if (const std::string why = why_foreign(parsed.what, source); !why.empty()) refuse_to_play(why);
+    if (const std::string why = why_foreign(parsed.what); !why.empty()) refuse_to_play(why);
     const trace_request wanted{{}, traced_kinds::all(), played_events_max};
     const scenario one = with_seed(parsed.what, deciding_seed(parsed.what));
     trace_and_exit(one, wanted, "lockstep-sim --scenario play.scenario", [](const auto& write) {

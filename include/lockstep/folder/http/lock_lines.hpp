@@ -21,8 +21,7 @@ inline constexpr std::array<std::string_view, 7> lock_words{"granted", "renewed"
                                                             "lost",    "failed",  "barred"};
 inline constexpr std::size_t lock_text_bytes_max = 8192;
 
-/// A client that sends this header gets the line `edited PATH...` or `unedited` ahead of `released`. Nodes that do not know
-/// the header ignore it, whereas they would refuse a parameter.
+/// A client that sends this header gets the line `edited PATH...` or `unedited` ahead of `released`.
 inline constexpr std::string_view edits_header = "Lockstep-Edits";
 
 /// Without the newline.

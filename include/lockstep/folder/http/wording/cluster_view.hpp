@@ -16,15 +16,13 @@ namespace lockstep::wording::view {
 using boost::json::object;
 using std::chrono::milliseconds;
 
-/// In the status of an earlier release, a node that has sent nothing for this time counts as unreachable.
-inline constexpr milliseconds silence_max = std::chrono::seconds(5);
 inline constexpr milliseconds brief = std::chrono::seconds(2);  ///< edits normally arrive within this time
 
 inline milliseconds time_of(const object& from, std::string_view key) {
     return milliseconds(static_cast<std::int64_t>(number_of(from, key)));
 }
 
-/// The text under `key`. Empty if the key is missing, as in the status of a node of an earlier release.
+/// The text under `key`. Empty if the key is missing.
 inline std::string reason_of(const object& peer, std::string_view key) {
     return peer.contains(key) ? text_of(peer, key) : std::string();
 }
@@ -35,14 +33,12 @@ enum class standing : std::uint8_t {
     behind,
     waiting,  ///< the peer cannot replicate, for example because its directory is gone
     unreachable,
-    unknown,  ///< the queried node does not report the progress of peers, as in an earlier release
+    unknown,  ///< a node of a state machine does not report how far its peers have synced
 };
 
 inline standing standing_of(const object& peer) {
-    if (!is_true(peer, "connected")) return standing::unreachable;
-    if (peer.contains("reachable") && !is_true(peer, "reachable")) return standing::unreachable;
+    if (!is_true(peer, "reachable")) return standing::unreachable;
     if (!peer.contains("synced")) return standing::unknown;
-    if (!peer.contains("reachable") && time_of(peer, "silent_ms") > silence_max) return standing::unreachable;
     if (!reason_of(peer, "waiting_for").empty()) return standing::waiting;
     // A node that lacks a file since its start has reached no log index yet.
     if (number_of(peer, "synced") == 0)
@@ -93,7 +89,7 @@ struct cluster {
         return commit > synced ? commit - synced : 0;
     }
 
-    /// The record of a member. Empty for a node of an earlier release, and until the cluster is known.
+    /// The record of a member. Empty until the cluster is known.
     const object& member(std::uint64_t id) const {
         static const object none;
         const auto found =
@@ -133,8 +129,7 @@ struct cluster {
     std::vector<node_id> lost_votes() const {
         std::vector<node_id> ids;
         for (const auto* one : members)
-            if (is_true(*one, "voter") && one->contains("counts") && !is_true(*one, "counts"))
-                ids.emplace_back(number_of(*one, "id"));
+            if (is_true(*one, "voter") && !is_true(*one, "counts")) ids.emplace_back(number_of(*one, "id"));
         return ids;
     }
     /// A leader that another member follows, although this node does not reach it. 0: none.

@@ -1,4 +1,4 @@
-// Reads fields of a node's JSON answers, where a node of an earlier release may leave some out.
+// Reads fields of a node's JSON answers. A missing key, or a value of another kind, is no error.
 #pragma once
 
 #include <lockstep/admin/escapes.hpp>

@@ -186,16 +186,11 @@ inline summary summary_of(const cluster& all, wall_time now) {
     const bool is_in_step = problems.empty();
     add_problems_of_peers(all, now, problems);
     const std::string away = absence_text(all, /*of_learners=*/true, now);
-    if (problems.empty() && all.count(standing::unknown) == 0)
+    if (problems.empty())
         return {.detail =
                     file_count_text(all, all.reachable()) + lost_votes_text(all) + (away.empty() ? "" : "; ") + away,
                 .headline = "In sync",
                 .is_in_sync = away.empty()};
-    if (problems.empty())
-        return {.detail = "it holds " + counted(number_of(all.status, "files"), "file", "files") + ", and " +
-                          std::to_string(all.reachable()) + " of " + std::to_string(all.size()) +
-                          " nodes are reachable",
-                .headline = "Node " + text_of(all.status, "id") + " is in sync"};
     if (!away.empty()) problems.push_back(away);
     std::string text;
     for (const auto& problem : problems) text += (&problem == problems.data() ? "" : ", ") + problem;
