@@ -53,7 +53,7 @@ public:
     void read() {
         parser_.emplace();
         parser_->header_limit(header_bytes_max);
-        parser_->body_limit(64 * 1024);
+        parser_->body_limit(body_bytes_max);
         stream_.expires_after(std::chrono::seconds(30));
         auto done = [self = shared_from_this()](error_code error, std::size_t) { self->request_read(error); };
         boost::beast::http::async_read(stream_, buffer_, *parser_, std::move(done));
@@ -94,6 +94,7 @@ private:
 
     /// Has room for the longest path, with every byte percent-encoded.
     static constexpr std::uint32_t header_bytes_max = 16 * 1024;
+    static constexpr std::uint64_t body_bytes_max = 64 * 1024;
 
     void request_read(error_code error) {
         using wrong = boost::beast::http::error;

@@ -45,7 +45,7 @@ public:
 private:
     admin_answer invite(const std::string& parameters, const std::string& body) {
         request_parameters given;
-        if (!given.read(body, {"replace", "role"}) || !given.read(parameters, {"replace", "role"}))
+        if (!given.read(parameters, body, {"replace", "role"}))
             return bad_request("replace must be the id of a member");
         using enum newcomer_role;
         constexpr newcomer_role roles[] = {member, learner, reader, witness};
@@ -65,12 +65,12 @@ private:
         request_parameters given;
         const bool adds = kind == member_change::what::add;
         const bool secures = kind == member_change::what::secure;
-        const auto read = [&](const std::string& text) {
-            if (secures) return given.read(text, {"timeout_ms"});
-            return adds ? given.read(text, {"node", "address", "replace", "timeout_ms"})
-                        : given.read(text, {"node", "force", "timeout_ms"});
+        const auto read = [&] {
+            if (secures) return given.read(parameters, body, {"timeout_ms"});
+            return adds ? given.read(parameters, body, {"node", "address", "replace", "timeout_ms"})
+                        : given.read(parameters, body, {"node", "force", "timeout_ms"});
         };
-        const bool is_read = read(body) && read(parameters) && given.timeout_ms <= request_parameters::timeout_ms_max;
+        const bool is_read = read() && given.timeout_ms <= request_parameters::timeout_ms_max;
         if (secures && !is_read) return bad_request("timeout_ms must be a number of milliseconds");
         const bool needs_node = !secures && kind != member_change::what::transfer;
         if (!is_read || (needs_node && given.node == 0) || (adds && given.address.empty()))

@@ -23,8 +23,6 @@
 #include <lockstep/folder/http/why_route.hpp>
 #include <lockstep/folder/http/withheld_routes.hpp>
 
-#include <boost/json/parse.hpp>
-
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -197,25 +195,10 @@ private:
         return {http_status::ok, "{\"paths\":" + std::to_string(paths) + "}"};
     }
 
-    /// request_parameters knows neither the escapes of JSON nor its quotes, and a path may have any character.
-    static std::string with_path_encoded(const std::string& body) {
-        error_code error;
-        boost::json::value parsed = boost::json::parse(body, error);
-        boost::json::value* const path = parsed.is_object() ? parsed.get_object().if_contains("path") : nullptr;
-        if (!path) return body;
-        *path = path->is_string() ? percent_encoded(path->get_string()) : "/";  // which is refused
-        return boost::json::serialize(parsed);
-    }
-
     reaction barrier(const std::string& parameters, const std::string& body) {
         request_parameters given;
-        const auto read = [&](const std::string& text) {
-            return given.read(text, {"timeout_ms", "all", "readers", "path", "search"});
-        };
-        // Beside a query the body is ignored, unless that would lose `all` or `readers`.
-        const bool reads_body =
-            parameters.empty() || body.find("all") != std::string::npos || body.find("readers") != std::string::npos;
-        if ((reads_body && !read(with_path_encoded(body))) || !read(parameters) || given.timeout_ms > timeout_ms_max)
+        if (!given.read(parameters, body, {"timeout_ms", "all", "readers", "path", "search"}) ||
+            given.timeout_ms > timeout_ms_max)
             return bad_request(
                 "timeout_ms must be a number of milliseconds, and all and readers must be true or false");
         if (given.path.size() > 1 && given.path.ends_with('/')) given.path.pop_back();
