@@ -126,7 +126,7 @@ private:
         life there;                  ///< the incarnation at the other end; null if not connected
         std::weak_ptr<int> session;  ///< expires when the peer stops, or no longer admits this node
         public_key key;              ///< that the other end has proven; empty in clear
-        std::uint8_t log_format = first_log_format;
+        std::uint8_t log_format = 0;
         time_point introduced{};  ///< when both ends have received each other's hello
         bool wanted = false;      ///< bulk only: send() has been called
         bool refused = false;     ///< bulk only: a send was refused, so a `drained` callback is due

@@ -78,7 +78,8 @@ public:
 
     const std::string address = free_address();
     std::string seen;
-    std::function<void(std::span<std::byte>)> on_bytes = [](std::span<std::byte>) {};
+    /// `is_first_way`: the bytes go to node 1 on the first connection.
+    std::function<void(std::span<std::byte>, bool is_first_way)> on_bytes = [](std::span<std::byte>, bool) {};
 
 private:
     struct way {
@@ -90,7 +91,7 @@ private:
         w.from->read(w.buffer, [this, &w](result<std::size_t> count) {
             if (!count) return w.to->close();
             const auto bytes = std::span(w.buffer).first(*count);
-            on_bytes(bytes);
+            on_bytes(bytes, &w == &ways_.front());
             seen += as_text(bytes);
             w.to->write({shared_bytes::copy_of(bytes)}, [this, &w](error_code) { pump(w); });
         });
@@ -134,8 +135,8 @@ TEST_CASE("a relay of single bytes sees no plain text, and a byte that it change
     for (const char* text : {"name of a file", "LOCKSTEP", "lockstep"})
         CHECK(relay.seen.find(text) == std::string::npos);
 
-    relay.on_bytes = [&relay, at = relay.seen.size() + 30](std::span<std::byte> bytes) {
-        if (relay.seen.size() == at) bytes[0] ^= std::byte{1};
+    relay.on_bytes = [passed = 0](std::span<std::byte> bytes, bool is_first_way) mutable {
+        if (is_first_way && passed++ == 30) bytes[0] ^= std::byte{1};
     };
     p.two.link->send(node_id(1), channel::control, frame);
     REQUIRE(p.drive([&] { return !p.two.lost.empty(); }));
@@ -148,7 +149,7 @@ TEST_CASE("idle connections during a TLS handshake do not keep a member out") {
     tls_relay relay(p);
     asio_streams crowd(p.runtime);
     std::vector<std::shared_ptr<asio_stream>> idle;
-    relay.on_bytes = [&](std::span<std::byte>) {
+    relay.on_bytes = [&](std::span<std::byte>, bool) {
         if (relay.seen.size() % 8 != 7) return;
         crowd.connect(p.address(), [&](result<std::shared_ptr<asio_stream>> s) { idle.push_back(s.value()); });
     };

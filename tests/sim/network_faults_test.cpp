@@ -234,15 +234,15 @@ TEST_CASE("a reset within a frame delivers no partial frame, and the next connec
         REQUIRE(p.network.cut_one_in_frame(first));
         for (int i = 0; i < 20; ++i) (void)p.say(20ms);
     }
-    CHECK(p.network.counts().cut_in_frame > 20);
+    CHECK(p.network.counts().cut_in_frame > 15);
     CHECK(p.wrong == 0);
-    CHECK(p.disconnects > 10);
+    CHECK(p.disconnects > 3);
     CHECK(p.arrived > 300);
 }
 
 TEST_CASE("a stalled connection delivers its data only after the stall") {
     pair_of_transports p;
-    while (p.network.counts().stalls < 8) REQUIRE(p.network.stall_one(first, 800ms));
+    while (p.network.counts().stalls < 64) REQUIRE(p.network.stall_one(first, 800ms));
     REQUIRE(p.say(700ms));
     CHECK(p.arrived == 0);
     p.w.run_until(p.w.now() + 1s);

@@ -135,7 +135,8 @@ TEST_CASE("stream_transport delivers frames in order over simulated streams, eve
     REQUIRE(b.start({node_id(2), disk_id::from(2, 2), {}}, "node2:1", peers, std::move(callbacks)));
     int sent = 0;
     for (int round = 0; round < 20; ++round) {
-        REQUIRE(c.drive([&] { return a.is_connected(node_id(2), channel::control); }, 10s));
+        // Frames on the connection that node 2 has dialled could be overtaken.
+        REQUIRE(c.drive([&] { return !a.reached_at(node_id(2)).empty(); }, 10s));
         for (int i = 0; i < 50; ++i)
             (void)a.send(node_id(2), channel::control, shared_bytes::copy_of(std::to_string(1000 + sent++)));
         c.w.run_until(c.w.now() + 5ms);

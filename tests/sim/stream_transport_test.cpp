@@ -33,7 +33,9 @@ struct busy_pair : machines {
             else arrived.push_back(w.now());
         };
         REQUIRE(a->start({node_id(1), disk_id::from(1, 1), {}}, address(node_id(1)), peers, std::move(at_a)));
-        REQUIRE(b->start({node_id(2), disk_id::from(2, 2), {}}, address(node_id(2)), peers, std::move(at_b)));
+        // Node 2 does not dial, since the frames of two connections could overtake each other.
+        REQUIRE(
+            b->start({node_id(2), disk_id::from(2, 2), {}}, address(node_id(2)), {{node_id(1), ""}}, std::move(at_b)));
         REQUIRE(drive([&] { return a->is_connected(node_id(2), channel::control); }, 1s));
         produce();
     }

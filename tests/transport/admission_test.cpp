@@ -19,7 +19,7 @@ public_key key_number(std::uint8_t n) { return {{n}}; }
 
 /// The list of node 1. Node 3 was removed.
 peer_list members(bool keyed) {
-    return {{{node_id(2), "b:1", key_number(2)}, {node_id(4), "d:1", {}}}, keyed, node_id(4), members_log_format};
+    return {{{node_id(2), "b:1", key_number(2)}, {node_id(4), "d:1", {}}}, keyed, node_id(4)};
 }
 
 std::optional<rejection> judge(const hello& from, const public_key& key, bool keyed) {
@@ -69,10 +69,13 @@ TEST_CASE("in an open cluster any node of that cluster proves a removal") {
     CHECK_FALSE(believed(hello{}));
 }
 
-TEST_CASE("a released program is refused with a higher protocol version") {
-    hello released = identity(2);
-    released.log_format = 3;
-    const auto rejected = judge(released, {}, GENERATE(false, true));
+TEST_CASE("a peer below the oldest log format is refused with a higher protocol version") {
+    const bool keyed = GENERATE(false, true);
+    hello old = identity(2);
+    old.log_format = oldest_log_format;
+    CHECK_FALSE(judge(old, key_number(2), keyed));
+    --old.log_format;
+    const auto rejected = judge(old, key_number(2), keyed);
     REQUIRE(rejected);
     CHECK(rejected->answer.reason == refusal_reason::protocol);
     CHECK(rejected->answer.version > protocol_version);
@@ -80,7 +83,7 @@ TEST_CASE("a released program is refused with a higher protocol version") {
 
 TEST_CASE("a node that waits to be added admits only unlisted nodes that have a cluster") {
     const auto admits = [](const hello& from, bool guests) {
-        const peer_list nobody{{}, false, no_node, first_log_format, guests};
+        const peer_list nobody{{}, false, no_node, oldest_log_format, guests};
         return !judge_hello({protocol_version, from, node_id(9)}, {}, identity(9, 0), nobody);
     };
     CHECK(admits(identity(7), true));

@@ -128,12 +128,12 @@ struct site {
         std::erase_if(members, [id](const auto& m) { return m.first.first == id; });
         hosts.erase(id);
     }
-    host& boot(std::uint64_t id, std::string listen = {}, std::uint8_t log_format = newest_log_format) {
+    host& boot(std::uint64_t id, std::string listen = {}) {
         kill(id);
         host& h = hosts.try_emplace(id, rt, net, wire_options, options).first->second;
         if (listen.empty()) listen = host_list({id}).peers[0].address;
         const auto note = [&h](std::string text) { h.problems.push_back(std::move(text)); };
-        h.links.start({node_id(id), disk_id::from(id, id), {}, log_format}, listen, host_list({1, 2, 3}), note).value();
+        h.links.start({node_id(id), disk_id::from(id, id), {}}, listen, host_list({1, 2, 3}), note).value();
         return h;
     }
 

@@ -82,12 +82,12 @@ TEST_CASE_METHOD(site, "a new run of a host ends its links, even without `discon
     CHECK(on(1).lost.size() == 1);
 }
 
-TEST_CASE_METHOD(site, "groups work over connections that are one-way, late for bulk and absent for urgent") {
-    for (const std::uint64_t id : {1u, 2u}) boot(id, {}, first_log_format);
+TEST_CASE_METHOD(site, "a broken bulk connection between hosts interrupts a group, and ends no link") {
+    kill(3);
+    for (const std::uint64_t id : {1u, 2u}) boot(id);
     start_pairs();
     rt.advance(2s);
     open_bulk(*this);
-    REQUIRE(!wire(1).is_connected(node_id(2), channel::bulk));
     for (const channel way : {channel::control, channel::bulk, channel::urgent}) on(1).send(2, "frame", way);
     settle();
     CHECK(on(2).received() == 3);

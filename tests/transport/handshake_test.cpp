@@ -10,12 +10,6 @@ namespace {
 const hello somebody{node_id(7), disk_id::from(1, 2), cluster_id::from(3, 4)};
 constexpr std::size_t said_by_all = 8 + 2 + 8 + 16 + 16;  ///< size of the fields that hello and welcome share
 
-/// The same hello from a newer program.
-hello newer(hello h) {
-    h.log_format = 3;
-    return h;
-}
-
 }  // namespace
 
 TEST_CASE("handshake messages are decoded unchanged") {
@@ -32,13 +26,11 @@ TEST_CASE("handshake messages are decoded unchanged") {
     CHECK(encode(hello_message{9, somebody, node_id(5)}).size() <= handshake_bytes_max);
 }
 
-TEST_CASE("a handshake without a log format comes from release 0.1") {
-    const shared_bytes hello = encode(hello_message{2, newer(somebody), node_id(5)});
-    CHECK(decode_hello(hello.view())->from == newer(somebody));
-    CHECK(decode_hello(hello.slice(0, hello.size() - 1).view())->from == somebody);
-    const shared_bytes welcome = encode(welcome_message{2, newer(somebody)});
-    CHECK(decode_welcome(welcome.view())->from == newer(somebody));
-    CHECK(decode_welcome(welcome.slice(0, said_by_all).view())->from == somebody);
+TEST_CASE("a handshake without a log format is decoded, so that it can be refused with a reason") {
+    const shared_bytes greeting = encode(hello_message{2, somebody, node_id(5)});
+    CHECK(decode_hello(greeting.slice(0, greeting.size() - 1).view())->from.log_format == 0);
+    const shared_bytes welcome = encode(welcome_message{2, somebody});
+    CHECK(decode_welcome(welcome.slice(0, said_by_all).view())->from.log_format == 0);
 }
 
 TEST_CASE("truncated handshake messages are rejected, and longer ones are accepted") {
@@ -53,14 +45,6 @@ TEST_CASE("truncated handshake messages are rejected, and longer ones are accept
     CHECK(decode_hello(longer).has_value());
 }
 
-TEST_CASE("a hello of protocol version 1 is decoded, so that it can be refused with a reason") {
-    const shared_bytes old = encode(hello_message{1, somebody, node_id(5), channel::bulk});
-    CHECK(old.size() == said_by_all + 8);
-    const auto h = decode_hello(old.view());
-    REQUIRE(h.has_value());
-    CHECK((h->version == 1 && h->from == somebody && h->on == channel::control));
-}
-
 TEST_CASE("the layout of a hello in version 2 is fixed") {
     const shared_bytes whole = encode(hello_message{2, somebody, node_id(5), channel::bulk});
     REQUIRE(whole.size() == said_by_all + 8 + 1 + 1);
@@ -69,7 +53,7 @@ TEST_CASE("the layout of a hello in version 2 is fixed") {
     CHECK(whole.view()[10] == std::byte{7});
     CHECK(whole.view()[50] == std::byte{5});
     CHECK(whole.view()[58] == std::byte{1});
-    CHECK(whole.view()[59] == std::byte{2});
+    CHECK(whole.view()[59] == std::byte{newest_log_format});
 }
 
 TEST_CASE("a handshake must start with the magic number") {

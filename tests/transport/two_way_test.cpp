@@ -1,4 +1,4 @@
-// Nodes of the newest format have an urgent channel, measure their links, and send both ways on each connection.
+// Nodes have an urgent channel, measure their links, and send both ways on each connection.
 #include <lockstep/testing/loopback_streams.hpp>
 #include <lockstep/testing/manual_runtime.hpp>
 #include <lockstep/testing/watched_transport.hpp>
@@ -40,9 +40,9 @@ struct end : testing::watched_transport<link_type> {
 
 struct nodes {
     /// With an empty address, node 2 can only dial out.
-    explicit nodes(const std::string& second_address = "node2:1", std::uint8_t second_format = newest_log_format)
-        : a(rt, net, {one, disk_id::from(1, 1), {}, newest_log_format}, "node1:1"),
-          b(rt, net, {two, disk_id::from(2, 1), {}, second_format}, second_address) {
+    explicit nodes(const std::string& second_address = "node2:1")
+        : a(rt, net, {one, disk_id::from(1, 1), {}}, "node1:1"),
+          b(rt, net, {two, disk_id::from(2, 1), {}}, second_address) {
         rt.advance(1100ms);
     }
     /// Lets the network move only once in each `step`.
@@ -78,15 +78,27 @@ TEST_CASE("two nodes share their connections for bulk and urgent frames") {
     for (const channel on : {channel::bulk, channel::urgent}) CHECK((n.a.reaches(2, on) && n.b.reaches(1, on)));
 }
 
-TEST_CASE("an urgent frame for an older node travels as control") {
-    nodes n("node2:1", first_log_format);
-    CHECK(n.net.connections() == 2);
+TEST_CASE("an urgent frame travels as control while its own connection is down") {
+    nodes n("");
+    for (int i = 0; i < 2; ++i) n.net.cut_last();
+    n.rt.run_until_idle();
+    REQUIRE_FALSE(n.a.reaches(2, channel::urgent));
     REQUIRE(n.a.link->send(two, channel::urgent, of_size(5)));
-    n.rt.advance(20s);
+    n.rt.run_until_idle();
     CHECK(n.b.frames.size() == 1);
-    CHECK(n.a.lost.empty());
-    CHECK(n.b.lost.empty());
-    CHECK(n.b.problems.empty());
+}
+
+TEST_CASE("a peer older than 0.6 is refused in one line, whichever node dials") {
+    testing::manual_runtime rt;
+    network net(rt);
+    const bool is_dialled = GENERATE(true, false);
+    end a(rt, net, {one, disk_id::from(1, 1), {}}, is_dialled ? "" : "node1:1");
+    end old(rt, net, {two, disk_id::from(2, 1), {}, /*log_format=*/4}, is_dialled ? "node2:1" : "");
+    rt.advance(10s);
+    CHECK(a.hellos.empty());
+    CHECK(a.reported_only("node 2 reads log format 4, and this node needs format 5: upgrade that node. "
+                          "From a release before 0.6, upgrade all nodes at once, or to 0.6 first"));
+    if (!is_dialled) CHECK(old.reported_only("upgrade the older node"));
 }
 
 TEST_CASE("a node that can only dial out gets frames on all channels, and its loss is reported") {
@@ -117,12 +129,6 @@ TEST_CASE("a second process with a peer's id is refused until the first has ende
     n.b.link->stop();
     n.rt.advance(2s);
     CHECK(n.a.hellos.back() == second);
-}
-
-TEST_CASE("an older node that can only dial out gets nothing") {
-    nodes n("", first_log_format);
-    CHECK(n.b.reaches(1));
-    CHECK_FALSE(n.a.link->send(two, channel::control, of_size(5)));
 }
 
 TEST_CASE("the peer's connection takes over from a broken one") {
@@ -234,10 +240,9 @@ TEST_CASE("a transport that has started without an address can listen later") {
 }
 
 TEST_CASE("an upload limit holds for all channels together, and ends no connection") {
-    nodes n("node2:1", GENERATE(true, false) ? newest_log_format : first_log_format);
+    nodes n;
     const std::uint64_t rate = GENERATE(8192u, 200'000u);
     n.a.link->limit_upload(rate);
-    (void)n.a.link->send(two, channel::bulk, of_size(1));  // an older peer is dialled for the first frame
     n.rt.advance(1s);
     for (const channel on : {channel::control, channel::bulk}) REQUIRE(n.a.link->send(two, on, of_size(7 << 20)));
     const transport_counters before = n.a.link->counters();

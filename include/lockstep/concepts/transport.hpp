@@ -24,8 +24,7 @@ struct peer_address {
     public_key key{};     ///< the key that the peer must prove; only in a cluster with keys
 };
 
-/// Versions of the log format: docs/internals/formats/frames.md, "Log formats". A peer that sends no version reads only
-/// first_log_format.
+/// Versions of the log format: docs/internals/formats/frames.md, "Log formats".
 inline constexpr std::uint8_t first_log_format = 2;
 inline constexpr std::uint8_t newest_log_format = 7;
 /// The first format with entries of kind `configuration`.
@@ -36,8 +35,8 @@ inline constexpr std::uint8_t shapes_log_format = 5;
 inline constexpr std::uint8_t revival_log_format = 6;
 /// A node that reads this format takes the committed terms of its peers.
 inline constexpr std::uint8_t terms_log_format = 7;
-/// Two nodes that read this format have the channel `urgent`, and may send both ways on each connection.
-inline constexpr std::uint8_t two_way_log_format = 4;
+/// The lowest format that a supported peer reports: a `cluster` of 0.6. Other nodes of 0.6 report 6.
+inline constexpr std::uint8_t oldest_log_format = 5;
 
 /// A random number that names the directory of a host of groups. 0 means "none".
 using host_badge = strong_number<struct host_badge_tag>;
@@ -57,7 +56,7 @@ struct peer_list {
     /// The highest id in the newest committed configuration. A node of this cluster whose id is not higher and is not
     /// listed is told that it was removed.
     node_id highest;
-    std::uint8_t log_format_min = first_log_format;  ///< an older peer is refused
+    std::uint8_t log_format_min = oldest_log_format;  ///< an older peer is refused
     /// This node may have missed a change of members. So it also admits unlisted nodes of its cluster, or of any
     /// cluster while it has none. It sends them nothing. The next list closes their connections unless it lists them.
     bool admits_guests = false;
@@ -77,8 +76,8 @@ struct peer_list {
 struct hello {
     node_id node;
     disk_id disk;
-    cluster_id cluster;                          ///< empty before the cluster is founded
-    std::uint8_t log_format = first_log_format;  ///< the newest log format that the node can read
+    cluster_id cluster;                           ///< empty before the cluster is founded
+    std::uint8_t log_format = newest_log_format;  ///< the newest log format that the node can read
     /// A random number for each start of the node. 0 from a node that exchanges no standing reports.
     std::uint64_t run = 0;
     host_badge badge{};       ///< of the sender; needs a `run`

@@ -70,7 +70,7 @@ private:
         else return {};
     }
     peer_list listing(const ids& peers) {
-        peer_list list{{}, keyed_, node_id(3), first_log_format};
+        peer_list list{{}, keyed_, node_id(3)};
         for (const auto id : peers) list.peers.push_back({node_id(id), address(id), keyed_ ? key(id) : public_key{}});
         return list;
     }
@@ -112,11 +112,11 @@ private:
     }
 
     void addresses() {
-        peer_list list = listing({2});
+        peer_list list = listing({2}), list_of_b = listing({1});
         list.peers[0].address.clear();
+        list_of_b.peers[0].address.clear();
         machine& a = start(1, list);
-        start(2, listing({1}), first_log_format);  // so that nothing is sent on the connections that it dials
-        if (!carries(2, 1)) return;
+        start(2, list_of_b);
         pass();
         expect(!a.reaches(2) && a.problems.empty(), "a peer without an address was dialled");
         a.link->set_peers(listing({2}));
@@ -140,14 +140,15 @@ private:
 
     void old_format() {
         machine& a = start(1, listing({2}));
-        machine& b = start(2, listing({1}), first_log_format);
+        machine& b = start(2, listing({1}), oldest_log_format);
         if (!carries(1, 2) || !carries(2, 1)) return;
         peer_list list = listing({2});
-        list.log_format_min = members_log_format;
+        list.log_format_min = newest_log_format;
         a.link->set_peers(list);
         if (!wait([&] { return !a.problems.empty() && !b.problems.empty(); }, "the refusal was not reported")) return;
-        expect(!a.reaches(2) && !b.reaches(1), "the old peer is connected");
-        expect(a.reported_only("node 2 reads log format 2"), "the newer node does not name the format");
+        // The old peer admits each attempt of the other, until that has read its answer.
+        wait([&] { return !a.reaches(2) && !b.reaches(1); }, "the old peer is connected");
+        expect(a.reported_only("node 2 reads log format 5"), "the newer node does not name the format");
         expect(b.reported_only("upgrade the older node"), "the older node is not asked to upgrade");
     }
 

@@ -72,11 +72,12 @@ private:
                     "the connection was not made");
     }
 
-    /// Connects the bulk channel: the first frame is refused and starts the connection.
+    /// Waits for the bulk channel. A transport may connect it by itself, or only when it has refused a first frame.
     bool bulk_connected(std::uint64_t from, std::uint64_t to) {
         machine& m = machines_[from];
+        if (m.link->is_connected(node_id(to), bulk)) return true;
         const std::size_t before = m.drained;
-        expect(!m.link->send(node_id(to), bulk, numbered(0, 1)), "bulk was connected before the first frame");
+        expect(!m.link->send(node_id(to), bulk, numbered(0, 1)), "send() accepted a frame without a connection");
         const bool told = wait([&] { return m.drained > before; }, "`drained` was not called");
         return told && expect(m.link->is_connected(node_id(to), bulk), "bulk is not connected");
     }
@@ -147,7 +148,8 @@ private:
         for (std::size_t i = 0; i < count; ++i) frames.push_back(numbered(i, size(i)));
         machine& a = start(1, {2});
         machine& b = start(2, {1});
-        if (!connected(1, 2)) return;
+        if (!connected(1, 2) || !bulk_connected(1, 2)) return;
+        const std::size_t drained = a.drained;
         std::size_t sent = 0;
         const auto produce = [&] {
             while (sent < count && a.link->send(node_id(2), bulk, frames[sent])) ++sent;
@@ -157,7 +159,7 @@ private:
             produce();
         };
         produce();
-        expect(a.drained == 0, "a callback ran inside send()");
+        expect(a.drained == drained, "a callback ran inside send()");
         std::size_t controls = 0;
         const auto done = [&] {
             if (controls < 200 && a.link->send(node_id(2), control, numbered(controls, controls))) ++controls;
@@ -190,6 +192,7 @@ private:
         machine& a = start(1, {2});
         machine& b = start(2, {1});
         if (!connected(1, 2) || !bulk_connected(1, 2)) return;
+        const std::size_t drained = a.drained;
         const shared_bytes frame = numbered(1, 1u << 20);
         const std::size_t sent = fill_bulk(frame);
         const std::size_t full = a.link->queued_bytes(node_id(2), bulk);
@@ -198,12 +201,12 @@ private:
         expect(a.link->send(node_id(2), control, frame), "a full bulk queue blocks control");
         std::size_t left = full;
         a.on_drained = [&](node_id to) { left = a.link->queued_bytes(to, bulk); };
-        wait([&] { return a.drained == 2; }, "`drained` was not called");
+        wait([&] { return a.drained == drained + 1; }, "`drained` was not called");
         expect(left <= full / 2, "`drained` was called while the queue was more than half full");
         wait([&] { return b.bulk.size() >= sent; }, "a frame that send() accepted was lost");
         expect(a.link->send(node_id(2), bulk, frame), "the queue stays full");
         pass();
-        expect(a.drained == 2, "`drained` was called again without a refused frame");
+        expect(a.drained == drained + 1, "`drained` was called again without a refused frame");
     }
 
     void control_first() {
@@ -273,20 +276,23 @@ private:
     void back_again() {
         machine& a = start(1, {2});
         start(2, {1});
+        std::size_t drained = 0;  // when the last frame was refused
         for (std::size_t round = 1; round <= 3; ++round) {
             if (!connected(1, 2) || !connected(2, 1)) return;
             a.link->send(node_id(2), control, numbered(round, 100));
             wait([&] { return !machines_[2].frames.empty(); }, "the frame did not arrive");
             // The bulk channel reconnects by itself while the sender waits for `drained`.
             if (round == 1 && !bulk_connected(1, 2)) return;
-            wait([&] { return a.drained == round; }, "`drained` was not called");
+            if (round > 1) wait([&] { return a.drained == drained + 1; }, "`drained` was not called");
             expect(a.link->send(node_id(2), bulk, numbered(round, 200)), "bulk did not reconnect");
             wait([&] { return !machines_[2].bulk.empty(); }, "the frame on bulk did not arrive");
+            const std::size_t lost = a.lost.size();
             machines_[2].link = nullptr;
-            wait([&] { return a.lost.size() == round; }, "`disconnected` was not called");
-            expect(!a.link->is_connected(node_id(2), control), "is_connected() returns true after the peer stopped");
+            wait([&] { return a.lost.size() > lost; }, "`disconnected` was not called");
+            wait([&] { return !a.reaches(2); }, "is_connected() returns true after the peer stopped");
             wait([&] { return !a.link->send(node_id(2), bulk, numbered(round, 300)); },
                  "bulk is connected to an unreachable peer");
+            drained = a.drained;
             start(2, {1});
         }
         if (!connected(1, 2)) return;
@@ -328,9 +334,13 @@ private:
             const peer_address peer{node_id(1), address(1)};
             expect(b->start(identity(2, 0), at, {peer}, std::move(c)).has_value(), "start failed");
             if (!connected(1, 2)) return;
-            if (on_bulk) b->send(node_id(1), bulk, numbered(0, 1000));
-            else
+            if (on_bulk) {
+                const shared_bytes frame = numbered(0, 1u << 20);
+                std::size_t sent = 0;
+                while (sent < 2000 && b->send(node_id(1), bulk, frame)) ++sent;
+            } else {
                 for (std::size_t i = 0; i < 10; ++i) machines_[1].link->send(node_id(2), control, numbered(i, 1000));
+            }
             wait([&] { return stopped; }, on_bulk ? "`drained` was not called" : "the frame did not arrive");
             pass();
             expect(late == 0, "a callback ran after stop()");

@@ -114,13 +114,12 @@ private:
         state_ = state::up;
         peer_ = m->from;
         channel_ = m->on;
-        connection_->set_payload_max(hub_->options.frame_bytes_max);
         batch b;
         const hello self = with_badges(hub_->self, peer_.node, hub_->peers.badges);
         b.add(frame_type::welcome, encode(welcome_message{protocol_version, self}));
         connection_->write(std::move(b));
         timer_.stop();
-        talk_.emplace(*hub_, connection_, hub_->ends(peer_, channel_, /*is_dialled=*/false),
+        talk_.emplace(*hub_, connection_, link_ends{peer_, channel_, /*is_dialled=*/false},
                       guarded([](accepted_link& l) { l.end(); }));
         ++hub_->counters.connects;
         if (from_owner->identified(this->shared_from_this(), peer_, channel_)) hub_->callbacks.interrupted(peer_.node);
@@ -185,7 +184,7 @@ private:
 
     void written(std::size_t bytes) {
         hub_->count_sent(channel_, bytes);
-        if (talk_) talk_->written(bytes);
+        if (talk_) talk_->written();
         else if (state_ == state::parting && !connection_->writing()) end();
     }
 

@@ -15,7 +15,7 @@
 
 namespace lockstep::framing {
 
-/// Between two nodes that read `two_way_log_format`, both ends send data and pings. Otherwise only the dialler does.
+/// Both ends send data and pings.
 ///
 /// At rest, a connection is pinged only after a silence. Each ping is answered, so the peer need not know of the rest.
 /// The urgent connection is the one that notices soon if the peer is gone.
@@ -29,15 +29,12 @@ public:
                  unique_function<void()> silent)
         : hub_(h), connection_(std::move(connection)), ends_(ends), silent_(std::move(silent)), timer_(h.runtime),
           queue_(h.queue_bytes_max(ends.peer.node, ends.on), h.options.queue_frames_max), heard_at_(now()),
-          ping_at_(ends.is_two_way ? now() : now() + h.options.ping_interval) {
-        if (ends.is_two_way) connection_->set_payload_max(h.frame_bytes_max(ends.peer.node));
-        if (!sends()) ping_at_ = never;
-        rests_ = ends.is_two_way && h.resting.contains(ends.peer.node);
+          ping_at_(now()), rests_(h.resting.contains(ends.peer.node)) {
+        connection_->set_payload_max(h.frame_bytes_max(ends.peer.node));
         set_timer();
     }
 
     const link_ends& ends() const noexcept { return ends_; }
-    bool sends() const noexcept { return ends_.is_dialled || ends_.is_two_way; }
     std::size_t queued_bytes() const noexcept { return queue_.bytes(); }
     time_point arriving_at() const noexcept { return connection_->is_within_frame() ? heard_at_ : continued_at_; }
     /// The shortest of the last samples, so that one pause of a process does not count. 0 without a sample.
@@ -48,14 +45,14 @@ public:
         samples_[samples_taken_++ % samples_.size()] = round_trip;
     }
 
-    /// Returns false if there is no room. Precondition: sends().
+    /// Returns false if there is no room.
     bool send(shared_bytes payload) {
         if (!queue_.push(std::move(payload))) return false;
         write_queued();
         return true;
     }
 
-    /// How many more bytes would arrive soon. The first call starts the probes. Precondition: the connection is two-way.
+    /// How many more bytes would arrive soon. The first call starts the probes.
     std::size_t room() {
         if (!window_) window_.emplace();
         const std::size_t unused = window_->room(now());
@@ -63,7 +60,7 @@ public:
     }
 
     /// Whether the peer has answered a ping that was sent after the first call with this `run`. Other bytes would prove
-    /// nothing: a dead process may have sent them. Precondition: the connection is two-way.
+    /// nothing: a dead process may have sent them.
     bool runs_beside(std::uint64_t run) {
         if (std::exchange(other_run_, run) != run) other_run_seen_at_ = now();
         ping_owed_ = true;
@@ -72,7 +69,7 @@ public:
     }
 
     void set_resting(bool rests) {
-        if (!ends_.is_two_way || rests == rests_) return;
+        if (rests == rests_) return;
         if (!rests) excused_until_ = std::min(now(), quiet_until()) - hub_.options.ping_interval;
         rests_ = rests;
         set_timer();
@@ -112,7 +109,6 @@ public:
     /// Returns false if the peer may not send this frame.
     bool arrived(frame f) {
         if (f.type == frame_type::pong) return take_pong(f.payload);
-        if (ends_.is_dialled && !ends_.is_two_way) return false;
         if (f.type == frame_type::ping) return take_ping(std::move(f.payload));
         if (f.type != frame_type::data) return false;
         ++hub_.counters.frames_received;
@@ -120,11 +116,7 @@ public:
         return true;
     }
 
-    void written(std::size_t bytes) {
-        if (!ends_.is_two_way && connection_->writing()) heard_at_ = now();  // a piece under an upload limit is small
-        // An older peer only answers pings, which wait behind the data. So a large write counts as a sign of life: with
-        // a dead peer, the socket buffers would soon be full.
-        if (!ends_.is_two_way && bytes >= progress_bytes) heard_at_ = now();
+    void written() {
         if (connection_->writing()) return;
         queue_.written();
         write_queued();
@@ -132,7 +124,6 @@ public:
     }
 
 private:
-    static constexpr std::size_t progress_bytes = 64 * 1024;
     static constexpr std::size_t stamp_bytes = 8;
     // At rest, in ping intervals:
     static constexpr int urgent_quiet_pings = 2;  ///< the silence before a ping on the urgent connection
@@ -176,25 +167,19 @@ private:
 
     /// The payload of a ping, which its pong repeats.
     shared_bytes stamp() const {
-        if (!ends_.is_two_way) return {};
         byte_buffer bytes(stamp_bytes);
         store_le(bytes.data(), static_cast<std::uint64_t>(now().time_since_epoch().count()));
         return shared_bytes(std::move(bytes));
     }
 
     bool take_ping(shared_bytes payload) {
-        if (ends_.is_two_way && payload.size() != stamp_bytes) return false;
-        pong_owed_ = ends_.is_two_way ? std::move(payload) : shared_bytes();
+        if (payload.size() != stamp_bytes) return false;
+        pong_owed_ = std::move(payload);
         write_queued();
         return true;
     }
 
     bool take_pong(const shared_bytes& payload) {
-        if (!ends_.is_two_way) {
-            if (!unanswered_since_) return false;
-            add_sample(now() - *std::exchange(unanswered_since_, std::nullopt));
-            return true;
-        }
         if (payload.size() != stamp_bytes) return false;
         const auto ticks = static_cast<std::uint64_t>(now().time_since_epoch().count());
         const duration age(static_cast<duration::rep>(ticks - load_le<std::uint64_t>(payload.view().data())));
@@ -235,9 +220,7 @@ private:
         if (ping_due_at() <= now()) {
             const duration interval = hub_.options.ping_interval;
             ping_at_ = rests_ ? next_multiple(now(), interval) : now() + interval;
-            // Without stamps, only one ping at a time can be matched with its pong.
-            if (!unanswered_since_) ping_owed_ = true;
-            if (!unanswered_since_ && !ends_.is_two_way) unanswered_since_ = now();
+            ping_owed_ = true;
             write_queued();
         }
         set_timer();
@@ -254,12 +237,11 @@ private:
     time_point heard_at_;
     time_point continued_at_{};  ///< when bytes last continued a frame
     time_point ping_at_;
-    bool rests_ = false;
+    bool rests_;
     time_point excused_until_{};    ///< the silence of the last rest does not count
     time_point answer_by_ = never;  ///< see doubt()
     bool ping_owed_ = false;
     std::optional<shared_bytes> pong_owed_;
-    std::optional<time_point> unanswered_since_;
     time_point answered_ping_at_{};  ///< when the last ping was sent that has got its pong
     std::optional<std::uint64_t> other_run_;
     time_point other_run_seen_at_{};

@@ -44,23 +44,18 @@ public:
     /// Whether that was a refused certificate, of which the operator has been told.
     bool is_explained() const noexcept { return is_explained_; }
 
-    /// Dials the peer, and redials whenever the connection breaks. Does nothing a second time.
+    /// Dials the peer, and redials whenever the connection breaks.
     void start() {
-        if (!std::exchange(wanted_, true)) dial_now();
+        wanted_ = true;
+        dial_now();
     }
-    /// Like start() and dial_now(), for a channel on which one connection serves both nodes. The lower id dials it. The
-    /// higher one dials only while none has come, since the peer may be unable to.
+    /// Like start(), for a channel on which one connection serves both nodes. The lower id dials it. The higher one
+    /// dials only while none has come, since the peer may be unable to.
     void share() {
         wanted_ = true;
         if (hub_->self.node < peer_.node || !hub_->peers.is_dialled) return dial_now();
         is_spare_ = true;
         if (state_ == state::waiting) dial_later();
-    }
-    /// Ends what start() or share() began.
-    void suspend() {
-        stop();
-        state_ = state::waiting;
-        wanted_ = false;
     }
 
     /// The peer is known to be reachable: dials now instead of waiting for the next attempt.
@@ -229,7 +224,7 @@ private:
         c.arrived = guarded([](dialled_link& l, frame f) { l.arrived(std::move(f)); });
         c.written = guarded([](dialled_link& l, std::size_t bytes) {
             l.hub_->count_sent(l.channel_, bytes);
-            if (const auto talk = l.talk_) talk->written(bytes);
+            if (const auto talk = l.talk_) talk->written();
         });
         c.broken = guarded([](dialled_link& l, error_code error) { l.broken(error); });
         connection_->start(std::move(c));
@@ -261,7 +256,7 @@ private:
     /// Whether the peer has connected with another disk since. Frames of the former one must not count for it.
     bool is_of_former_disk() const {
         const auto known = hub_->disks.find(peer_.node);
-        return talk_->ends().is_two_way && (known == hub_->disks.end() || known->second != talk_->ends().peer.disk);
+        return known == hub_->disks.end() || known->second != talk_->ends().peer.disk;
     }
 
     void handle_welcome(const shared_bytes& payload) {
@@ -323,7 +318,7 @@ private:
         addresses_.answered_at(address());
         back_off_ = hub_->options.back_off_min;
         timer_.stop();
-        const link_ends ends = hub_->ends(from, channel_, /*is_dialled=*/true);
+        const link_ends ends{from, channel_, /*is_dialled=*/true};
         talk_ = std::make_shared<conversation<Runtime, stream>>(
             *hub_, connection_, ends, guarded([](dialled_link& l) { l.broken(errc::timed_out); }));
         talk_->add_sample(hub_->runtime.now() - greeted_at_);

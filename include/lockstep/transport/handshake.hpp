@@ -59,8 +59,8 @@ LOCKSTEP_DECL shared_bytes encode(const hello_message& m);
 LOCKSTEP_DECL shared_bytes encode(const welcome_message& m);
 LOCKSTEP_DECL shared_bytes encode(const refusal_message& m);
 
-// Errors: corrupt (not a Lockstep handshake), truncated. Bytes after the known fields are ignored. Fields that an older
-// version lacks keep their defaults, so that an older peer can be refused with a clear reason.
+// Errors: corrupt (not a Lockstep handshake), truncated. Bytes after the known fields are ignored. The log format
+// and the fields after it are 0 if they are missing.
 LOCKSTEP_DECL result<hello_message> decode_hello(byte_view bytes);
 LOCKSTEP_DECL result<welcome_message> decode_welcome(byte_view bytes);
 LOCKSTEP_DECL result<refusal_message> decode_refusal(byte_view bytes);

@@ -17,7 +17,7 @@ inline std::string worded_for_hosts(const std::string& report) {
         {"it has not heard of this member yet, or has left the cluster", "give the key to async_set_hosts() there"},
         {"knows of no keys in its cluster", "has no key"},
         {"join with an invitation", "use tls_policies on all hosts"},
-        {"is upgraded and has its key", "uses tls_policies"},
+        {"the node has its key", "the host uses tls_policies"},
         {"this cluster has keys", "this host has a key"},
         {"belongs to another cluster", "is no host of groups"},
         {" node ", " host "},

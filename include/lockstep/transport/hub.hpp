@@ -23,7 +23,6 @@ struct link_ends {
     hello peer;
     channel on = channel::control;
     bool is_dialled = false;  ///< by this node
-    bool is_two_way = false;
 };
 
 /// Whether another process is connected under the id of a peer that greets this node.
@@ -62,10 +61,6 @@ struct hub {
     bool is_certified = false;  ///< as in `checks_certificates`
     told_causes causes;
     bool stopped = false;
-
-    link_ends ends(const hello& peer, channel on, bool is_dialled) const {
-        return {peer, on, is_dialled, self.log_format >= two_way_log_format && peer.log_format >= two_way_log_format};
-    }
 
     std::size_t queue_bytes_max(node_id to, channel on) const {
         const std::size_t usual = on == channel::bulk ? options.bulk_queue_bytes_max : options.queue_bytes_max;

@@ -197,7 +197,7 @@ private:
             link_queue{state_.rt.group(), number_, {bytes_max, limits.queue_frames_max}});
     }
 
-    /// The first bulk frame only opens the channel, as the conformance suite expects of every transport.
+    /// The first bulk frame only opens the channel, and `drained` follows.
     void refuse_bulk() {
         owes_drained_ = true;
         if (open_ && !is_bulk_wanted_) bulk_drained();

@@ -129,16 +129,13 @@ public:
     void set_cluster(cluster_id cluster) { hub_->self.cluster = cluster; }
 
     /// Queues a frame for a peer. Returns false and counts the frame as dropped if the peer is unknown or not
-    /// connected, if the queue is full, or if the frame is longer than frame_bytes_max. With an older peer, the first
-    /// frame on the bulk channel only starts the connection. Complexity: O(log peers); the frame is not copied.
+    /// connected, if the queue is full, or if the frame is longer than frame_bytes_max. Complexity: O(log peers); the
+    /// frame is not copied.
     bool send(node_id to, channel on, shared_bytes frame) {
         if (frame.size() <= hub_->options.frame_bytes_max) {
             if (on == channel::urgent && !route(to, on)) on = channel::control;
             if (conversation* const talk = route(to, on); talk && talk->send(std::move(frame))) return true;
-            if (const auto l = links_.find({to, on}); on == channel::bulk && l != links_.end()) {
-                hub_->refused.insert(to);
-                l->second->start();
-            }
+            if (on == channel::bulk && links_.contains({to, on})) hub_->refused.insert(to);
         }
         ++hub_->counters.frames_dropped;
         return false;
@@ -150,10 +147,10 @@ public:
         return talk ? talk->queued_bytes() : 0;
     }
     /// How many more bytes would reach the peer without a long wait (send_window.hpp). send() also takes more. Empty
-    /// if that is not measured: `urgent` carries little, and the pings of a one-way connection have no stamps.
+    /// without a connection, and for `urgent`, which carries little.
     std::optional<std::size_t> room(node_id to, channel on) {
         conversation* const talk = on == channel::urgent ? nullptr : route(to, on);
-        return talk && talk->ends().is_two_way ? std::optional(talk->room()) : std::nullopt;
+        return talk ? std::optional(talk->room()) : std::nullopt;
     }
     bool is_connected(node_id to, channel on) const { return route(to, on) != nullptr; }
 
@@ -238,8 +235,7 @@ private:
     /// The connection that carries frames to the peer now, or null.
     conversation* route(node_id peer, channel on) const {
         if (conversation* const dialled = find(peer, on, /*is_dialled=*/true)) return dialled;
-        conversation* const accepted = find(peer, on, /*is_dialled=*/false);
-        return accepted && accepted->sends() ? accepted : nullptr;
+        return find(peer, on, /*is_dialled=*/false);
     }
     std::vector<framing::link_ends> routes() const {
         std::vector<framing::link_ends> all;
@@ -251,7 +247,7 @@ private:
     framing::rival rival_of(const hello& peer) {
         for (const bool is_dialled : {true, false}) {
             conversation* const talk = find(peer.node, channel::control, is_dialled);
-            if (talk && talk->ends().is_two_way && talk->ends().peer.run != peer.run)
+            if (talk && talk->ends().peer.run != peer.run)
                 return talk->runs_beside(peer.run) ? framing::rival::alive : framing::rival::uncertain;
         }
         return framing::rival::none;
@@ -270,13 +266,8 @@ private:
     void dial_after(const framing::link_ends& control) {
         const auto link_for = [&](channel on) -> link& { return *links_.at({control.peer.node, on}); };
         if (!control.is_dialled) return link_for(channel::control).dial_now();
-        if (control.is_two_way) {
-            // Bulk does not wait for its first frame, since the peer may be unable to dial when it has one.
-            for (const channel on : {channel::urgent, channel::bulk}) link_for(on).share();
-        } else {
-            link_for(channel::urgent).suspend();
-            link_for(channel::bulk).dial_now();
-        }
+        // Bulk does not wait for its first frame, since the peer may be unable to dial when it has one.
+        for (const channel on : {channel::urgent, channel::bulk}) link_for(on).share();
     }
 
     void broke(const framing::link_ends& ends) {
@@ -285,7 +276,7 @@ private:
         for (conversation* const talk : others) talk->doubt();
         const auto control = links_.find({ends.peer.node, channel::control});
         if (others.empty() && hub_->callbacks.gone && control != links_.end()) control->second->look_for_peer();
-        const bool was_route = ends.is_dialled || (ends.is_two_way && links_.contains({ends.peer.node, ends.on}) &&
+        const bool was_route = ends.is_dialled || (links_.contains({ends.peer.node, ends.on}) &&
                                                    !find(ends.peer.node, ends.on, /*is_dialled=*/true));
         if (was_route || ends.on != channel::control) tell_lost(ends.peer.node, ends.on);
     }

@@ -10,7 +10,7 @@
 namespace lockstep::framing {
 namespace detail {
 
-/// Released programs know no reason for an old log format. Given a higher version, they ask for an upgrade.
+/// No refusal_reason names an old log format. A dialler that is told of a higher version asks for an upgrade.
 inline constexpr std::uint16_t version_for_old_formats = protocol_version + 1;
 
 inline std::string name_of(node_id node) { return "node " + std::to_string(node.value); }
@@ -19,12 +19,9 @@ inline std::string name_of(node_id node) { return "node " + std::to_string(node.
 inline rejection reject_stranger(const hello& peer, const public_key& key, const hello& self, const peer_list& list) {
     const bool known = find_peer(list, peer.node) != nullptr;
     const std::string claim = known ? " that claims to be " + name_of(peer.node) : "";
-    if (key.empty()) {
-        const std::string problem = "refused a connection without encryption" + claim + ": this cluster has keys";
-        if (peer.log_format < list.log_format_min)
-            return {{version_for_old_formats, refusal_reason::protocol, {}}, problem};
-        return {{protocol_version, refusal_reason::keys_required, {}}, problem};
-    }
+    if (key.empty())
+        return {{protocol_version, refusal_reason::keys_required, {}},
+                "refused a connection without encryption" + claim + ": this cluster has keys"};
     if (was_removed(peer, self, list)) return {{protocol_version, refusal_reason::removed, {}}, ""};
     return {{protocol_version, refusal_reason::unknown_key, {}},
             "refused a connection" + claim + (known ? ": that member has another key" : ": its key is no member's")};
@@ -94,12 +91,13 @@ LOCKSTEP_DECL std::string describe_other_key(const peer_address& peer) {
 
 LOCKSTEP_DECL std::string describe_no_tls(const peer_address& peer) {
     return detail::name_of(peer.node) + " at " + peer.address +
-           " does not answer encrypted connections: check that address, and that the node is upgraded and has its key";
+           " does not answer encrypted connections: check that address, and that the node has its key";
 }
 
 LOCKSTEP_DECL std::string describe_old_format(const hello& peer, const peer_list& list) {
     return detail::name_of(peer.node) + " reads log format " + std::to_string(peer.log_format) +
-           ", and this cluster needs format " + std::to_string(list.log_format_min) + ": upgrade that node";
+           ", and this node needs format " + std::to_string(list.log_format_min) +
+           ": upgrade that node. From a release before 0.6, upgrade all nodes at once, or to 0.6 first";
 }
 
 }  // namespace lockstep::framing

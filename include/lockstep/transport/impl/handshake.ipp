@@ -4,8 +4,6 @@
 
 #include <lockstep/base/endian.hpp>
 
-#include <algorithm>
-
 namespace lockstep::framing {
 namespace detail {
 
@@ -49,9 +47,8 @@ public:
         for (auto& b : h.cluster.bytes) b = number<std::uint8_t>();
         return h;
     }
-    /// Release 0.1 sends none of these fields.
     void read_optional_fields(hello& h) {
-        h.log_format = std::max(first_log_format, number_or_zero<std::uint8_t>());
+        h.log_format = number_or_zero<std::uint8_t>();
         h.run = number_or_zero<std::uint64_t>();
         h.badge = host_badge(number_or_zero<std::uint64_t>());
         h.remembered = host_badge(number_or_zero<std::uint64_t>());
@@ -66,7 +63,6 @@ private:
     byte_view rest_;
 };
 
-inline constexpr std::uint16_t first_version_with_channels = 2;
 inline constexpr std::size_t prefix_bytes = 8 + 2;
 inline constexpr std::size_t hello_bytes = 8 + 16 + 16;
 
@@ -83,10 +79,8 @@ LOCKSTEP_DECL shared_bytes encode(const hello_message& m) {
     byte_buffer to = detail::begin_message(m.version);
     detail::append_hello(to, m.from);
     append_le(to, m.expected.value);
-    if (m.version >= detail::first_version_with_channels) {
-        append_le(to, static_cast<std::uint8_t>(m.on));
-        detail::append_optional_fields(to, m.from);
-    }
+    append_le(to, static_cast<std::uint8_t>(m.on));
+    detail::append_optional_fields(to, m.from);
     return shared_bytes(std::move(to));
 }
 
@@ -105,14 +99,12 @@ LOCKSTEP_DECL shared_bytes encode(const refusal_message& m) {
 }
 
 LOCKSTEP_DECL result<hello_message> decode_hello(byte_view bytes) {
-    LOCKSTEP_TRY(detail::check_message(bytes, detail::hello_bytes + 8));
+    LOCKSTEP_TRY(detail::check_message(bytes, detail::hello_bytes + 8 + 1));
     detail::field_reader in(bytes.subspan(8));
     hello_message m;
     m.version = in.number<std::uint16_t>();
     m.from = in.who();
     m.expected = node_id(in.number<std::uint64_t>());
-    if (m.version < detail::first_version_with_channels) return m;
-    LOCKSTEP_TRY(detail::check_message(bytes, detail::hello_bytes + 8 + 1));
     m.on = static_cast<channel>(in.number<std::uint8_t>());
     in.read_optional_fields(m.from);
     return m;
