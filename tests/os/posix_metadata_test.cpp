@@ -115,7 +115,7 @@ struct one_entry {
         request.local = mirror::run_recovery(fs, root, state, {.now = committed, .scope = scope}).state.synced;
         request.committed = committed;
         request.targets = {mirror::whole_directory()};
-        request.rights = {true, scope};
+        request.rights = {scope};
         mirror::edit_tracker tracker;
         tracker.start({node_id(1), 1}, request.local);
         for (const mirror::finding& found : mirror::run_scan(fs, request).findings) tracker.find(found, 1);

@@ -31,7 +31,7 @@ struct change_request {
         promote = 4,
         demote = 5,
         secure = 6,        ///< list the key of each member of an open cluster
-        raise_format = 7,  ///< to shapes_log_format
+        raise_format = 7,  ///< to shapes_log_format; only a node of release 0.6 asks for that
     };
     std::uint64_t id = 0;
     what kind = what::add;
@@ -132,7 +132,7 @@ struct log_end_answer {
     friend bool operator==(const log_end_answer&, const log_end_answer&) = default;
 };
 
-/// The answer to a founding_query of a node that belongs to no cluster. Older programs get a founding_state instead.
+/// The answer to a founding_query of a node that belongs to no cluster.
 struct founding_wish {
     bool empty = false;           ///< as in founding_state
     std::vector<node_id> listed;  ///< the sender and its configured peers

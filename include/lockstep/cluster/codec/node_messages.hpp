@@ -41,7 +41,7 @@ struct node_identity {
     bool unmatched = false;  ///< the records of synced files may describe another copy of the replicated directory
     /// The state may hold configurations, or a key. Programs that would ignore them cannot read this identity.
     bool configured = false;
-    /// The state may lack spares. False if an earlier release made it, until its user sets a budget.
+    /// The state may lack spares. False for one that was made without a budget, until its user sets a budget.
     bool has_budget = false;
     friend bool operator==(const node_identity&, const node_identity&) = default;
 };
@@ -78,8 +78,8 @@ struct barrier_query {
     friend bool operator==(const barrier_query&, const barrier_query&) = default;
 };
 /// Whether a barrier has passed. `missing` is text for the user: the nodes and files that the barrier waits for. Nodes
-/// of earlier releases search that text for some words: see barrier_verdict. If `ok`, it lists the ids of the nodes
-/// that are in sync, such as "1 3". Earlier releases send no such list, and ignore it.
+/// of release 0.6 search that text for some words: see barrier_verdict. If `ok`, it lists the ids of the nodes
+/// that are in sync, such as "1 3".
 struct barrier_answer {
     std::uint64_t id = 0;
     bool ok = false;
@@ -93,8 +93,8 @@ enum class barrier_state : std::uint8_t {
     in_step = 1,     ///< all reachable nodes are in sync
     unwritable = 2,  ///< all reachable nodes are in sync, except for paths that they cannot write
 };
-/// Ends a barrier that cannot pass until a user acts. Nodes of earlier releases do not know this message. They detect
-/// the same state by the words "cannot write" in the barrier_answer that follows.
+/// Ends a barrier that cannot pass until a user acts. A node of release 0.6 also detects that state by the words
+/// "cannot write" in the barrier_answer that follows.
 struct barrier_verdict {
     std::uint64_t id = 0;
     barrier_state state = barrier_state::waits;
@@ -150,7 +150,7 @@ struct holdings_answer {
 
 /// Before a node proposes a large content, it asks others to fetch the chunks. They answer once the chunks are durable.
 struct prepare_query {
-    /// The id of a query that lists only a part of a content, and needs no answer. Earlier releases answer it.
+    /// The id of a query that lists only a part of a content, and needs no answer.
     static constexpr std::uint64_t ahead = 0;
     /// From this id on, a query is like `ahead`, for a new file. The rest of the id is the number of its first chunk.
     static constexpr std::uint64_t ahead_in_order = std::uint64_t{1} << 63;

@@ -141,8 +141,7 @@ public:
     auto async_invite(node_id replaces, Token&& token) {
         return async_invite(replaces, no_limit, std::forward<Token>(token));
     }
-    /// The first invitation with a role needs all reachable members to be upgraded. Only a shared_folder invites
-    /// readers and witnesses. A `learner` gets no vote until it is promoted.
+    /// Only a shared_folder invites readers and witnesses. A `learner` gets no vote until it is promoted.
     template <std::same_as<newcomer_role> Role, class Token>
     auto async_invite(Role role, within time, Token&& token) {
         return this->template on_node_within<void(error_code, std::string), std::string>(

@@ -2,7 +2,7 @@
 // versions and shapes, and the time. Does no I/O of its own. Used by one background job at a time. A function that
 // returns a failure lets no exception of the user's code out.
 //
-// Until the first mark, snapshots, digests and answers are those that nodes of log format 4 expect.
+// Until the first mark, snapshots, digests and answers are those of log format 4, as on a node of release 0.6.
 #pragma once
 
 #include <lockstep/base/byte_arena.hpp>

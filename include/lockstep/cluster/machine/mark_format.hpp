@@ -12,8 +12,6 @@
 
 namespace lockstep {
 
-/// A member that reports this log format reads marks, and all that begins with the first one.
-inline constexpr std::uint8_t marks_log_format = 5;
 inline constexpr std::uint8_t mark_version = 3;  ///< stands in the place of numbered_command::version
 
 struct log_mark {

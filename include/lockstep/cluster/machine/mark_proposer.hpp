@@ -1,4 +1,4 @@
-// Proposes the marks of a node. A leader proposes the first one once every member reads it, and later ends each window
+// Proposes the marks of a node. A leader proposes the first one, and later ends each window
 // whose commands have waited too long for a digest. Every member tells its shapes until the log has them.
 #pragma once
 
@@ -58,12 +58,7 @@ public:
     }
 
 private:
-    /// Only a leader knows all members at the end of the log.
-    bool wants_to_tell() const {
-        if (state_.shapes) return must_tell_;
-        return member_.is_leader() && member_.options().log_format >= marks_log_format &&
-               member_.members().all_peers_read(marks_log_format);
-    }
+    bool wants_to_tell() const { return state_.shapes ? must_tell_ : member_.is_leader(); }
     bool wants_to_end_window() const {
         return state_.shapes && state_.unchecked_after && member_.is_leader() && !member_.core()->peers().empty();
     }

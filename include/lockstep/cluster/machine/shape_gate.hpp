@@ -38,7 +38,7 @@ public:
         });
     }
 
-    /// Whether the log has a mark, so that all members read commands of the kind `in_term`.
+    /// Whether the log has a mark. Commands of the kind `in_term` follow the first one.
     bool has_marks() const noexcept { return has_marks_; }
 
     /// Whether all commands may be sent, without a call of judge().

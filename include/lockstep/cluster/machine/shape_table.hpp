@@ -50,7 +50,7 @@ public:
         return table;
     }
 
-    /// Snapshots use the row of `no_node`, which is no member, for other numbers. Earlier releases drop that row.
+    /// Snapshots use the row of `no_node`, which is no member, for other numbers.
     static void append_extra_row(byte_buffer& to, const command_shape& numbers) {
         if (numbers.empty()) return;
         append_le(to, no_node.value);

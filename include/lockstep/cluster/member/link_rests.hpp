@@ -19,7 +19,7 @@
 
 namespace lockstep {
 
-/// Travels as a synced_report, which earlier releases ignore. Format: docs/internals/formats/messages.md.
+/// Travels as a synced_report. Format: docs/internals/formats/messages.md.
 enum class rest_note : std::uint8_t {
     wake = 0,   ///< goes ahead of the message that ends a rest, which may be long and delay heartbeats
     offer = 1,  ///< the sender does with few heartbeats for link_rests::offer_life

@@ -248,7 +248,7 @@ public:
     }
     /// Whether a configuration may go into the log. If not yet, it may soon.
     bool may_store_configurations() {
-        if (options_.log_format >= members_log_format) records_.configure();
+        records_.configure();
         return records_.is_configured();
     }
 
@@ -304,8 +304,8 @@ private:
     void join() {
         if (auto why = open_members(); why.code) return life_.refuse_start(std::move(why));
         const cluster_id cluster = records_.identity().founding ? records_.identity().founding->cluster : cluster_id{};
-        const std::uint64_t run = options_.log_format >= members_log_format ? rt_.random() | 1 : 0;
-        const hello self{options_.id, records_.identity().disk, cluster, options_.log_format, run};
+        const std::uint64_t run = rt_.random() | 1;
+        const hello self{options_.id, records_.identity().disk, cluster, newest_log_format, run};
         forks_.open(recovery_.state().noted.terms, run);
         if (auto why = links_.start(self, membership_.known(), callbacks_for_transport()); why.code)
             return life_.refuse_start(std::move(why));
@@ -414,8 +414,7 @@ private:
     void begin() {
         links_.transport().set_cluster(membership_.cluster());
         // From here on, the guests are nodes of this cluster.
-        if (membership_.known().admits_guests() && options_.log_format >= members_log_format)
-            links_.follow(membership_.known());
+        if (membership_.known().admits_guests()) links_.follow(membership_.known());
         if (membership_.follows_only() && !recovery_.state().copy_reported) condition_.tell_lost_vote();
         replica_callbacks callbacks;
         callbacks.numbered = true;
@@ -568,7 +567,6 @@ private:
         else step(std::move(m));
     }
     void received(node_id from, const member_message_body& body) {
-        if (options_.log_format < members_log_format) return;
         if (const auto* notice = std::get_if<members_notice>(&body)) membership_.handle(from, *notice);
         else if (const auto* wish = std::get_if<founding_wish>(&body)) membership_.handle(from, *wish);
         else if (const auto* query = std::get_if<log_end_query>(&body)) receipts_.handle(from, *query);

@@ -45,7 +45,7 @@ struct change_result {
 struct invite_result {
     std::string invitation;  ///< the value of the option `join` for one new node; empty if refused
     std::string refusal;
-    bool is_early = false;  ///< refused only because the node does not know its cluster yet, or raises the log format
+    bool is_early = false;  ///< refused only because the node does not know its cluster yet
 };
 
 struct member_status {

@@ -139,9 +139,7 @@ public:
 
     /// Returns the body within `into`, or null for a frame that is no message of this group.
     envelope_body* decode(const shared_bytes& frame, envelope& into) {
-        const bool is_too_new = options_.log_format < shapes_log_format && !frame.empty() &&
-                                frame.view().front() >= std::byte{shapes_log_format};
-        if (!is_too_new && !decode_envelope_into(into, frame) && into.group == options_.group) return &into.body;
+        if (!decode_envelope_into(into, frame) && into.group == options_.group) return &into.body;
         ++malformed_frames_;
         return nullptr;
     }

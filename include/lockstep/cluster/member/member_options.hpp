@@ -83,11 +83,10 @@ struct member_start {
 
 struct member_options {
     node_id id;
-    std::string directory;                        ///< holds the Raft log and the identity file
-    std::string listen;                           ///< "host:port"
-    std::vector<peer_address> peers;              ///< the other members
-    group_id group;                               ///< the same on all members
-    std::uint8_t log_format = newest_log_format;  ///< the newest log format that this member can read
+    std::string directory;            ///< holds the Raft log and the identity file
+    std::string listen;               ///< "host:port"
+    std::vector<peer_address> peers;  ///< the other members
+    group_id group;                   ///< the same on all members
     raft::options raft;
     duration turn_interval = std::chrono::milliseconds(200);
     std::uint64_t digest_interval = 1024;  ///< log entries between checks that the members' states agree

@@ -51,9 +51,9 @@ public:
     }
 
     void connected(const hello& peer) {
-        if (peer.run == 0 || member_.options().log_format < members_log_format) return forget(peer.node);
+        if (peer.run == 0) return forget(peer.node);
         if (peers_[peer.node].run != peer.run) peers_[peer.node] = {peer.run, std::nullopt, false};
-        peers_[peer.node].takes_terms = std::min(peer.log_format, member_.options().log_format) >= terms_log_format;
+        peers_[peer.node].takes_terms = peer.log_format >= terms_log_format;
         tell(peer.node, channel::control);  // ahead of all entries
     }
     void forget(node_id peer) { peers_.erase(peer); }

@@ -26,7 +26,7 @@ inline bool proves_rollback(const stored_promises& known, const node_identity& i
     return at.index > core.last_index() || (at.term != term{} && core.term_at(at.index).value_or(at.term) != at.term);
 }
 
-/// Tells a leader which follower has lost entries. One of an earlier release does not notice that itself.
+/// Tells a leader which follower has lost entries.
 class rollback_watch {
 public:
     /// Call with a follower's reply to an append, before the leader's core sees it. Returns true when the replies first

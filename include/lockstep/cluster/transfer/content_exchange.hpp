@@ -231,7 +231,7 @@ public:
     void check_invariants() const { fetcher_.check_invariants(); }
 
 private:
-    /// Earlier releases read no labels. So labels are sent only once the log format is raised.
+    /// A label names a file that may be thin. None is, until the log format is raised.
     content::file_label label_to_send(const content::file_label& file) const {
         return may_be_thin(UINT64_MAX) ? file : content::file_label{};
     }

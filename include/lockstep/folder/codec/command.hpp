@@ -12,11 +12,6 @@ inline constexpr std::uint8_t newest_command_version = 6;
 
 /// Encodes a command in the lowest format version that can represent it.
 LOCKSTEP_DECL shared_bytes encode_command(const folder::command& command);
-/// Encodes a command for nodes that read versions up to `newest`, which must be at least 2. Version 2 cannot store
-/// `sets_mode` and `sets_mtime`, so a command in that version sets both mode and mtime. A stamp needs version 4.
-/// The fields from `parent_modes` on, and a sticky bit, need version 6.
-/// Precondition: a purge is encoded for version 4 or later, and a command about a lock for version 5.
-LOCKSTEP_DECL shared_bytes encode_command_for(std::uint8_t newest, const folder::command& command);
 /// The command's content shares ownership with `bytes`. Errors: corrupt, truncated, too_large, newer_format.
 LOCKSTEP_DECL result<folder::command> decode_command(const shared_bytes& bytes);
 /// Returns the version of a command, even if this program cannot read it. 0 if `bytes` is empty.

@@ -25,11 +25,6 @@ inline std::string check_limits(const node_options& o) {
         return "cuts: the sizes must be in the order 0 < min <= average <= max <= " +
                std::to_string(content::chunk_bytes_max) + ", with an average of at least " +
                std::to_string(content::chunk_average_min);
-    if (o.log_format < first_log_format || o.log_format > newest_log_format)
-        return "log_format: must be from " + std::to_string(first_log_format) + " to " +
-               std::to_string(newest_log_format);
-    if (o.spare_max.value_or(all_spares) != all_spares && o.log_format < shapes_log_format)
-        return "spare_max: needs log_format " + std::to_string(shapes_log_format);
     if (o.upload_limit != 0 && o.upload_limit < upload_limit_min)
         return "upload_limit: must be 0, or at least " + std::to_string(upload_limit_min);
     if (o.rest_after < duration::zero()) return "rest_after: must not be negative";

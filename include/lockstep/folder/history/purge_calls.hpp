@@ -123,8 +123,6 @@ private:
     messages messages_for(const folder::purge& what, std::set<node_id> awaited) const {
         awaited.erase(host_.self());
         if (what.index != log_index{}) return {.index = what.index, .asked = std::move(awaited)};
-        // A member may have restarted with an older release since the call.
-        if (!host_.why_no_purge().empty()) return {};
         folder::command command;
         command.session = what.request.session;
         command.what = folder::operation::purge;

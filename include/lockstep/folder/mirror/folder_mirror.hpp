@@ -78,7 +78,7 @@ public:
         context_.sweeper.start(recovered.undeleted, std::move(recovered.uncleared));
         if (recovered.has_retired) context_.staged(context_.root.thin_bytes_min);
         started_ = true;
-        rights_.start();
+        rights_.follow();
         reader_.scan_everything();
         turn();
     }
@@ -440,7 +440,7 @@ private:
     /// Call when no disk work can start.
     void rest() {
         const bool all_scanned = is_scanned();
-        if (all_scanned && rights_.scans_ended()) return turn();
+        if (all_scanned) rights_.scans_ended();
         if (context_.scanned_once) {
             if (context_.current_until == sync::scan_queue::background && idle())
                 context_.current_until = context_.generation++;
@@ -601,7 +601,6 @@ private:
     // --- writing ----------------------------------------------------------------------------------------------------
 
     bool begin_batch() {
-        if (rights_.is_comparing() && context_.scanned_once) return false;
         auto batch = writer_.plan_batch();
         if (batch.empty()) return false;
         ignore_.writing(batch);

@@ -63,14 +63,11 @@ public:
         : options_(std::move(options)), rt_(rt), fs_(fs), observer_(observer),
           member_(member_options_of(options_), rt, fs, streams, observer, callbacks_for_member()),
           tree_(member_, rt, fs, tree_options_of(options_), spared_, callbacks_for_tree()),
-          watcher_(rt, fs, kernel, options_.watcher),
-          session_(member_, rt, fs, tree_.committed(),
-                   {.resend_after = options_.resend_after,
-                    .resend_lost_after = options_.formation_interval,
-                    .log_format = options_.log_format,
-                    .stamps = options_.history.enabled,
-                    .hides_conflicts = options_.hide_conflicts,
-                    .prefers_newest = !detail::option_for_servers(options_).empty()}),
+          watcher_(rt, fs, kernel, options_.watcher), session_(member_, rt, fs, tree_.committed(),
+                                                               {.resend_after = options_.resend_after,
+                                                                .resend_lost_after = options_.formation_interval,
+                                                                .stamps = options_.history.enabled,
+                                                                .hides_conflicts = options_.hide_conflicts}),
           recovery_(member_, rt, fs, options_.retry_after,
                     [this](sync::recovered_disk recovered) { start_mirror(std::move(recovered)); }),
           renewal_(member_, rt), start_(member_, tree_, rt, fs, streams, options_) {}
@@ -196,7 +193,6 @@ public:
 
     /// Gives an invitation for one new node of a cluster with keys. With `replaces`, the newcomer takes the place of that
     /// member once it is in sync. The invitation ends after `invitation_lifetime`, or when this node stops.
-    /// The first invitation with a role raises the log format: ask again while the result is early.
     invite_result invite(node_id replaces = no_node, newcomer_role role = newcomer_role::member) {
         return member_.invite(replaces, options_.invitation_lifetime, role);
     }
@@ -248,7 +244,7 @@ public:
         s.is_taking = directory_ && directory_->is_taking() && kind() != member_kind::witness;
         if (s.is_taking) s.warnings.push_back(detail::taking_text(replicates() ? mirror_->obstacle_to_taking() : ""));
         budget_.fill(s, tree_.spares().status());
-        servers_.fill(s);
+        detail::fill_server_options(s, options_);
         s.damaged = tree_.spares().damaged();
         s.unverified_bytes = tree_.spares().unverified_bytes();
         s.damages_found = tree_.spares().damage_found();
@@ -291,6 +287,7 @@ private:
 
     bool has_mirror() const noexcept { return phase_ == folder_phase::recovering || replicates(); }
     bool replicates() const noexcept { return phase_ == folder_phase::replicating; }
+    folder::metadata_scope metadata() const { return {options_.owners, options_.xattrs}; }
     void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
 
     void name_unsent_files() {
@@ -380,7 +377,7 @@ private:
         callbacks.progress = [this] { member_.turn_soon(); };
         callbacks.thin = &tree_.spares();
         if (!tree_.part().is_whole()) callbacks.whole_tree = &committed();
-        callbacks.rights = [this] { return top_.holding_back(servers_.rights(rt_.now())); };
+        callbacks.rights = [this] { return replicated_rights{metadata(), top_.holds_back()}; };
         callbacks.is_in_touch = [this] { return contact_.is_in_touch(); };
         callbacks.catch_up = [this](unique_function<void(bool)> done) {
             member_.read_barrier([done = std::move(done)](bool is_current, log_index) { done(is_current); });
@@ -480,7 +477,7 @@ private:
         });
     }
 
-    void begin_recovery() { recovery_.begin(shown(), root_location(), servers_.rights(rt_.now()).metadata); }
+    void begin_recovery() { recovery_.begin(shown(), root_location(), metadata()); }
 
     void begin_work(folder_phase phase) {
         phase_ = phase;
@@ -505,7 +502,6 @@ private:
     result<> apply(const raft::entry& e) {
         std::optional<folder::command> command;
         if (e.kind == raft::entry_kind::command) {
-            if (version_of_command(e.data.view()) > options_.log_format) return make_error_code(errc::newer_format);
             auto decoded = decode_command(e.data);
             if (!decoded) return decoded.error();
             command = std::move(*decoded);
@@ -627,8 +623,7 @@ private:
         if (directory_ && kind() == member_kind::reader) aside_room_.turn(root_location());
         if (!member_.core()) return barriers_.expire();
         renewal_.turn(now);
-        budget_.turn();
-        servers_.turn();
+        member_.changes().raise_format(revival_log_format);  // no file goes thin before that
         top_.turn();
         if (replicates()) mirror_->follow_rights();
         budget_.watch_disk(condition_.disk_trouble() == errc::no_space, tree_.spares());
@@ -663,7 +658,6 @@ private:
     detail::folder_taking<P> taking_{member_, rt_, mirror_options_};
     folder_readiness readiness_;
     spare_budget<member_type> budget_{member_, options_};
-    detail::server_options<member_type, decltype(session_)> servers_{member_, session_, options_};
     cluster_contact<member_type, runtime_type, file_system_type> contact_{member_, rt_, fs_};
     keeper_type keeper_{rt_, options_.state_check_interval, callbacks_for_keeper()};
     state_guard<member_type, tree_type, runtime_type, file_system_type> guard_{member_, tree_, rt_, fs_, options_};

@@ -30,8 +30,6 @@ struct node_options {
     std::vector<peer_address> peers;  ///< the other founders, at most 8; later it only overrides addresses
     watcher_choice watcher = watcher_choice::automatic;
     raft::options raft;
-    /// The newest log format that the node reads and writes. A lower one does not permit a downgrade.
-    std::uint8_t log_format = newest_log_format;
     /// Size in bytes up to which a file's content is stored in the Raft log; at most 256 KiB. Larger files are stored
     /// as chunks.
     std::uint64_t inline_max = 64 << 10;
@@ -127,14 +125,14 @@ struct node_options {
     std::string secret{};         ///< with `cluster`: 32 to 4,096 bytes that admit a newcomer
     std::string reader_secret{};  ///< admits only readers, which give it as their `secret`
     /// The budget for spare copies of the newest files, in bytes, or `all_spares`. Other large files are stored once.
-    /// If empty: 8 GiB, and at most a quarter of the free space; `all_spares` for a state of an earlier release. With a
-    /// `log_format` below 5, or a transport with fixed peers, all spare copies stay.
+    /// If empty: 8 GiB, and at most a quarter of the free space; `all_spares` for a state that has never had a budget.
+    /// With a transport that has fixed peers, all spare copies stay.
     std::optional<std::uint64_t> spare_max{};
     lockstep::spares::options spares{};
 
     node_id preferred_leader{};  ///< as in cluster_options
 
-    // These three act once all members read log format 6. See docs/operating/servers.md.
+    // These three are for servers: see docs/operating/servers.md.
     /// Sends and applies users, groups, ACLs and the setgid bits of directories. The process needs CAP_CHOWN,
     /// CAP_DAC_OVERRIDE, CAP_FOWNER and CAP_FSETID. Without them, the start fails with errc::permission_denied.
     owner_matching owners = owner_matching::off;
@@ -162,14 +160,6 @@ struct node_options {
     /// readers need neither, and a later start ignores both.
     bool merge = false;
 };
-
-namespace detail {
-/// The name of an option that is set and needs log format 6, or an empty string.
-inline std::string option_for_servers(const node_options& o) {
-    if (o.owners != owner_matching::off) return o.names.owners;
-    return o.xattrs ? o.names.xattrs : o.hide_conflicts ? o.names.hide_conflicts : std::string();
-}
-}  // namespace detail
 
 /// The directory in which the node keeps its state.
 inline std::string state_path(const node_options& o) {

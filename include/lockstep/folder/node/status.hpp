@@ -69,7 +69,7 @@ inline const char* to_string(work_kind kind) {
 /// Long work on all files together, such as a first copy.
 struct work_status {
     work_kind kind = work_kind::receiving;
-    std::optional<std::uint64_t> bytes{};  ///< the whole size; empty if the leader is of an earlier release
+    std::optional<std::uint64_t> bytes{};  ///< the whole size; empty while the leader does not answer
     std::uint64_t done = 0;
     std::uint64_t rate = 0;  ///< in bytes a second; 0 if it is unknown or nothing moves
     std::optional<std::uint64_t> left_ms{};

@@ -27,7 +27,6 @@
 namespace lockstep {
 
 struct replicated_tree_options : snapshot_keeper_options {
-    std::uint8_t log_format = newest_log_format;
     std::size_t cache_bytes = 64 << 20;
     lockstep::history::options history;
     std::string root;  ///< the replicated directory
@@ -167,10 +166,9 @@ public:
 
     /// Passes a message to the consensus core once the chunks that it references are in the local store.
     void pass(raft::message m) {
-        if (const auto newer = newer_entry_in(m, options_.log_format))
+        if (const auto newer = newer_entry_in(m))
             return member_.life().fail(unreadable_entry_text(*newer, make_error_code(errc::newer_format)),
                                        errc::newer_format);
-        drop_newer_commands(m, options_.log_format);
         if (const auto* append = std::get_if<raft::append_request>(&m.body)) copies_.look_for(*append, committed());
         spares_.expect(m);
         gate_.pass(std::move(m));

@@ -263,11 +263,7 @@ private:
     }
     std::string why_no_purge() const override {
         if (member_.kind() != member_kind::data) return refusal_of(member_.kind());
-        if (!member_.core()) return "this node waits for " + member_.condition().waiting_for();
-        std::set<node_id> older = member_.members().data_peers();
-        std::erase_if(older, [this](node_id peer) { return member_.members().reads_configurations(peer); });
-        if (member_.options().log_format < members_log_format) older.insert(member_.id());
-        return older.empty() ? std::string() : "a purge needs " + nodes_text(older) + " to be upgraded and connected";
+        return member_.core() ? std::string() : "this node waits for " + member_.condition().waiting_for();
     }
     void catch_up(unique_function<void(bool)> done) override {
         auto answer = [this, then = std::move(done)](bool ok, log_index) mutable {

@@ -77,13 +77,11 @@ struct command {
 };
 
 namespace detail {
-/// Whether the command would give its entry other rights in a log format below 6.
-inline bool is_extended(const command& c) noexcept {
-    return c.metadata || !c.changes.empty() || (c.type == entry_type::directory && (c.mode & sticky_bit) != 0);
-}
 /// Whether a log format below 6 lacks any of its fields.
 inline bool uses_format_6(const command& c) noexcept {
-    return c.follows_revival || !c.parent_modes.empty() || c.hides_conflicts || is_extended(c);
+    const bool is_sticky = c.type == entry_type::directory && (c.mode & sticky_bit) != 0;
+    const bool has_rights = c.metadata || !c.changes.empty() || is_sticky;
+    return has_rights || c.follows_revival || !c.parent_modes.empty() || c.hides_conflicts;
 }
 }  // namespace detail
 

@@ -32,8 +32,6 @@ public:
 
     /// Call regularly, and when the configuration has changed.
     void turn(time_point now) {
-        first_turn_ = std::min(first_turn_, now);
-        has_just_started_ = now < first_turn_ + linking_max;
         if (!member_.is_leader()) return reports_.clear();
         if (core().configuration().index != seen_configuration_) {
             seen_configuration_ = core().configuration().index;
@@ -44,10 +42,20 @@ public:
             recent_commit_ = std::exchange(sampled_commit_, member_.log().commit_index());
             sample_at_ = now + lag_max;
         }
-        if (core().may_change_configuration() && may_raise_further(present())) propose(present());
         if (!advance()) return;
         ask();
         advance();  // the leader's own report may have been the last one missing
+    }
+
+    /// Proposes a configuration with this log format, if this node leads and the present one has a lower format. A
+    /// single data member keeps its format, so that its options go on naming its members and its address.
+    void raise_format(std::uint8_t format) {
+        if (!member_.is_leader() || present().log_format >= format) return;
+        if (!Member::can_change_members || !core().may_change_configuration()) return;
+        if (member_.members().peers_of(member_kind::data).empty()) return;
+        raft::configuration next = basis_for({.kind = change_request::what::raise_format});
+        next.log_format = format;
+        propose(std::move(next));
     }
 
     /// Precondition: this node leads, and the request is no transfer.
@@ -68,10 +76,10 @@ public:
         granted_request granted = grant(basis_for(request), request, known);
         if (!granted.refusal.empty()) return {request.id, outcome::refused, std::move(granted.refusal)};
         if (!granted.waits_for.empty()) return {request.id, outcome::waiting, std::move(granted.waits_for)};
-        std::string waits = waits_for_upgrade(request);
         if (may_be_late(request)) granted.next.reset();
-        if (waits.empty() && granted.next) propose(std::move(*granted.next));
-        else if (waits.empty() && core().may_change_configuration()) waits = next_move(present(), known).waits_for;
+        std::string waits;
+        if (granted.next) propose(std::move(*granted.next));
+        else if (core().may_change_configuration()) waits = next_move(present(), known).waits_for;
         return {request.id, outcome::waiting, waits.empty() ? "a majority of the voters" : std::move(waits)};
     }
 
@@ -109,16 +117,6 @@ private:
         if (!has_changed() && !c.keyed && !known.has_founders() && c.members.size() > 1)
             for (auto& [node, member] : c.members) member.address.clear();
         return c;
-    }
-
-    std::string waits_for_upgrade(const change_request& request) const {
-        const std::uint8_t format = request.raises_format() ? shapes_log_format : members_log_format;
-        if (has_changed() && present().log_format >= format) return {};
-        // A lone voter leads at once, before an older member could tell its format.
-        if (request.raises_format() && has_just_started_ &&
-            member_.links().reachable().size() < present().members.size())
-            return "the members to connect";
-        return member_.members().waits_for_upgrade(member_.links().reachable(), format);
     }
 
     bool is_done(const change_request& request) const {
@@ -193,19 +191,10 @@ private:
         return !move.waits_for.empty();
     }
 
-    /// A raised format follows the members' programs. The configuration then vouches for members that are away.
-    bool may_raise_further(const raft::configuration& next) const {
-        const auto is_known = [this](const auto& member) { return present().members.contains(member.first); };
-        return next.log_format == shapes_log_format &&
-               member_.members().all_read_revivals(member_.options().log_format) &&
-               std::ranges::all_of(next.members, is_known);
-    }
-
     void propose(raft::configuration next) {
         // A leader that has heard of a newer configuration than its own is deposed, and does not know it yet.
         if (member_.members().known().committed().index > core().configuration().index) return;
         note_drops(next);
-        if (may_raise_further(next)) next.log_format = revival_log_format;
         if (member_.may_store_configurations()) member_.step(raft::input::change_configuration{std::move(next)});
     }
 
@@ -245,8 +234,6 @@ private:
         if (!Member::can_have_keys) return {request.id, outcome::refused, "the leader's streams cannot be encrypted"};
         if (!member_.options().certificates.empty())
             return {request.id, outcome::refused, "this cluster has certificates, and needs no keys"};
-        std::string waits = waits_for_upgrade(request);
-        if (!waits.empty()) return {request.id, outcome::waiting, std::move(waits)};
         // A request that only waits for an absent member leaves the disks as they are.
         if (present().keyed || progress().size() == present().members.size()) ask(/*for_keys=*/true);
         granted_request granted = grant(basis_for(request), request, progress());
@@ -260,8 +247,6 @@ private:
     }
 
     Member& member_;
-    time_point first_turn_ = never;
-    bool has_just_started_ = true;
     std::map<node_id, readiness_report> reports_;
     std::string dialled_at_;  ///< where another member reaches this one
     log_index recent_commit_;

@@ -26,7 +26,6 @@ class inviter {
 public:
     /// How long a newcomer waits for the leader. It is shorter than the transport's limit for an answer.
     static constexpr duration patience = std::chrono::seconds(8);
-    static constexpr duration raise_patience = std::chrono::seconds(5);
     using answer_handler = unique_function<void(const join_answer&)>;
 
     explicit inviter(Member& member) : member_(member) {
@@ -34,7 +33,6 @@ public:
                       detail::offers_changes<Member> && detail::offers_monitors<Member>);
     }
 
-    /// The first invitation with a role raises the log format. Until that has ended, the result is early.
     invite_result invite(const invitation_secret& secret, node_id replaces, duration lifetime, time_point now,
                          newcomer_role role = newcomer_role::member) {
         if (member_.kind() != member_kind::data) return {{}, refusal_of(member_.kind())};
@@ -48,10 +46,8 @@ public:
                         names.advertise + " if it listens on all addresses"};
         if (replaces != no_node && !known().newest().members.contains(replaces))
             return {{}, node_text(replaces) + " is not a member"};
-        if (role != newcomer_role::member) {
+        if (role != newcomer_role::member)
             if (std::string why = why_no_role(role, replaces); !why.empty()) return {{}, std::move(why)};
-            if (!member_.changes().has_raised_format()) return raise_format(now);
-        }
         if (!given_.add(secret, replaces, now + lifetime, now, replaces == no_node ? role : role_of(replaces)))
             return {{}, std::to_string(invitations::kept_max) + " invitations are open already"};
         return {to_text({address, hash_of(known().own().key), secret}), {}};
@@ -65,9 +61,6 @@ public:
             given_.admitted(key);
             return answer({join_verdict::admitted, {}, known().committed()});
         }
-        // An older program could not read its admission, and would stay behind as a member that never answers.
-        if (request.from == join_request::sender::untold && member_.changes().has_raised_format())
-            return answer({join_verdict::refused, older_newcomer_text});
         const invitations::shown shown = given_.show(request, key, now);
         if (shown.verdict == join_verdict::refused)
             return answer({shown.verdict, "the invitation is not for a reader"});
@@ -122,23 +115,7 @@ private:
         const raft::member_record& old = known().newest().members.at(replaced);
         if (old.kind == member_kind::reader) return newcomer_role::reader;
         if (old.kind == member_kind::witness) return newcomer_role::witness;
-        const bool is_learner = old.goal == raft::member_goal::learner && member_.changes().has_raised_format();
-        return is_learner ? newcomer_role::learner : newcomer_role::member;
-    }
-
-    invite_result raise_format(time_point now) {
-        if (now >= raise_again_at_) {
-            raise_again_at_ = now + 2 * raise_patience;
-            not_raised_.clear();
-            member_.changes().raise_format(raise_patience, [this](const change_result& result) {
-                const bool waits = result.outcome == change_result::what::waiting;
-                not_raised_ = (waits ? "the first invitation with a role waits for " : "") + result.text;
-            });
-        }
-        if (not_raised_.empty())
-            return {{}, "this node waits for the leader to raise the log format", /*is_early=*/true};
-        raise_again_at_ = now;
-        return {{}, not_raised_};
+        return old.goal == raft::member_goal::learner ? newcomer_role::learner : newcomer_role::member;
     }
 
     /// Does nothing if reconfigured() has answered already, as it usually has.
@@ -161,8 +138,6 @@ private:
     Member& member_;
     invitations given_;
     std::map<public_key, open_join> waiting_;  ///< at most one for each open change
-    time_point raise_again_at_{};
-    std::string not_raised_;  ///< why the last attempt to raise the format has failed
 };
 
 }  // namespace lockstep

@@ -53,14 +53,8 @@ public:
         if (refusal.empty()) return request(request_for(wanted), timeout, std::move(done));
         return end_soon({change_result::what::refused, std::move(refusal)}, std::move(done));
     }
-    bool has_raised_format() const {
-        return member_.members().known().committed().value.log_format >= shapes_log_format;
-    }
-    /// Like change(). Makes the cluster use shapes_log_format, once a majority and every reachable member read it.
-    std::uint64_t raise_format(duration timeout, unique_function<void(change_result)> done) {
-        if (has_raised_format()) return end_soon({change_result::what::done, {}}, std::move(done));
-        return request({.kind = change_request::what::raise_format}, timeout, std::move(done));
-    }
+    /// Call regularly. If this node leads, it raises the cluster's log format to one that each member's program reads.
+    void raise_format(std::uint8_t format) { desk_.raise_format(format); }
     /// Stops asking for a change. One that has begun goes on. `done` is not called, unless the change has just ended.
     void give_up(std::uint64_t number) { requests_.give_up(number); }
     /// Lets another voter lead, if this member leads and one can. Calls `done` within about two election timeouts.
@@ -76,9 +70,6 @@ public:
     }
 
     std::uint64_t request(change_request wanted, duration timeout, unique_function<void(change_result)> done) {
-        if (wanted.raises_format() && member_.options().log_format < shapes_log_format)
-            return end_soon({change_result::what::waiting, node_text(member_.id()) + " to be upgraded"},
-                            std::move(done));
         const std::uint64_t number = rt_.random();
         wanted.id = number;
         auto later = [this, done = std::move(done)](change_result outcome) mutable {

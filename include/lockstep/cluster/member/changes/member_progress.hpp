@@ -19,7 +19,7 @@ struct member_progress {
     bool follows = false;       ///< its log is at most moments behind the leader's
     readiness_report report{};  ///< for the present configuration
     bool stored = false;        ///< the entry of the present configuration is on its disk
-    std::optional<member_standing> standing{};  ///< empty for a member of an earlier release
+    std::optional<member_standing> standing{};  ///< empty for a member that has not reported it
     duration silent_for{};                      ///< set for a reader that does not answer
 
     bool disk_hangs() const { return standing && standing->disk_hangs; }

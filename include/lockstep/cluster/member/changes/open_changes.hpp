@@ -86,9 +86,8 @@ private:
 
     void send(open_change& open) {
         const node_id leader = member_.leader();
-        if (leader == no_node || !member_.members().reads_configurations(leader)) return;
+        if (leader == no_node) return;
         change_request& request = open.request;
-        if (request.raises_format() && !member_.members().reads(leader, shapes_log_format)) return;
         if (request.kind == change_request::what::add)
             request.seen = member_.members().known().committed().value.highest;
         else if (request.seen == no_node) request.seen = leader;
@@ -97,11 +96,7 @@ private:
     }
 
     std::string waiting_for(const open_change& open) const {
-        const node_id leader = member_.leader();
-        if (leader == no_node) return "a leader";
-        if (open.request.raises_format() && !member_.members().reads(leader, shapes_log_format))
-            return node_text(leader) + " to be upgraded";
-        if (!member_.members().reads_configurations(leader)) return "the leader to be upgraded";
+        if (member_.leader() == no_node) return "a leader";
         return open.waits_for.empty() ? "an answer from the leader" : open.waits_for;
     }
 

@@ -75,7 +75,7 @@ private:
         if (present().is_of_kind(node, member_kind::witness)) return " is a witness";
         if (!member_.links().reachable().contains(node)) return " does not answer";
         if (!present().voters.contains(node) || !member_.members().proven(node)) return " does not vote";
-        return member_.members().reads_configurations(node) ? nullptr : " runs an older program";
+        return nullptr;
     }
 
     /// The new leader gives the warning, because only its own option can undo the transfer.

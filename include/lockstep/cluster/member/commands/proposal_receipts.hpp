@@ -26,10 +26,6 @@ public:
 
     explicit proposal_receipts(Member& member) : member_(member) {
         static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_peers<Member>);
-        static_assert(requires {
-            member_.links().transport();
-            member_.members().reads_configurations(node_id{});
-        });
     }
 
     /// Whether each command that was proposed until `time` is applied or lost. If that is not known yet, call again.
@@ -39,7 +35,6 @@ public:
         if (member_.is_leader() && !log_end_) log_end_ = member_.log().last_index();
         if (log_end_) return leader == no_node || member_.log().applied_index() >= *log_end_;
         if (leader == no_node) return true;
-        if (!can_ask(leader)) return member_.links().transport().queued_bytes(leader, channel::control) == 0;
         if (asked_ && now < asked_at_ + ask_again_after) return false;
         asked_ = true;
         asked_at_ = now;
@@ -59,11 +54,6 @@ public:
     }
 
 private:
-    /// With an older program at either end, only the local queue tells that a command is on its way.
-    bool can_ask(node_id leader) const {
-        return member_.options().log_format >= members_log_format && member_.members().reads_configurations(leader);
-    }
-
     void forget() {
         ++number_;
         asked_ = false;

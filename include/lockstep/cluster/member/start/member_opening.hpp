@@ -39,8 +39,7 @@ start_result open_membership(membership& members, const member_options& options,
     members.set_key(found.key());
     members.give_addresses(options.founders);
     members.give_addresses(options.addresses);
-    if (const auto format = members.known().newest().log_format;
-        format > std::max(options.log_format, members_log_format))
+    if (const auto format = members.known().newest().log_format; format > newest_log_format)
         return {errc::newer_format,
                 "the cluster of " + options.directory + " needs log format " + std::to_string(format)};
     if (options.reader && members.known().own_kind() != member_kind::reader)

@@ -98,10 +98,9 @@ public:
     }
     bool is_retired() const noexcept { return is_retired_; }
 
-    /// Whether the identity file keeps older programs away, which would ignore a configuration entry.
+    /// Whether the identity file says that the log may hold a configuration, so that a start reads the members' files.
     bool is_configured() const noexcept { return is_configured_; }
-    /// Makes is_configured() true soon. This waits for the first configuration, so that a cluster whose members never
-    /// change can go back to an older program.
+    /// Makes is_configured() true soon. Until then, a start compares the options with the founding record.
     void configure() {
         if (std::exchange(identity_.configured, true)) return;
         write(identities_.empty() ? identity_ : identities_.newest(), [this] { is_configured_ = true; });

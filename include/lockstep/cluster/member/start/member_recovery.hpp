@@ -222,7 +222,7 @@ private:
         log_position end = with_.snapshot;
         if (continues_from(recovered_, end) && !recovered_.runs.empty())
             end = {recovered_.last_index, recovered_.runs.back().term};
-        return {{options_.id, identity().disk, record().cluster, options_.log_format}, end, std::move(known)};
+        return {{options_.id, identity().disk, record().cluster, newest_log_format}, end, std::move(known)};
     }
 
     std::map<log_index, raft::configuration> former_configurations() const {

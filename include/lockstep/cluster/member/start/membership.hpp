@@ -185,47 +185,6 @@ public:
                ". If a log was lost, form a new cluster from the directories instead";
     }
 
-    /// The newest log format that the cluster uses. `own` is the newest that this node can read. A peer that has
-    /// not connected since this node started counts as reading only the first format.
-    std::uint8_t log_format(std::uint8_t own) const {
-        own = std::min(own, known_.committed().value.log_format);
-        if (known_.has_changed() || known_.is_keyed()) return own;
-        for (const node_id peer : peers_) {
-            const auto said = log_formats_.find(peer);
-            own = std::min(own, said == log_formats_.end() ? first_log_format : said->second);
-        }
-        return own;
-    }
-
-    /// Whether each peer has reported this log format, or a newer one, since this node started.
-    bool all_peers_read(std::uint8_t format) const {
-        return std::ranges::all_of(
-            peers(), [&](node_id peer) { return log_formats_.contains(peer) && log_formats_.at(peer) >= format; });
-    }
-
-    /// Whether this node, which reads `own`, and all its peers read revival_log_format. False for a single node, so
-    /// that an older program can still join it.
-    bool all_read_revivals(std::uint8_t own) const {
-        return own >= revival_log_format && !peers().empty() && all_peers_read(revival_log_format);
-    }
-
-    /// Whether a node's program reads this log format. Assumed of this node, and once older programs are refused.
-    bool reads(node_id node, std::uint8_t format) const {
-        const bool refuses_older = known_.has_changed() || known_.is_keyed();
-        if (node == self_ || (refuses_older && known_.committed().value.log_format >= format)) return true;
-        return log_formats_.contains(node) && log_formats_.at(node) >= format;
-    }
-    bool reads_configurations(node_id node) const { return reads(node, members_log_format); }
-    /// What the first entry of a format waits for, or an empty string. Members that are down do not count, so that a
-    /// machine that died before the upgrade can be removed.
-    std::string waits_for_upgrade(const std::set<node_id>& reachable, std::uint8_t format = members_log_format) const {
-        std::set<node_id> older;
-        for (const node_id node : reachable)
-            if (!reads(node, format)) older.insert(node);
-        if (!older.empty()) return nodes_text(older) + " to be upgraded";
-        return is_quorum(reachable) ? "" : "a majority of the voters";
-    }
-
     /// The initial state of the consensus core. `snapshot` is the position of the snapshot that this node starts from,
     /// and `at_snapshot` its configuration, unless that is the founding one. Precondition: founded().
     raft::initial_state initial(const recovered_log& log, log_position snapshot, std::uint64_t seed,
@@ -272,7 +231,6 @@ public:
     }
     void forget(node_id peer) {
         disks_.erase(peer);
-        log_formats_.erase(peer);
         foreign_.erase(peer);
     }
     /// Call once a leader has answered this node, which proves that the node is in the right cluster. From then on,
@@ -286,7 +244,6 @@ public:
         const auto before = disks_.find(peer.node);
         const bool another_disk = before != disks_.end() && before->second != peer.disk;
         disks_[peer.node] = peer.disk;
-        log_formats_[peer.node] = peer.log_format;
         foreign_.erase(peer.node);
         callbacks_.tell({peer.node, counts(peer.node), another_disk, peer.disk});
         notify(peer.node);
@@ -305,7 +262,7 @@ public:
 
     void handle(node_id from, const founding_query&) {
         const founding_state state = opened().answer();
-        if (state.record || known_.has_changed() || !reads_configurations(from)) return callbacks_.send(from, state);
+        if (state.record || known_.has_changed()) return callbacks_.send(from, state);
         const std::set<node_id> nodes = listed();
         callbacks_.send(from, member_message{founding_wish{state.empty, {nodes.begin(), nodes.end()}}});
     }
@@ -411,7 +368,6 @@ private:
     roster known_;
     std::optional<formation> formation_;  ///< set by open()
     std::map<node_id, disk_id> disks_;
-    std::map<node_id, std::uint8_t> log_formats_;
     std::set<node_id> foreign_;       ///< nodes that belong to another cluster
     bool has_logged_change_ = false;  ///< at the start
     bool adopting_ = false;

@@ -26,7 +26,6 @@ struct machine_tuning {
     }();
     duration window_time_max = std::chrono::seconds(10);    ///< the longest that a command waits for a digest
     duration withhold_time_max = std::chrono::seconds(60);  ///< the longest that a doubtful snapshot is held back
-    std::uint8_t log_format = terms_log_format;
     // For a machine on disk.
     duration commit_interval = std::chrono::seconds(1);
     duration checkpoint_keep_time = std::chrono::seconds(60);  ///< after the last member has asked for it
@@ -53,7 +52,6 @@ inline member_options member_options_of(const cluster_options& o, const machine_
     m.certificates = o.certificates;
     m.found_anew = o.found_anew;
     m.group = machine_group;
-    m.log_format = tuning.log_format;
     m.raft = o.raft;
     m.preferred_leader = o.preferred_leader;
     // A command above this limit needs an empty log, and never finds one behind its time entry.

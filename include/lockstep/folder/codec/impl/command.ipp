@@ -122,13 +122,12 @@ void serialize(Archive& ar, command_about_lock& about) {
     if (c.what == operation::unlock) ar(c.content_base);
 }
 
-/// The lowest version up to `newest` that holds as much of the command as possible.
-inline std::uint8_t version_for(const folder::command& c, std::uint8_t newest) noexcept {
+/// The lowest version that holds the command.
+inline std::uint8_t version_for(const folder::command& c) noexcept {
     if (folder::is_about_lock(c.what)) return lock_command_version;
-    if (newest >= reviving_command_version && folder::detail::uses_format_6(c)) return reviving_command_version;
-    if (c.what == folder::operation::purge || (newest >= stamped_command_version && c.stamp_ms != 0))
-        return stamped_command_version;
-    if (newest >= flagged_command_version && !(c.sets_mode && c.sets_mtime)) return flagged_command_version;
+    if (folder::detail::uses_format_6(c)) return reviving_command_version;
+    if (c.what == folder::operation::purge || c.stamp_ms != 0) return stamped_command_version;
+    if (!c.sets_mode || !c.sets_mtime) return flagged_command_version;
     return c.chunked ? chunked_command_version : inline_command_version;
 }
 
@@ -160,13 +159,9 @@ inline result<folder::command> decode_fields(const shared_bytes& bytes, std::uin
 }  // namespace codec
 
 LOCKSTEP_DECL shared_bytes encode_command(const folder::command& command) {
-    return encode_command_for(newest_command_version, command);
-}
-
-LOCKSTEP_DECL shared_bytes encode_command_for(std::uint8_t newest, const folder::command& command) {
     byte_buffer bytes;
     bytes.reserve(256 + command.path.size() + command.where.name.size() + command.content.size());
-    const std::uint8_t version = codec::version_for(command, newest);
+    const std::uint8_t version = codec::version_for(command);
     append_le(bytes, version);
     if (version == codec::lock_command_version) {
         codec::encode_to(bytes, codec::command_about_lock{command});
@@ -184,7 +179,7 @@ LOCKSTEP_DECL result<folder::command> decode_command(const shared_bytes& bytes) 
     auto command = codec::decode_fields(bytes, version);
     if (!command) return command;
     // A command has one encoding: that of the lowest version that holds it.
-    if (static_cast<int>(command->type) == 0 || codec::version_for(*command, newest_command_version) != version)
+    if (static_cast<int>(command->type) == 0 || codec::version_for(*command) != version)
         return make_error_code(errc::corrupt);
     return command;
 }

@@ -2,7 +2,7 @@
 // reports the result to the node that asked. Does no I/O; folder_node sends the messages and supplies the time.
 //
 // An unwritable path fails the barrier only after all other changes are on the disks. Until then, answers must not
-// contain the text `cannot_write`, because nodes of earlier releases end the barrier as soon as they read that text.
+// contain the text `cannot_write`, because a node of release 0.6 ends the barrier as soon as it reads that text.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

@@ -133,7 +133,7 @@ public:
     void handle(node_id, const barrier_verdict& v) { answered(v.id, v.state, v.missing, {}); }
     void handle(node_id, const barrier_answer& a) {
         if (a.ok) answered(a.id, barrier_state::in_step, {}, read_node_list(a.missing));
-        else answered(a.id, state_from_legacy_answer(a.missing), a.missing, {});
+        else answered(a.id, barrier_state::waits, a.missing, {});
     }
 
     /// Call this when time has passed, or when something changed that a barrier may wait for.
@@ -422,12 +422,6 @@ private:
             send(verdict.origin, barrier_verdict{verdict.id, verdict.what, verdict.missing});
         const bool ok = verdict.what == barrier_state::in_step;
         send(verdict.origin, barrier_answer{verdict.id, ok, ok ? node_list_text(verdict.waited_for) : verdict.missing});
-    }
-
-    /// Derives the state from the text of a barrier_answer. Leaders of older releases report an unwritable path only in
-    /// this text. Newer leaders first send a barrier_verdict, which ends the barrier before the text arrives.
-    static barrier_state state_from_legacy_answer(const std::string& missing) {
-        return missing.find(cannot_write) == std::string::npos ? barrier_state::waits : barrier_state::unwritable;
     }
 
     /// Whether this node can answer the leader's query. A node that is not replicating yet answers only if it already

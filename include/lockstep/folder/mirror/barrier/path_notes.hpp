@@ -1,7 +1,7 @@
 // The messages that limit a barrier to one path. Format: docs/internals/formats/messages.md.
 //
-// A note with the path goes ahead of each query. Earlier releases ignore the note, and so answer for the whole
-// directory. That answer covers the path too, so a barrier keeps its promise with them, and if a note is lost.
+// A note with the path goes ahead of each query. If it is lost, the peer answers for the whole directory. That answer
+// covers the path too, so the barrier keeps its promise.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

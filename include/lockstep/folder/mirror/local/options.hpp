@@ -13,11 +13,10 @@
 
 namespace lockstep {
 
-/// What a node replicates beyond contents, permissions and times. It depends on the programs of all members.
+/// What a node replicates beyond contents, permissions and times.
 struct replicated_rights {
-    bool sticky_bits = false;
     folder::metadata_scope metadata{};
-    bool is_undecided = false;  ///< disk work waits: for members that connect, or for the top's mode
+    bool is_undecided = false;  ///< disk work waits for the top's mode
 };
 
 struct mirror_options {

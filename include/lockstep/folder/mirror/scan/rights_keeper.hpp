@@ -1,5 +1,4 @@
-// Follows which rights the node replicates. Once all members can read them, it has the directory compared with the
-// cluster. Does no I/O.
+// Follows whether the rights that the node replicates are decided, and reports those that it cannot keep. Does no I/O.
 #pragma once
 
 #include <lockstep/folder/mirror/local/scan_types.hpp>
@@ -15,33 +14,16 @@ class rights_keeper {
 public:
     explicit rights_keeper(Context& context) : context_(context) {}
 
-    /// Call before the first scan, which compares everything anyway.
-    void start() {
-        if (context_.node.rights) context_.rights = context_.node.rights();
-    }
-
-    /// Call only between two pieces of disk work. Returns whether there are new scans to run.
+    /// Call before the first scan, and then only between two pieces of disk work. Returns whether disk work has begun
+    /// or ceased to wait.
     bool follow() {
         if (!context_.node.rights) return false;
         const replicated_rights old = std::exchange(context_.rights, context_.node.rights());
-        const replicated_rights& now = context_.rights;
-        if (old.metadata.empty() && !now.metadata.empty()) {
-            is_comparing_ = true;
-            scan(sync::whole_directory());
-            return true;
-        }
-        const bool has_scans = now.sticky_bits && !old.sticky_bits && scan_sticky_directories();
-        return has_scans || old.is_undecided != now.is_undecided;
+        return old.is_undecided != context_.rights.is_undecided;
     }
 
-    /// Writes wait for the comparison. A directory with new ACLs would make those of its files look chosen by a user.
-    bool is_comparing() const noexcept { return is_comparing_; }
-
-    /// Call when no scan is left. Returns whether that ends a comparison.
-    bool scans_ended() {
-        context_.rights_log.sum_up();
-        return std::exchange(is_comparing_, false);
-    }
+    /// Call when no scan is left.
+    void scans_ended() { context_.rights_log.sum_up(); }
 
     void fill(mirror_status& status) const {
         const sync::local_tree& local = context_.tracker.local();
@@ -60,24 +42,7 @@ public:
     }
 
 private:
-    /// All open barriers wait for the scan.
-    void scan(sync::scan_target target) {
-        context_.scans.add(std::move(target), context_.flushes.oldest().value_or(context_.generation));
-    }
-
-    bool scan_sticky_directories() {
-        const sync::local_tree& local = context_.tracker.local();
-        bool has_any = false;
-        local.for_each([&](const sync::local_record& record) {
-            const auto path = has_unsent_sticky_bit(record) ? local.path_of(record.id) : std::nullopt;
-            if (path) scan({.path = *path});
-            has_any = has_any || path;
-        });
-        return has_any;
-    }
-
     Context& context_;
-    bool is_comparing_ = false;
 };
 
 }  // namespace lockstep::detail

@@ -364,12 +364,12 @@ private:
         if (const auto here = fs_.status(parent)) out_.findings[told].directory = *here;
     }
 
-    /// A sticky bit that is sent late waits for a committed chmod, which it would otherwise undo.
+    /// A sticky bit of a record that was stored before 0.6 waits for a committed chmod, which it would otherwise undo.
     bool sends_sticky_bit(const known_record& known) const {
         if (known && (known->mode & folder::sticky_bit) != 0) return true;
         const folder::entry* const e =
             known && has_unsent_sticky_bit(*known) ? request_.committed.find(known->id) : nullptr;
-        return request_.rights.sticky_bits && (!e || e->mode == known->mode);
+        return !e || e->mode == known->mode;
     }
 
     /// Adds the metadata to the finding with the number `told`. If there is none, other metadata makes `unread` one.
@@ -523,7 +523,7 @@ private:
             if (how.by_other_name && found.disk.links <= 1 &&
                 needs_own_watch(found.disk, /*by_other_name=*/true, writers_of(parent, name)))
                 watch(found.path, name, found.disk.inode);
-            // A record from an earlier release learns its accounts, so that a later chgrp can be told from an edit.
+            // A record that was stored before 0.6 learns its accounts, so that a later chgrp can be told from an edit.
             const bool learns = found.disk.accounts.is_known() && !known->disk.accounts.is_known();
             found.maybe_open = known->maybe_open;
             if (learns && !known->doubted && !known->unverified)

@@ -40,14 +40,13 @@ namespace lockstep {
 template <class Member, class Runtime, class Disk, class Session>
 class lock_calls final : public lock_service {
 public:
-    static constexpr duration raise_format_max = std::chrono::seconds(10);
     /// A user may have just repaired an unwritable path. The new attempt to write it gets this time.
     static constexpr duration rewrite_max = std::chrono::milliseconds(500);
 
     lock_calls(Member& member, Runtime& rt, const Disk& disk, Session& session, const folder::tree& committed)
         : member_(member), rt_(rt), disk_(disk), session_(session), committed_(committed) {
         static_assert(detail::offers_life_cycle<Member> && detail::offers_core<Member> &&
-                      detail::offers_membership<Member> && detail::offers_changes<Member>);
+                      detail::offers_membership<Member>);
     }
     /// No listener is called afterwards.
     void stop() noexcept { alive_.end(); }
@@ -175,7 +174,7 @@ public:
         if (!holders_.empty()) holders_.written_up_to(disk_.synced_index());
         if (disk_.mirror()) absent_.turn(committed_.locks(), now);
         if (member_.is_leader()) send_renewal_notes();
-        if (disk_.mirror() && has_format())
+        if (disk_.mirror())
             folder::for_each_queue(committed_.locks(), [&](folder::lock_requests queue) { expire(queue, now); });
         if (calls_.empty()) return;
         const std::string of_node = why_stalled();
@@ -196,7 +195,6 @@ private:
 
     enum class stage : std::uint8_t {
         starting,     ///< until the node replicates
-        raising,      ///< until the leader has raised the log format
         flushing,     ///< until the edits from before the call are committed
         asking,       ///< until `lock` is applied
         queued,       ///< until the request is first
@@ -238,13 +236,11 @@ private:
     bool is_first(const call& c) const { return !queue_of(c).empty() && queue_of(c).front().id == c.request; }
     bool is_decided(std::uint64_t sequence) const { return committed_.session(member_.id())->last >= sequence; }
     bool is_renewed(const call& c) const { return c.noted >= c.sequence || is_decided(c.sequence); }
-    bool has_format() const { return member_.members().log_format(member_.options().log_format) >= shapes_log_format; }
 
     // --- the stages --------------------------------------------------------------------------------------------------
 
     void advance(call& c, time_point now) {
-        if (c.at == stage::starting) begin(c, now);
-        if (c.at == stage::raising && has_format()) flush(c, stage::flushing);
+        if (c.at == stage::starting) begin(c);
         if (c.at == stage::flushing && c.flushed) ask(c);
         if (c.at == stage::asking && is_decided(c.sequence)) c.at = stage::queued;
         if (c.at == stage::catching_up && !is_first(c)) c.at = stage::queued;
@@ -258,22 +254,10 @@ private:
                                   : lock_event{event::spoiled, 0, errc::needs_person, c.flaw});
     }
 
-    void begin(call& c, time_point now) {
+    void begin(call& c) {
         if (const std::string refusal(refusal_of(member_.kind())); !refusal.empty())
             return end(c, {event::barred, 0, errc::refused, refusal});
-        if (!disk_.mirror() || member_.leader() == no_node) return;
-        if (has_format()) return flush(c, stage::flushing);
-        if (c.deadline <= now) return;
-        c.at = stage::raising;
-        auto answered = [this, number = c.number](const change_result& result) {
-            call* const asker = find(number);
-            if (!asker || asker->at != stage::raising) return;
-            asker->at = stage::starting;
-            if (result.outcome == change_result::what::done || member_.leader() == no_node) return;
-            const bool waits = result.outcome == change_result::what::waiting;
-            fail(*asker, errc::refused, (waits ? "the first lock waits for " : "") + result.text);
-        };
-        member_.changes().raise_format(std::min(c.deadline, now + raise_format_max) - now, alive_.guard(answered));
+        if (disk_.mirror() && member_.leader() != no_node) flush(c, stage::flushing);
     }
 
     void flush(call& c, stage next) {
@@ -387,7 +371,7 @@ private:
     void give_up_if_late(call& c, const std::string& stall, time_point now) {
         const bool is_stuck = c.stalled_since <= now - c.wanted.stall_max();
         if (c.at == stage::releasing && is_stuck) return end(c, {event::lost, 0, errc::lock_lost, stall});
-        if (c.at >= stage::held || c.at == stage::raising) return;
+        if (c.at >= stage::held) return;
         if (c.deadline <= now)
             return fail(c, errc::timed_out, "the time is over: " + (stall.empty() ? wait_text(c) : stall));
         const bool bears_stall = c.at == stage::queued || (c.deadline != never && c.at != stage::catching_up);

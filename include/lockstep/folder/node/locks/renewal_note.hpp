@@ -11,7 +11,7 @@
 
 namespace lockstep {
 
-/// Earlier releases ignore a synced_report with this id.
+/// The note travels as a synced_report with this id.
 inline constexpr std::uint64_t renewal_note_id = std::numeric_limits<std::uint64_t>::max() - 19;
 
 /// Says that `request` still holds its lock after the commands of its session up to the number `decided`.

@@ -23,7 +23,6 @@ inline member_options member_options_of(const node_options& o) {
     m.addresses = o.addresses;
     m.found_anew = o.found_anew;
     m.group = group_id{1};
-    m.log_format = o.log_format;
     m.raft = o.raft;
     m.preferred_leader = o.preferred_leader;
     m.turn_interval = o.formation_interval;
@@ -41,7 +40,6 @@ inline member_options member_options_of(const node_options& o) {
 inline replicated_tree_options tree_options_of(const node_options& o) {
     replicated_tree_options t;
     t.directory = state_path(o);
-    t.log_format = o.log_format;
     t.store.pack_bytes = o.pack_bytes;
     t.store.group_bytes_max = o.store_group_bytes_max;
     t.store.reserve_bytes = o.reserve_bytes;

@@ -37,10 +37,8 @@ enum class command_standing : std::uint8_t {
 struct folder_session_options {
     duration resend_after{};       ///< time before undecided commands are sent again
     duration resend_lost_after{};  ///< replaces resend_after once a command is known to be lost
-    std::uint8_t log_format = 0;   ///< the newest log format that this node writes
     bool stamps = false;           ///< whether commands get the time
     bool hides_conflicts = false;
-    bool prefers_newest = false;  ///< a single node writes `log_format`, although no older program can join it then
 };
 
 /// `Member` is a lockstep::member. Runs on the event loop.
@@ -62,16 +60,6 @@ public:
     const duration_histogram& commit_durations() const noexcept { return timer_.durations(); }
     /// The limit on the bytes of this node's undecided edits.
     std::size_t edit_bytes_max() const { return window_.bytes_max(rt_.now()); }
-
-    /// Format 6 needs no raised configuration. Each member must read what the log already has, even one that is away.
-    std::uint8_t usable_format() const {
-        const std::uint8_t agreed = std::max(format_in_log_, member_.members().log_format(options_.log_format));
-        if (agreed >= revival_log_format || options_.log_format < revival_log_format) return agreed;
-        const bool is_free = options_.prefers_newest && member_.members().peers().empty();
-        const bool is_read =
-            committed_.has_extended_entries() || member_.members().all_read_revivals(options_.log_format);
-        return is_free || is_read ? revival_log_format : agreed;
-    }
 
     /// Takes a command of the log at the start. Without a leader, none of them is applied.
     void see_logged(const shared_bytes& bytes) {
@@ -126,7 +114,6 @@ public:
 
     /// Call after a command was applied. Returns the command's standing in this session.
     command_standing applied(const folder::command& command, folder::outcome_kind outcome) {
-        format_in_log_ = std::max(format_in_log_, format_shown_by(command));
         if (command.what == folder::operation::purge) return command_standing::foreign;
         const bool opens = command.what == folder::operation::open_session;
         if (command.session != id_) {
@@ -170,13 +157,9 @@ public:
     }
 
 private:
-    static constexpr std::uint8_t separate_attributes_format = 3;
-
     void send(folder::command command) {
         last_sent_ = command.sequence;
         command.hides_conflicts = options_.hides_conflicts && folder::detail::has_place(command.what);
-        // An older format would give the file other rights than it has here.
-        if (folder::detail::is_extended(command)) format_in_log_ = revival_log_format;
         if (options_.stamps) command.stamp_ms = fs_.clock_ns() / 1'000'000;
         if (!folder::is_about_lock(command.what)) timer_.proposed(command.sequence, rt_.now());
         if (!command.content.empty()) window_.proposed(command.sequence, command.content.size(), rt_.now());
@@ -194,33 +177,8 @@ private:
         submit(std::move(command));
     }
 
-    /// Counts only the fields whose loss would give a file or a directory a wrong mode.
-    static std::uint8_t format_shown_by(const folder::command& command) {
-        if (folder::detail::uses_format_6(command)) return revival_log_format;
-        return command.sets_mode && command.sets_mtime ? first_log_format : separate_attributes_format;
-    }
-
-    /// The first formats set a file's mode with each edit. That must not undo another node's chmod.
-    shared_bytes encode_for(std::uint8_t format, folder::command command) const {
-        const folder::entry* const now = committed_.find(command.entry);
-        if (format < separate_attributes_format && !command.sets_mode && now &&
-            (command.what != folder::operation::write || command.content_base == now->content_version))
-            command.mode = now->mode;
-        return encode_command_for(format, command);
-    }
-
-    /// Proposes commands, re-encoding any that are too new for some member to read. The format is checked on each send,
-    /// because a member may have restarted with an older release.
     void propose(std::vector<outbox::piece> pieces) {
-        const std::uint8_t newest = usable_format();
-        for (auto& piece : pieces) {
-            for (auto& command : piece)
-                if (version_of_command(command.view()) > newest) {
-                    sometimes(probe::command_written_for_older_program);
-                    command = encode_for(newest, *decode_command(command));
-                }
-            member_.propose(std::move(piece));
-        }
+        for (auto& piece : pieces) member_.propose(std::move(piece));
     }
 
     Member& member_;
@@ -233,7 +191,6 @@ private:
     time_point begin_again_at_ = never;
     std::uint64_t last_sent_ = 0;        ///< a sequence number
     std::deque<folder::command> ahead_;  ///< commands that wait for an edit with a lower number
-    std::uint8_t format_in_log_ = first_log_format;
     outbox outbox_;
     commit_timer timer_;
     detail::proposal_window window_;

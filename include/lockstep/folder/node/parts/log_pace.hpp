@@ -24,7 +24,7 @@ namespace lockstep::detail {
 template <class Member>
 class log_pace {
 public:
-    /// The rate travels as a synced_report with this id, which earlier releases ignore.
+    /// The rate travels as a synced_report with this id.
     static constexpr std::uint64_t report_id = ~std::uint64_t{0} - 42;
 
     /// For this node's undecided edits.

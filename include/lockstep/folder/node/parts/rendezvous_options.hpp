@@ -15,7 +15,6 @@ std::string check_rendezvous_options(const node_options& o, Predicate is_address
     if (o.secret.empty() && o.reader_secret.empty()) return {};
     const std::string name = o.secret.empty() ? "reader_secret" : "cluster";
     if (o.id != no_node) return name + ": is for a cluster with keys; leave id 0";
-    if (o.log_format < shapes_log_format) return name + ": needs log_format " + std::to_string(shapes_log_format);
     if (o.listen.empty() && !o.reader) return "listen: must not be empty with " + name;
     if (!o.reader_secret.empty()) {
         if (o.reader) return "reader_secret: is for members; a reader gives it as its secret";

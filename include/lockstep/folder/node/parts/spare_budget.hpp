@@ -1,15 +1,14 @@
-// Decides which budget for spares a folder_node has, and asks for the log format without which no file goes thin.
-// The rules for users: docs/operating/upgrades.md.
+// Decides which budget for spares a folder_node has, and tells its user how they could take less of a full disk.
 #pragma once
 
-#include <lockstep/cluster/member/member_change.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
-#include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/folder/node/options.hpp>
 #include <lockstep/folder/node/status.hpp>
-#include <lockstep/raft/core.hpp>
 
-#include <set>
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
 
 namespace lockstep {
 
@@ -18,26 +17,13 @@ template <class Member>
 class spare_budget {
 public:
     spare_budget(Member& member, const node_options& options) : member_(member), options_(options) {
-        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_membership<Member> &&
-                      detail::offers_changes<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_membership<Member>);
     }
 
     /// Call once the state is open. Returns the budget, in the form of node_options::spare_max.
     std::optional<std::uint64_t> open(bool state_has_budget) {
         bytes_ = state_has_budget ? options_.spare_max : all_spares;
         return bytes_;
-    }
-
-    /// Call once the consensus core runs, and after each applied entry. The request then precedes the first edit.
-    void turn() {
-        if (is_asking_ || !wants_format() || !member_.members().all_peers_read(shapes_log_format)) return;
-        if (!member_.may_store_configurations()) return;
-        // A leader takes no configuration before an entry of its term is committed.
-        if (member_.leader() == no_node ||
-            member_.core()->term_at(member_.log().commit_index()) != member_.current_term())
-            return;
-        is_asking_ = true;
-        member_.changes().raise_format(request_timeout, [this](const change_result&) { is_asking_ = false; });
     }
 
     /// Logs the advice once each time that a disk becomes full.
@@ -68,31 +54,9 @@ public:
         if (kept.lacks_room)
             s.warnings.push_back("the disk of " + state_path(options_) +
                                  " has no room for all spares that this node must keep");
-        if (options_.spare_max && wants_format() && !older_peers().empty()) s.warnings.push_back(upgrade_text());
     }
 
 private:
-    static constexpr duration request_timeout = std::chrono::seconds(10);
-
-    /// A single node has no use for the format, so an older program can still join it.
-    bool wants_format() const {
-        if (!Member::can_change_members || bytes_ == all_spares || options_.log_format < shapes_log_format)
-            return false;
-        if (member_.changes().has_raised_format() || member_.members().peers_of(member_kind::data).empty())
-            return false;
-        return bytes_.has_value() || member_.members().is_founder();
-    }
-
-    /// Includes members that are away. Nobody has asked to shut them out, and no spare goes before the voters are back.
-    std::set<node_id> older_peers() const {
-        std::set<node_id> older = member_.members().data_peers();
-        std::erase_if(older, [this](node_id peer) { return member_.members().reads(peer, shapes_log_format); });
-        return older;
-    }
-    std::string upgrade_text() const {
-        return options_.names.spare_max + " waits for " + nodes_text(older_peers()) + " to be upgraded and connected";
-    }
-
     /// On a full disk, the large file of which most is still to be read. Otherwise null.
     static const transfer_status* too_large_to_send(const node_status& s) {
         if (s.state_kind != node_state::disk_full) return nullptr;
@@ -112,7 +76,6 @@ private:
         if (member_.members().data_peers().empty())
             return "a single node stores each file twice: a second node ends this" +
                    (bytes_ == all_spares ? ", with " + option : "");
-        if (wants_format() && !older_peers().empty()) return upgrade_text();
         if (!kept.spare_max) return "this node stores each file twice: " + option + " limits that";
         if (kept.spare_bytes > *kept.spare_max)
             return "a spare beyond " + option + " goes once its file is written here, and all voters have it";
@@ -122,7 +85,6 @@ private:
     Member& member_;
     const node_options& options_;
     std::optional<std::uint64_t> bytes_ = all_spares;
-    bool is_asking_ = false;
     bool was_full_ = false;
 };
 

@@ -55,10 +55,14 @@ public:
         member_.turn_soon();
     }
 
-    /// `rights` for the mirror, which neither scans nor writes while they are undecided.
-    replicated_rights holding_back(replicated_rights rights) const {
-        rights.is_undecided = rights.is_undecided || holds_back();
-        return rights;
+    /// Whether the mirror must neither scan nor write, because the top's rights are undecided.
+    bool holds_back() const {
+        if (!is_active_) return false;
+        if (is_busy_ || (is_outdated_ && !is_out_of_reach_)) return true;
+        if (!disk_) return false;
+        const top_step::any step = next_top_step(situation());
+        return std::holds_alternative<top_step::store>(step) || std::holds_alternative<top_step::propose>(step) ||
+               std::holds_alternative<top_step::close>(step);
     }
 
     void turn() {
@@ -83,15 +87,6 @@ private:
     bool proposes() const { return member_.kind() == member_kind::data && !node_->owned_mirror->is_taking(); }
     top_situation situation() const {
         return {*disk_, record_, cluster(), proposes(), owes_offer_ && proposes(), edits_ == edits::sent};
-    }
-
-    bool holds_back() const {
-        if (!is_active_) return false;
-        if (is_busy_ || (is_outdated_ && !is_out_of_reach_)) return true;
-        if (!disk_) return false;
-        const top_step::any step = next_top_step(situation());
-        return std::holds_alternative<top_step::store>(step) || std::holds_alternative<top_step::propose>(step) ||
-               std::holds_alternative<top_step::close>(step);
     }
 
     void tell() {

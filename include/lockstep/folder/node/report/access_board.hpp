@@ -18,7 +18,7 @@
 
 namespace lockstep::detail {
 
-/// A node that has sent no note, as one of an earlier release, takes no part. The note of an unreachable node stays,
+/// A node that has sent no note takes no part. The note of an unreachable node stays,
 /// since its files can still be read there.
 class access_board {
 public:

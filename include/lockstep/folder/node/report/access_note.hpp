@@ -64,7 +64,7 @@ private:
 };
 
 struct access_note {
-    /// A note travels as the text of a synced_report with this id. Earlier releases ignore such a report.
+    /// A note travels as the text of a synced_report with this id.
     static constexpr std::uint64_t report_id = ~std::uint64_t{0} - 70;
 
     bool is_server = false;  ///< a data member that votes, or is meant to

@@ -23,7 +23,7 @@ namespace lockstep::detail {
 
 class download_progress {
 public:
-    /// Both travel as synced_reports, which earlier releases ignore.
+    /// Both travel as synced_reports.
     static constexpr std::uint64_t question_id = ~std::uint64_t{0} - 40;
     static constexpr std::uint64_t answer_id = ~std::uint64_t{0} - 41;
 
@@ -102,7 +102,7 @@ public:
     }
 
 private:
-    /// After so many questions in a row, the leader counts as one of an earlier release, and the size as unknown.
+    /// After so many questions in a row, the size counts as unknown.
     static constexpr unsigned unanswered_max = 3;
     /// A message of entries counts only once it is complete, which takes long on a slow link.
     static constexpr std::uint64_t append_bytes = raft::options{}.append_bytes_max;

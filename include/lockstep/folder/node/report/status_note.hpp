@@ -16,7 +16,7 @@
 namespace lockstep {
 
 struct status_note {
-    /// A note travels as the text of a synced_report with this id. Earlier releases ignore such a report.
+    /// A note travels as the text of a synced_report with this id.
     static constexpr std::uint64_t report_id = ~std::uint64_t{0} - 2;
     static constexpr std::size_t name_bytes_max = 255;
     /// A text of this size gets no further transfer, so that notes cannot fill a slow link.

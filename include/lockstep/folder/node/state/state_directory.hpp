@@ -276,9 +276,8 @@ private:
     start_result examine(const node_options& options, directory& root, const state_request& request) {
         store::home_ = locks_.home();
         if (auto why = find_identity(options, request); why.code) return why;
-        // Each run stores its identity before it touches a spare. Older programs then refuse the state.
-        const bool takes_budget = is_new_ || options.spare_max.value_or(all_spares) != all_spares;
-        if (takes_budget && options.log_format >= shapes_log_format) identity_.has_budget = true;
+        // Each run stores its identity before it touches a spare.
+        if (is_new_ || options.spare_max.value_or(all_spares) != all_spares) identity_.has_budget = true;
         // A directory that contains the state needs no other proof.
         const bool lacks_marker = identity_.marked && locks_.is_apart() && !is_own_marker(read_marker());
         if (lacks_marker && !sync::detail::conclusive(check_known_root(fs_, home(), root)))
