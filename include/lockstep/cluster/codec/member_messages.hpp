@@ -88,9 +88,9 @@ struct readiness_report {
 
 struct join_request {
     enum class sender : std::uint8_t {
-        untold = 0,    ///< perhaps an older program. Only this request can be read by an older inviter
+        untold = 0,    ///< the first request of a 0.6 node: see older_newcomer_text
         reader = 1,    ///< it takes no other role, and needs no address
-        upgraded = 2,  ///< it reads shapes_log_format
+        upgraded = 2,  ///< any other newcomer
     };
     invitation_secret secret;
     std::string address;
@@ -109,8 +109,8 @@ enum class join_verdict : std::uint8_t {
     waiting = 6,      ///< the leader has not added the key yet, and may still do so
 };
 
-/// With the verdict `refused`, asks the sender of a request to tell that it is upgraded. It is a fixed text, and no verdict
-/// of its own, so that an older program can print it.
+/// Refuses a request that is `untold`. The text must not change: a 0.6 node compares it, and then asks again as
+/// `upgraded`.
 inline constexpr const char* older_newcomer_text = "upgrade it to version 0.3 or later";
 
 struct join_answer {

@@ -228,6 +228,7 @@ private:
     peer_list peers_of(std::vector<peer_address> hosts) {
         peer_list list;
         list.keyed = list.has_key = !key_.empty();
+        list.log_format_min = revival_log_format;
         for (peer_address& host : hosts) {
             if (host.node == options_.id) {
                 list.other_addresses[host.node] = host.address;

@@ -102,7 +102,7 @@ private:
         refuse(errc::invalid_argument, "this node needs an address that the others can reach. Give " + names.listen +
                                            ", and also " + names.advertise +
                                            " if it listens on all addresses. Only a node that is invited as a learner "
-                                           "needs none, unless the leader runs version 0.5 or older");
+                                           "needs none");
     }
 
     key_purpose purpose_of_join() const { return member_.options().take ? key_purpose::taking : key_purpose::joining; }
@@ -179,18 +179,8 @@ private:
         });
     }
 
-    /// First asks in the form that every inviter reads. A cluster with a raised log format refuses that one.
     void ask(unique_function<void(result<join_answer>)> answered) {
-        using sender = join_request::sender;
-        if (member_.options().reader) return ask_as(sender::reader, std::move(answered));
-        ask_as(sender::untold, [this, answered = std::move(answered)](result<join_answer> first) mutable {
-            if (!first || first->text != older_newcomer_text || member_.options().log_format < shapes_log_format)
-                return answered(std::move(first));
-            ask_as(sender::upgraded, std::move(answered));
-        });
-    }
-
-    void ask_as(join_request::sender from, unique_function<void(result<join_answer>)> answered) {
+        const auto from = member_.options().reader ? join_request::sender::reader : join_request::sender::upgraded;
         const join_request request{invitation_->secret, member_.links().own_address(), files_->identity().has_value(),
                                    from};
         member_.ask_to_join(*invitation_, request,
