@@ -49,7 +49,6 @@ file(GLOB_RECURSE lockstep_bodies CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/includ
 set(lockstep_source ${PROJECT_SOURCE_DIR}/include/lockstep/src.hpp)
 set(lockstep_tls_source ${PROJECT_SOURCE_DIR}/include/lockstep/tls_src.hpp)
 list(REMOVE_ITEM lockstep_headers ${lockstep_source} ${lockstep_tls_source})
-include(include/former_paths.cmake)
 
 add_library(lockstep INTERFACE)
 add_library(lockstep::lockstep ALIAS lockstep)
@@ -57,8 +56,7 @@ set_target_properties(lockstep PROPERTIES INTERFACE_HEADER_SETS_TO_VERIFY HEADER
 target_compile_features(lockstep INTERFACE cxx_std_20)
 target_sources(lockstep INTERFACE
     FILE_SET HEADERS BASE_DIRS include FILES ${lockstep_headers}
-    FILE_SET bodies TYPE HEADERS BASE_DIRS include FILES ${lockstep_bodies} ${lockstep_source} ${lockstep_tls_source}
-    FILE_SET former TYPE HEADERS BASE_DIRS ${lockstep_former_library_dir} FILES ${lockstep_former_library_headers})
+    FILE_SET bodies TYPE HEADERS BASE_DIRS include FILES ${lockstep_bodies} ${lockstep_source} ${lockstep_tls_source})
 target_link_libraries(lockstep INTERFACE Boost::headers OpenSSL::Crypto Threads::Threads)
 if(LOCKSTEP_PORTABLE)
     target_compile_definitions(lockstep INTERFACE LOCKSTEP_PORTABLE)

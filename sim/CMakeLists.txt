@@ -13,8 +13,7 @@ set_target_properties(lockstep_sim PROPERTIES EXPORT_NAME sim INTERFACE_HEADER_S
 target_link_libraries(lockstep_sim INTERFACE lockstep)
 target_sources(lockstep_sim INTERFACE
     FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${lockstep_sim_headers}
-    FILE_SET bodies TYPE HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${lockstep_sim_bodies} ${lockstep_sim_source}
-    FILE_SET former TYPE HEADERS BASE_DIRS ${lockstep_former_dir} FILES ${lockstep_former_sim_headers})
+    FILE_SET bodies TYPE HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${lockstep_sim_bodies} ${lockstep_sim_source})
 
 if(NOT LOCKSTEP_DEVELOPER)
     return()

@@ -6,15 +6,13 @@ include(CMakePackageConfigHelpers)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/lockstep)
 install(TARGETS lockstep EXPORT lockstep
     FILE_SET HEADERS COMPONENT development
-    FILE_SET bodies DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development
-    FILE_SET former DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
+    FILE_SET bodies DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
 install(TARGETS lockstep_tls EXPORT lockstep)
 # The simulator's headers get their own include directory: `sim` is too generic a name for a shared one.
 set(sim_dir ${CMAKE_INSTALL_INCLUDEDIR}/lockstep-sim)
 install(TARGETS lockstep_sim EXPORT lockstep
     FILE_SET HEADERS DESTINATION ${sim_dir} COMPONENT development
-    FILE_SET bodies DESTINATION ${sim_dir} COMPONENT development
-    FILE_SET former DESTINATION ${sim_dir} COMPONENT development)
+    FILE_SET bodies DESTINATION ${sim_dir} COMPONENT development)
 install(EXPORT lockstep NAMESPACE lockstep:: DESTINATION ${package_dir} FILE lockstep-targets.cmake
     COMPONENT development)
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/lockstep-config-version.cmake

@@ -24,16 +24,12 @@ std::string read(const fs::path& path) {
     return text.str();
 }
 
-bool only_forwards(const std::string& text) {
-    return text.starts_with("#include ") && text.find('\n') == text.size() - 1;
-}
-
-/// Relative paths of the sources under a folder of the repository, sorted. Leaves out the former paths of headers.
+/// Relative paths of the sources under a folder of the repository, sorted.
 std::vector<std::string> sources_under(const char* folder) {
     std::vector<std::string> paths;
     for (const auto& item : fs::recursive_directory_iterator(source_dir / folder)) {
         const auto extension = item.path().extension();
-        if ((extension == ".hpp" || extension == ".ipp" || extension == ".cpp") && !only_forwards(read(item.path())))
+        if (extension == ".hpp" || extension == ".ipp" || extension == ".cpp")
             paths.push_back(fs::relative(item.path(), source_dir).generic_string());
     }
     std::sort(paths.begin(), paths.end());
@@ -172,7 +168,6 @@ TEST_CASE("the rules refuse an include that points up or sideways", "[layers][ru
     CHECK(bad("sim/a.hpp", "lockstep/folder/http/server.hpp"));
     CHECK(bad("sim/a.hpp", "sim/commands/commands.hpp"));
     CHECK(bad("sim/a.hpp", "sys/wait.h"));
-    CHECK(bad("sim/a.hpp", "lockstep/base/thin_map.hpp"));
     CHECK_FALSE(bad("sim/commands/a.cpp", "sim/core/simulation.hpp"));
     CHECK_FALSE(bad("sim/commands/a.cpp", "sys/wait.h"));
     CHECK(bad("include/lockstep/new_area/a.hpp", "vector"));

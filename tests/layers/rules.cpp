@@ -343,7 +343,6 @@ std::vector<std::string> check_includes(std::string_view path, std::string_view 
         std::string other;
         if (own_area(include, other)) {
             if (other != area && !rule.areas.contains(other)) complain(include, "this layer may not include that one");
-            if (include.starts_with("lockstep/base/thin_")) complain(include, "deprecated: use the standard library");
             if (other == area && !folder_may_include(path, include)) complain(include, "this folder may not");
         } else if (include.starts_with("openssl/")) {
             if (!path.starts_with("include/lockstep/base/impl/") && !path.starts_with("include/lockstep/os/impl/tls_"))

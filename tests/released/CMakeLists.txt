@@ -39,7 +39,7 @@ set(options -DCMAKE_PREFIX_PATH=${PROJECT_BINARY_DIR}/tests/consumer/prefix -DCM
     -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} "-DCMAKE_CXX_FLAGS=${CMAKE_CXX_FLAGS} -O0"
     -DCMAKE_CXX_COMPILER_LAUNCHER=${LOCKSTEP_CCACHE})
 
-set(long_installed_tests former_paths ledger)
+set(long_installed_tests ledger)
 
 function(add_installed_test name)
     add_test(NAME released_${name} COMMAND ${ARGN})
@@ -55,9 +55,6 @@ foreach(check kv kv_directories embed ledger)
     add_installed_test(${check} ${CMAKE_CURRENT_SOURCE_DIR}/user_program.sh
         ${check} ${CMAKE_CURRENT_BINARY_DIR}/${check} -G ${CMAKE_GENERATOR} ${options})
 endforeach()
-add_installed_test(former_paths ${CMAKE_CTEST_COMMAND}
-    --build-and-test ${CMAKE_CURRENT_SOURCE_DIR}/former_paths ${CMAKE_CURRENT_BINARY_DIR}/former_paths
-    --build-generator ${CMAKE_GENERATOR} --build-options ${options})
 
 # The two tests share their builds of the library.
 foreach(example kv sqlite)

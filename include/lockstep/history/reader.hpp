@@ -1,1 +1,0 @@
-#include <lockstep/folder/history/reader.hpp>  // the header has moved

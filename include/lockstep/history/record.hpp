@@ -1,1 +1,0 @@
-#include <lockstep/folder/history/record.hpp>  // the header has moved

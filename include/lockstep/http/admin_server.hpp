@@ -1,1 +1,0 @@
-#include <lockstep/folder/http/admin_server.hpp>  // the header has moved

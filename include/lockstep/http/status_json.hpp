@@ -1,1 +1,0 @@
-#include <lockstep/folder/http/status_json.hpp>  // the header has moved

@@ -1,1 +1,0 @@
-#include <lockstep/cluster/machine/cluster_time.hpp>  // the header has moved

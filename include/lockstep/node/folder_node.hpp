@@ -1,1 +1,0 @@
-#include <lockstep/folder/node/folder_node.hpp>  // the header has moved

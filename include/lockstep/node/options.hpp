@@ -1,1 +1,0 @@
-#include <lockstep/folder/node/options.hpp>  // the header has moved

@@ -1,1 +1,0 @@
-#include <lockstep/cluster/replicated.hpp>  // the header has moved

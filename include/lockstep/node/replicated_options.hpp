@@ -1,1 +1,0 @@
-#include <lockstep/cluster/replicated_options.hpp>  // the header has moved

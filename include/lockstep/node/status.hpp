@@ -1,1 +1,0 @@
-#include <lockstep/folder/node/status.hpp>  // the header has moved
