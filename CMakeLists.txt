@@ -211,7 +211,7 @@ file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/tls.cpp @ONLY CONTENT "#in
 add_library(lockstep_tls_compiled STATIC ${PROJECT_BINARY_DIR}/generated/tls.cpp)
 target_link_libraries(lockstep_tls_compiled PUBLIC lockstep_compiled lockstep::tls PRIVATE lockstep_warnings)
 
-# What lockstep::compiled is for a user, for tests and examples. The benchmarks compile an optimised copy.
+# What the compiled targets are for a user, for tests and examples. The benchmarks compile an optimised copy.
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp @ONLY
     CONTENT "#include <lockstep/cluster/embed/impl/standard_cluster.ipp>\n")
 add_library(lockstep_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp)

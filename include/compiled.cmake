@@ -1,7 +1,7 @@
-# Defines lockstep::compiled and the targets for its parts: the library's bodies and nodes, compiled once in the user's
-# build and with its flags. CMakeLists.txt and the installed package both include this file.
+# Defines the targets lockstep::compiled_*: the library's bodies and nodes, compiled once in the user's build and with
+# its flags. CMakeLists.txt and the installed package both include this file.
 
-if(TARGET lockstep::compiled OR NOT CMAKE_CXX_COMPILER_LOADED)
+if(TARGET lockstep::compiled_cluster OR NOT CMAKE_CXX_COMPILER_LOADED)
     return()
 endif()
 
@@ -75,9 +75,3 @@ lockstep_add_archive(lockstep_part_tls_folder AS compiled_tls_folder SOURCES tls
     DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_FOLDER
     LINKS lockstep_part_tls lockstep_part_folder_bodies)
 lockstep_add_archive(lockstep_part_sim AS compiled_sim SOURCES sim LINKS lockstep_part_folder_bodies lockstep::sim)
-
-# This archive does not link the parts, because a flag that a user sets on lockstep_nodes must reach all its sources.
-lockstep_add_archive(lockstep_nodes AS compiled SOURCES folder sim cluster tls_cluster common folder_bodies tls
-    DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_TLS_CLUSTER)
-# libssl must follow this archive on the linker's command line, wherever the user names lockstep::tls.
-target_link_libraries(lockstep_nodes PRIVATE lockstep::tls lockstep::sim)

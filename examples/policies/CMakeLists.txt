@@ -1,4 +1,4 @@
-# Another project would link lockstep::lockstep or lockstep::compiled.
+# Another project would link lockstep::lockstep.
 add_executable(lockstep-policies main.cpp)
 target_include_directories(lockstep-policies PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(lockstep-policies PRIVATE lockstep_real_node lockstep_warnings lockstep_quickest_build)

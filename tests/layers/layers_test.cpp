@@ -103,7 +103,7 @@ TEST_CASE("src.hpp or tls_src.hpp includes every .ipp file", "[layers]") {
             if (path.ends_with(".ipp")) bodies.push_back(path.substr(std::string(prefix).size()));
         if (bodies.empty()) continue;
         for (const auto& body : bodies) {
-            if (body.find("embed/impl/standard_") != body.npos) {  // the nodes are sources of lockstep::compiled
+            if (body.find("embed/impl/standard_") != body.npos) {  // the nodes are sources of compiled targets
                 CHECK(read(source_dir / "include/compiled.cmake").find(body) != std::string::npos);
                 continue;
             }
