@@ -38,10 +38,10 @@ enum class errc {
     busy,        ///< locked by another process
     mounted,     ///< something is mounted at the path, so its name cannot change
     cross_device,
-    unsupported,      ///< not offered by the file system or kernel
-    owner_not_kept,   ///< this process may not set the owner or group of the replaced file
-    kept_files_full,  ///< not returned by this version; the name stays for programs that use it
-    io_error,         ///< the device failed; the state of the written data is unknown
+    unsupported,     ///< not offered by the file system or kernel
+    owner_not_kept,  ///< this process may not set the owner or group of the replaced file
+    // One number is unused, so that the others stay.
+    io_error = owner_not_kept + 2,  ///< the device failed; the state of the written data is unknown
     invalid_argument,
     watch_limit,     ///< the limit of inotify watches is reached
     instance_limit,  ///< the limit of inotify instances is reached
@@ -132,9 +132,6 @@ public:
             case errc::owner_not_kept:
                 return "this node may not set its owner or group (give it to the node's user with chown, or run the "
                        "node as root or as a member of that group)";
-            case errc::kept_files_full:
-                return "a program may still have the old version open, and there is no room to keep it "
-                       "(node_options::kept_bytes_max)";
             case errc::io_error: return "input/output error";
             case errc::invalid_argument: return "invalid argument";
             case errc::watch_limit: return "limit of inotify watches reached";
