@@ -44,9 +44,8 @@ int run_file_node(const std::vector<std::string>& arguments) {
         if (line == "voters")
             return say(
                 std::to_string(std::ranges::count(node->status().members.list, true, &lockstep::member_status::voter)));
-        node->barrier(
-            std::chrono::seconds(60), [](lockstep::barrier_result result) { say(lockstep::to_json(result)); },
-            lockstep::barrier_scope::reachable_nodes);
+        node->barrier(std::chrono::seconds(60), [](lockstep::barrier_result result) { say(lockstep::to_json(result)); },
+                      lockstep::barrier_scope::reachable_nodes, {});
     });
     node->start([](const lockstep::start_result& result) { say(result.code ? "failed " + result.text : "ready"); });
     rt.run();

@@ -152,10 +152,10 @@ TEST_CASE("the timeout of a barrier comes from the query or the body") {
 
 TEST_CASE("a barrier waits for all members if the query or the body says so") {
     served s;
-    CHECK(client(s).ask("POST", "/barrier?all=true").result_int() == 400);  // the hook cannot pass it on
     std::optional<barrier_scope> scope;
     admin_hooks hooks = open_cluster();
-    hooks.open_scoped_barrier = [&](duration, barrier_scope given, unique_function<void(barrier_result)> done) {
+    hooks.barrier = [&](const covered_edits&, duration, barrier_scope given,
+                        unique_function<void(barrier_result)> done) {
         scope = given;
         done({true, {}});
         return [] {};
@@ -173,6 +173,13 @@ TEST_CASE("a barrier waits for all members if the query or the body says so") {
     CHECK(scope_of("", R"({"all": true, "timeout_ms": 5})") == barrier_scope::all_members);
     CHECK(scope_of("?timeout_ms=5", R"({"all": true})") == barrier_scope::all_members);
     CHECK(!scope_of("?all=perhaps", ""));
+}
+
+TEST_CASE("a server without the hook refuses a barrier") {
+    served s;
+    s.server.emplace(s.context, open_cluster());
+    REQUIRE(s.server->listen("127.0.0.1", "0"));
+    CHECK(client(s).ask("POST", "/barrier").result_int() == 400);
 }
 
 TEST_CASE("an invalid timeout is rejected") {
@@ -289,7 +296,7 @@ TEST_CASE("a client that disconnects cancels only its own barrier") {
     std::vector<int> given_up;
     int opened = 0;
     admin_hooks hooks = open_cluster();
-    hooks.open_barrier = [&](duration, unique_function<void(barrier_result)> done) {
+    hooks.barrier = [&](const covered_edits&, duration, barrier_scope, unique_function<void(barrier_result)> done) {
         s.waiting.push_back(std::move(done));
         return [&given_up, number = ++opened] { given_up.push_back(number); };
     };

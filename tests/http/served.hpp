@@ -32,13 +32,15 @@ struct served {
         hooks.history = past;
         hooks.is_open_cluster = [this] { return !status.members.encrypted; };
         hooks.status = [this] { return status; };
-        hooks.barrier = [this](duration timeout, unique_function<void(barrier_result)> done) {
+        hooks.barrier = [this](const covered_edits&, duration timeout, barrier_scope,
+                               unique_function<void(barrier_result)> done) {
             timeouts.push_back(std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count());
             if (verdict) done(*verdict);
             else waiting.push_back(std::move(done));
+            return unique_function<void()>();
         };
         hooks.removals = [this](const std::string& path, removal_choice) { return held.erase(path); };
-        hooks.invite = [](node_id replaces) {
+        hooks.invite = [](node_id replaces, newcomer_role) {
             if (replaces == node_id(7)) return invite_result{"", "node 7 is no member"};
             return invite_result{"for-" + std::to_string(replaces.value), ""};
         };

@@ -123,7 +123,7 @@ T real_cluster::ask(std::uint64_t id, std::function<void(lockstep::any_folder_no
 
 lockstep::barrier_result real_cluster::barrier(std::uint64_t id) {
     return ask<lockstep::barrier_result>(id, [](auto& node, auto answer) {
-        node.barrier(std::chrono::seconds(60), std::move(answer), lockstep::barrier_scope::reachable_nodes);
+        node.barrier(std::chrono::seconds(60), std::move(answer), lockstep::barrier_scope::reachable_nodes, {});
     });
 }
 

@@ -54,14 +54,12 @@ void stop_on_hangup(boost::asio::signal_set& signals) {
 
 lockstep::admin_hooks hooks_with_members(lockstep::any_folder_node& node, const std::string& directory, bool insecure) {
     lockstep::admin_hooks hooks = lockstep::hooks_of(node, directory);
-    const auto invite = [&node](lockstep::node_id replaces, lockstep::newcomer_role role) {
+    hooks.invite = [&node](lockstep::node_id replaces, lockstep::newcomer_role role) {
         lockstep::invite_result made = node.invite(replaces, role);
         if (!made.is_early && !node.status().members.encrypted)
             made.refusal += ": use `lockstep member add`, or first `lockstep secure`";
         return made;
     };
-    hooks.invite = [invite](lockstep::node_id replaces) { return invite(replaces, lockstep::newcomer_role::member); };
-    hooks.invite_as = [invite](lockstep::newcomer_role role) { return invite(lockstep::no_node, role); };
     hooks.change_members = [&node, insecure](lockstep::member_change change, lockstep::duration timeout,
                                              lockstep::unique_function<void(lockstep::change_result)> done) {
         std::string refusal = refusal_of(change, node.status().members.encrypted, insecure);

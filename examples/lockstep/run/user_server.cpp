@@ -42,20 +42,14 @@ barrier_result without_paths(barrier_result result) {
 
 /// Has only what POST /barrier and POST /lock need.
 lockstep::admin_hooks hooks_for_user(lockstep::any_folder_node& node, user_locks& locks) {
-    const auto barrier_at = [&node](const lockstep::covered_edits& edits, lockstep::duration timeout,
-                                    lockstep::barrier_scope scope,
-                                    lockstep::unique_function<void(barrier_result)> done) {
-        auto ended = [tell = std::move(done)](barrier_result result) { tell(without_paths(std::move(result))); };
-        return [&node, number = node.barrier_at(edits, timeout, std::move(ended), scope)] {
-            node.give_up_barrier(number);
-        };
-    };
     lockstep::admin_hooks hooks;
     hooks.kind = [&node] { return node.kind(); };
     hooks.locks = &locks;
-    hooks.open_barrier_at = barrier_at;
-    hooks.open_scoped_barrier = [barrier_at](lockstep::duration timeout, lockstep::barrier_scope scope, auto done) {
-        return barrier_at({}, timeout, scope, std::move(done));
+    hooks.barrier = [&node](const lockstep::covered_edits& edits, lockstep::duration timeout,
+                            lockstep::barrier_scope scope, lockstep::unique_function<void(barrier_result)> done) {
+        auto ended = [tell = std::move(done)](barrier_result result) { tell(without_paths(std::move(result))); };
+        const std::uint64_t number = node.barrier(timeout, std::move(ended), scope, edits);
+        return [&node, number] { node.give_up_barrier(number); };
     };
     return hooks;
 }

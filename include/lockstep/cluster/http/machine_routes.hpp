@@ -39,8 +39,7 @@ public:
 private:
     static member_hooks member_hooks_of(embed::hosted_cluster& node) {
         member_hooks hooks;
-        hooks.invite = [&node](node_id replaces) { return node.invite(replaces, newcomer_role::member); };
-        hooks.invite_as = [&node](newcomer_role role) { return node.invite(no_node, role); };
+        hooks.invite = [&node](node_id replaces, newcomer_role role) { return node.invite(replaces, role); };
         hooks.change_members = [&node](const member_change& change, duration timeout,
                                        unique_function<void(change_result)> done) {
             const bool is_transfer = change.kind == member_change::what::transfer;

@@ -25,8 +25,7 @@ inline std::optional<member_change::what> change_at(const std::string& path) {
 
 /// If one is empty, its requests are refused.
 struct member_hooks {
-    unique_function<invite_result(node_id replaces)> invite;
-    unique_function<invite_result(newcomer_role)> invite_as;
+    unique_function<invite_result(node_id replaces, newcomer_role)> invite;
     unique_function<void(member_change, duration timeout, unique_function<void(change_result)>)> change_members;
 };
 
@@ -53,8 +52,8 @@ private:
             std::ranges::find_if(roles, [&](newcomer_role one) { return given.role == to_string(one); });
         if (role == std::end(roles) || (*role != member && given.replace != 0))
             return bad_request("role must be learner, reader or witness, and excludes replace");
-        if (*role == member ? !hooks_.invite : !hooks_.invite_as) return bad_request("this node cannot invite");
-        const invite_result made = *role == member ? hooks_.invite(node_id(given.replace)) : hooks_.invite_as(*role);
+        if (!hooks_.invite) return bad_request("this node cannot invite");
+        const invite_result made = hooks_.invite(node_id(given.replace), *role);
         if (made.is_early && *role != member)
             return admin_answer::failure(http_status::service_unavailable, made.refusal);
         if (made.invitation.empty()) return admin_answer::failure(http_status::conflict, made.refusal);

@@ -47,7 +47,7 @@ public:
             const error_code error = result.ok ? error_code() : cause;
             c->complete(error, std::move(result));
         };
-        const auto number = face().barrier_at({path}, timeout, std::move(ended), scope);
+        const auto number = face().barrier(timeout, std::move(ended), scope, {path});
         c->on_cancel = [this, number] { face().give_up_barrier(number); };
     }
 

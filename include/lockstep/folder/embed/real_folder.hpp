@@ -31,11 +31,8 @@ public:
     member_kind kind() const override { return node_.kind(); }
     void ask_peers() override { node_.ask_peers(); }
 
-    std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done, barrier_scope scope) override {
-        return node_.barrier(timeout, std::move(done), scope);
-    }
-    std::uint64_t barrier_at(const covered_edits& edits, duration timeout, unique_function<void(barrier_result)> done,
-                             barrier_scope scope) override {
+    std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done, barrier_scope scope,
+                          const covered_edits& edits) override {
         return node_.barrier(timeout, std::move(done), scope, edits);
     }
     void give_up_barrier(std::uint64_t number) override { node_.give_up_barrier(number); }

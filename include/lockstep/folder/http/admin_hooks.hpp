@@ -12,18 +12,16 @@ namespace lockstep {
 
 struct admin_hooks {
     unique_function<node_status()> status;
-    unique_function<void(duration, unique_function<void(barrier_result)>)> barrier;
+    /// Returns a function that ends the barrier. That is called when the client disconnects, and may be empty.
+    /// Without the hook, POST /barrier is refused.
+    unique_function<unique_function<void()>(const covered_edits&, duration timeout, barrier_scope,
+                                            unique_function<void(barrier_result)>)>
+        barrier;
     unique_function<std::size_t(const std::string& path, removal_choice)> removals;  ///< may be empty
-    /// Used instead of `barrier` if set. Returns a function that ends the barrier; it is called when the
-    /// client disconnects.
-    unique_function<unique_function<void()>(duration, unique_function<void(barrier_result)>)> open_barrier;
-    /// Like `open_barrier`, and used instead of it if set. Without it, a barrier for all members is refused.
-    unique_function<unique_function<void()>(duration, barrier_scope, unique_function<void(barrier_result)>)>
-        open_scoped_barrier{};
 
     // Called for requests on the Unix socket; `change_members` also for those on a loopback port of an open cluster. If
     // one is empty, its requests are refused.
-    unique_function<invite_result(node_id replaces)> invite{};
+    unique_function<invite_result(node_id replaces, newcomer_role)> invite{};
     unique_function<void(member_change, duration timeout, unique_function<void(change_result)>)> change_members{};
 
     /// Without it, requests for history, contents and events are refused. It must outlive the server.
@@ -31,16 +29,11 @@ struct admin_hooks {
     std::string directory{};  ///< the absolute path of the replicated directory, for GET /history
     /// Without it, GET /why is refused.
     unique_function<void(std::string path, unique_function<void(path_explanation)>)> why{};
-    unique_function<invite_result(newcomer_role)> invite_as{};  ///< like `invite`
-    unique_function<member_kind()> kind{};                      ///< without it, the node counts as a data member
-    lock_service* locks = nullptr;  ///< without it, POST /lock is refused. It must outlive the server
+    unique_function<member_kind()> kind{};  ///< without it, the node counts as a data member
+    lock_service* locks = nullptr;          ///< without it, POST /lock is refused. It must outlive the server
     /// Without it, POST /verify is refused.
     unique_function<result<std::shared_ptr<verification>>(const std::string& path)> verify{};
     unique_function<result<>(const std::string& path)> untrack{};  ///< without it, POST /untrack is refused
-    /// Like `open_scoped_barrier`, for a barrier that covers fewer edits. Without it, such a barrier covers all.
-    unique_function<unique_function<void()>(const covered_edits&, duration, barrier_scope,
-                                            unique_function<void(barrier_result)>)>
-        open_barrier_at{};
     /// Without it, POST /announce-rights is refused.
     unique_function<result<>(const std::string& path, std::optional<sync::rights_announcement>)> announce_rights{};
     /// Without these, POST /release and POST /withhold are refused.
@@ -51,7 +44,7 @@ struct admin_hooks {
     unique_function<bool()> is_open_cluster{};
 };
 
-/// All hooks but `invite`, `invite_as` and `change_members`. `directory` is absolute. Stop the server before the node.
+/// All hooks but `invite` and `change_members`. `directory` is absolute. Stop the server before the node.
 inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory) {
     admin_hooks hooks;
     hooks.directory = directory;
@@ -74,14 +67,9 @@ inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory)
         node.ask_peers();  // the peers' answers appear in the next status
         return node.status();
     };
-    hooks.open_scoped_barrier = [&node](duration timeout, barrier_scope scope,
-                                        unique_function<void(barrier_result)> done) {
-        const std::uint64_t number = node.barrier(timeout, std::move(done), scope);
-        return [&node, number] { node.give_up_barrier(number); };
-    };
-    hooks.open_barrier_at = [&node](const covered_edits& edits, duration timeout, barrier_scope scope,
-                                    unique_function<void(barrier_result)> done) {
-        const std::uint64_t number = node.barrier_at(edits, timeout, std::move(done), scope);
+    hooks.barrier = [&node](const covered_edits& edits, duration timeout, barrier_scope scope,
+                            unique_function<void(barrier_result)> done) {
+        const std::uint64_t number = node.barrier(timeout, std::move(done), scope, edits);
         return [&node, number] { node.give_up_barrier(number); };
     };
     hooks.removals = [&node](const std::string& path, removal_choice choice) {

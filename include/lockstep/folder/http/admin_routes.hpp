@@ -204,8 +204,7 @@ private:
         if (given.path.size() > 1 && given.path.ends_with('/')) given.path.pop_back();
         if (!folder::is_tree_path(given.path)) return bad_request(query::wrong_path);
         const barrier_scope scope = scope_with(given.all, given.readers);
-        if (scope != barrier_scope::reachable_nodes && !hooks_.open_scoped_barrier)
-            return bad_request("this node has no barrier for all members");
+        if (!hooks_.barrier) return bad_request("this node has no barrier");
         if (const std::string why = refusal_of(node_kind(), scope); !why.empty())
             return admin_answer::failure(http_status::conflict, why);
         return admin_wait([this, given, scope](unique_function<void(admin_answer)> answer) -> unique_function<void()> {
@@ -215,17 +214,12 @@ private:
                 send(admin_answer{ended.ok ? http_status::ok : http_status::gateway_timeout, to_json(ended, index)});
             };
             const duration timeout = std::chrono::milliseconds(given.timeout_ms);
-            if ((!given.path.empty() || !given.search) && hooks_.open_barrier_at)
-                return hooks_.open_barrier_at({given.path, given.search}, timeout, scope, std::move(done));
-            if (hooks_.open_scoped_barrier) return hooks_.open_scoped_barrier(timeout, scope, std::move(done));
-            if (hooks_.open_barrier) return hooks_.open_barrier(timeout, std::move(done));
-            hooks_.barrier(timeout, std::move(done));
-            return {};
+            return hooks_.barrier({given.path, given.search}, timeout, scope, std::move(done));
         });
     }
 
     admin_hooks hooks_;  ///< without those that `members_` has taken
-    member_routes members_{{std::move(hooks_.invite), std::move(hooks_.invite_as), std::move(hooks_.change_members)}};
+    member_routes members_{{std::move(hooks_.invite), std::move(hooks_.change_members)}};
     std::vector<std::string> host_names_;
     std::string token_;
     page_sessions sessions_;

@@ -37,13 +37,8 @@ public:
     virtual member_kind kind() const = 0;
     virtual void ask_peers() = 0;
 
-    virtual std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done,
-                                  barrier_scope scope) = 0;
-    /// By default it waits for the whole directory, which covers `path`.
-    virtual std::uint64_t barrier_at(const covered_edits& /*edits*/, duration timeout,
-                                     unique_function<void(barrier_result)> done, barrier_scope scope) {
-        return barrier(timeout, std::move(done), scope);
-    }
+    virtual std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done, barrier_scope scope,
+                                  const covered_edits& edits) = 0;
     virtual void give_up_barrier(std::uint64_t number) = 0;
     virtual std::uint64_t changes(std::uint64_t cursor, unique_function<void(folder_changes)> done) = 0;
     virtual void give_up_changes(std::uint64_t number) = 0;
