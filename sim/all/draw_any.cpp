@@ -383,7 +383,7 @@ public:
         }
     }
 
-    /// One member has one long fault, or the members are upgraded. The others must go on meanwhile.
+    /// One member has one long fault. The others must go on meanwhile.
     void troubled_minority() {
         using enum fault_kind;
         begin_quiet_folder(random_.between(3, 4));
@@ -393,12 +393,6 @@ public:
         if (!random_.one_in(4)) invite_with_roles();
         for (auto at = 1s; at < s_.faulty; at += 1s)
             add_edit(at, any_node(), {edit_verb::write, "note" + std::to_string(at.count()), {}, 100});
-        if (random_.one_in(3)) {
-            s_.tuned.commit_within = 6s;
-            s_.tuned.upgraded_max = 30s;
-            if (!s_.keys && random_.one_in(2)) s_.tuned.upgraded_from = shapes_log_format;
-            return;
-        }
         const fault_kind kind = one_of(random_, std::array{crash, cut, pause, stall_disk, full, full, full});
         fault& f = add_fault(s_, 8s, kind, node_id(random_.between(1, 3)), s_.faulty);
         if (kind == full) f.by = static_cast<std::int64_t>(random_.between(0, 100'000));

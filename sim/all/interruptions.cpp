@@ -90,13 +90,12 @@ private:
         if (allows_firewall() && random_.one_in(2)) s_.tuned.network.behind_firewall = random_.between(1, s_.nodes);
     }
 
-    /// Newcomers, removed nodes, copies and older programs need to dial their peers.
+    /// Newcomers, removed nodes and copies need to dial their peers.
     bool allows_firewall() const {
         const auto dials_in = [](const fault& f) {
             return needs_spares(f.kind) || f.kind == fault_kind::remove || f.kind == fault_kind::start_copy;
         };
-        return s_.workload != workload_kind::groups && !s_.keys && s_.tuned.upgraded_max == 0s &&
-               std::ranges::none_of(s_.faults, dials_in);
+        return s_.workload != workload_kind::groups && !s_.keys && std::ranges::none_of(s_.faults, dials_in);
     }
 
     /// Rare work often ends in a write that is frequent, and so is seldom chosen to fail.

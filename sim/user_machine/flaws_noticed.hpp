@@ -1,8 +1,7 @@
 // Checks what the nodes make of a planted_flaw:
 // - if all states differ, every node tells so; if none differs, no node does;
 // - a damaged node stops, and no sound node does;
-// - a node that has stopped for that never starts with its stored state, unless the operator allows it;
-// - a node with an old library gets no mark, and no time entry.
+// - a node that has stopped for that never starts with its stored state, unless the operator allows it.
 #pragma once
 
 #include <sim/user_machine/planted_flaw.hpp>
@@ -17,12 +16,6 @@ namespace lockstep::sim {
 class flaws_noticed final : public onlooker {
 public:
     flaws_noticed(world& w, const machine_site& site, planted_flaw& flaw) : onlooker(w), site_(site), flaw_(flaw) {}
-
-    void applied(const seen_apply& a) override {
-        const bool is_new = is_mark(a.entry.data.view()) || is_time_entry(a.entry.data.view());
-        if (a.entry.kind == raft::entry_kind::command && is_new && flaw_.process_of(a.node).has_old_library)
-            wrong(a.node, "gets an entry that its library cannot read", a.entry.index);
-    }
 
     /// Call when a node stops because its state differs. The user then corrects the program.
     void outvoted(node_id id) {

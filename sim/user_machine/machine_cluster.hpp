@@ -73,8 +73,8 @@ private:
             reported(m, who, r);
         };
         machine_kind kind = watched_kind(id);
-        machine_tuning tuning = machine_tuning_of(what_.tuned.node);
-        flaw_.plant(id, kind, tuning);
+        const machine_tuning tuning = machine_tuning_of(what_.tuned.node);
+        flaw_.plant(id, kind);
         if (flaw_.process_of(id).has_changed_command) promises_.has_changed_command(id);
         auto p = std::make_shared<machine_program>(std::move(o), kind, tuning, s, tell);
         // same_machine compares the states.

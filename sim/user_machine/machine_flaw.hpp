@@ -11,8 +11,8 @@ enum class machine_flaw : std::uint8_t {
     lost_field = 2,       ///< a load changes the state
     damage = 3,           ///< one node has another state, which survives a load. Also for a machine on disk
     changed_command = 4,  ///< one node restarts with another command under the same version
-    old_library = 5,      ///< nodes begin with a library that reads no marks
-    last = old_library,
+    restarts = 5,         ///< each founder restarts once, and no state differs
+    last = restarts,
 };
 
 }  // namespace lockstep::sim

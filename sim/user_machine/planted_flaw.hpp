@@ -21,7 +21,6 @@ namespace lockstep::sim {
 class planted_flaw final : public onlooker {
 public:
     struct process {
-        bool has_old_library = false;
         bool has_changed_command = false;
         bool has_loaded = false;
     };
@@ -36,9 +35,8 @@ public:
         if (kind_ == machine_flaw::damage) begins_at_ = some_time();
         if (kind_ == machine_flaw::changed_command)
             for (const time_point at : {some_time(), end_}) restart(victim_, at);
-        if (kind_ != machine_flaw::old_library) return;
-        for (const node_id id : founders_of(what)) upgraded_at_[id] = some_time();
-        for (const auto& [id, at] : upgraded_at_) restart(id, at);
+        if (kind_ == machine_flaw::restarts)
+            for (const node_id id : founders_of(what)) restart(id, some_time());
     }
 
     machine_flaw kind() const noexcept { return kind_; }
@@ -46,7 +44,7 @@ public:
     const process& process_of(node_id id) const { return processes_.at(id); }
 
     /// Call for each new process. `kind` makes a watched_machine.
-    void plant(node_id id, machine_kind& kind, machine_tuning& tuning) {
+    void plant(node_id id, machine_kind& kind) {
         process& p = processes_[id];
         if (!subject_.takes_flaws) return;
         const machine_kind& real = kind.version == subject_.kind.version ? subject_.kind : *subject_.older;
@@ -57,8 +55,6 @@ public:
                 return std::make_unique<flawed_machine>(*this, id, open(directory));
             };
         else kind.make = [this, id, make = kind.make] { return std::make_unique<flawed_machine>(*this, id, make()); };
-        p.has_old_library = upgraded_at_.contains(id) && world_.now() < upgraded_at_.at(id);
-        if (p.has_old_library) tuning.log_format = members_log_format;
         p.has_changed_command = kind_ == machine_flaw::changed_command && id == victim_ && world_.now() < end_ &&
                                 have_told_.size() > founders_ / 2;
         if (p.has_changed_command) kind.shape = [](std::uint32_t) { return command_shape{{0, 0}}; };
@@ -117,8 +113,7 @@ private:
     /// Most flaws need a majority of sound voters throughout.
     static machine_flaw flaw_of(const scenario& what, const machine_subject& subject) {
         const auto wanted = static_cast<machine_flaw>(what.tuned.machine_flaw);
-        const bool fits = wanted == machine_flaw::old_library ? !subject.kind.has_time  // that library has none
-                                                              : what.nodes >= 3 && what.founders == 0;
+        const bool fits = wanted == machine_flaw::restarts || (what.nodes >= 3 && what.founders == 0);
         return subject.takes_flaws && fits && what.faulty > duration::zero() ? wanted : machine_flaw::none;
     }
 
@@ -149,7 +144,6 @@ private:
     const time_point end_;  ///< of the faults
     node_id victim_;
     time_point begins_at_{};
-    std::map<node_id, time_point> upgraded_at_;
     std::map<node_id, process> processes_;
     std::set<node_id> have_told_;                                     ///< the shapes of the newest version
     std::size_t first_wrong_ = no_command, last_wrong_ = no_command;  ///< counted in commands of the history

@@ -67,23 +67,13 @@ TEST_CASE("a command that keeps an attribute is encoded in version 3, with flags
     CHECK(*decoded == command);
 }
 
-TEST_CASE("a command for nodes that read only version 2 sets both attributes") {
-    auto command = example();
-    const auto both = encode_command(command);
-    command.sets_mode = command.sets_mtime = false;
-    CHECK(encode_command_for(2, command) == both);
-    command.chunked = true;
-    CHECK(version_of_command(encode_command_for(2, command).view()) == 2);
-}
-
-TEST_CASE("a stamp or a purge needs version 4, and older nodes get the command without its stamp") {
+TEST_CASE("a stamp or a purge needs version 4") {
     auto command = example();
     const auto plain = encode_command(command);
     command.stamp_ms = 0x0102;
     const auto stamped = encode_command(command);
     CHECK(hex(stamped.view()) == "0406" + hex(plain.view()).substr(2) + "0201000000000000");
     CHECK(decode_command(stamped).value() == command);
-    CHECK(encode_command_for(3, command) == plain);
     torture(stamped, decode_command, encode_command, newest_command_version);
 
     command.stamp_ms = 0;
@@ -92,17 +82,16 @@ TEST_CASE("a stamp or a purge needs version 4, and older nodes get the command w
     CHECK(decode_command(encode_command(command)).value() == command);
 }
 
-TEST_CASE("the modes of directories need version 6, and older nodes get the command without them") {
+TEST_CASE("the modes of directories need version 6") {
     auto command = example();
     command.stamp_ms = 1;
-    const auto older = encode_command(command);
+    const auto stamped = encode_command(command);
     command.follows_revival = GENERATE(false, true);
     if (!command.follows_revival) command.parent_modes = {0700};
     const auto bytes = encode_command(command);
     const std::string tail = command.follows_revival ? "0100000000" : "0001000000c001";
-    CHECK(hex(bytes.view()) == "06" + hex(older.view()).substr(2) + tail);
+    CHECK(hex(bytes.view()) == "06" + hex(stamped.view()).substr(2) + tail);
     CHECK(decode_command(bytes).value() == command);
-    CHECK(encode_command_for(5, command) == older);
     torture(bytes, decode_command, encode_command, newest_command_version);
 }
 

@@ -57,7 +57,7 @@ struct real_cluster::running {
     std::thread thread;
 };
 
-real_cluster::real_cluster(std::uint64_t nodes, std::uint64_t older, std::optional<std::uint64_t> spare_max) {
+real_cluster::real_cluster(std::uint64_t nodes) {
     std::vector<std::string> addresses;
     for (std::uint64_t id = 1; id <= nodes; ++id) addresses.push_back(free_address());
     for (std::uint64_t id = 1; id <= nodes; ++id) {
@@ -65,8 +65,6 @@ real_cluster::real_cluster(std::uint64_t nodes, std::uint64_t older, std::option
         options.id = lockstep::node_id(id);
         options.directory = base_.path() + "/node" + std::to_string(id);
         options.listen = addresses[id - 1];
-        options.spare_max = spare_max;
-        if (id == older) options.log_format = lockstep::first_log_format;
         for (std::uint64_t peer = 1; peer <= nodes; ++peer)
             if (peer != id) options.peers.push_back({lockstep::node_id(peer), addresses[peer - 1]});
         native::create_directory(options.directory);

@@ -20,8 +20,8 @@ using listing = std::map<std::string, std::string>;
 
 class real_cluster {
 public:
-    /// Starts all nodes. Does not wait for a leader. Node `older`, if any, reads only the first log format.
-    explicit real_cluster(std::uint64_t nodes, std::uint64_t older = 0, std::optional<std::uint64_t> spare_max = {});
+    /// Starts all nodes. Does not wait for a leader.
+    explicit real_cluster(std::uint64_t nodes);
     ~real_cluster();
     real_cluster(const real_cluster&) = delete;
     real_cluster& operator=(const real_cluster&) = delete;

@@ -60,8 +60,7 @@ public:
 
 private:
     void run() {
-        lockstep::hello self{options_.id, lockstep::disk_id::from(1, 2), {}};
-        self.log_format = options_.log_format;
+        const lockstep::hello self{options_.id, lockstep::disk_id::from(1, 2), {}};
         if (transport_.start(self, options_.listen, options_.peers, {})) babble();
         rt_.run();
     }
@@ -170,39 +169,4 @@ TEST_CASE("a peer that sends only malformed frames does not count as reachable, 
     cluster.write(1, "second", "2");
     require_barrier(cluster, 1);
     CHECK(cluster.tree(2).size() == 2);
-}
-
-TEST_CASE("a real node stops at an entry of a newer format, names it, and continues after an upgrade") {
-    real_cluster cluster(3, /*older=*/0, lockstep::all_spares);  // a raised format would refuse the start
-    cluster.write(1, "f", "1");
-    require_barrier(cluster, 1);
-    cluster.kill(3);
-    std::filesystem::permissions(cluster.path(1, "f"), std::filesystem::perms::owner_all);
-    require_barrier(cluster, 1);
-
-    cluster.options(3).log_format = lockstep::first_log_format;
-    cluster.start(3);
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-    while (cluster.fatal(3).empty()) REQUIRE(std::chrono::steady_clock::now() < deadline);
-    const std::string why = cluster.fatal(3);
-    CAPTURE(why);
-    CHECK(why.starts_with("entry "));
-    CHECK(why.find("newer format") != std::string::npos);
-    CHECK(why.find("Upgrade the program on this node") != std::string::npos);
-
-    cluster.kill(3);
-    cluster.options(3).log_format = lockstep::newest_log_format;
-    cluster.start(3);
-    require_barrier(cluster, 3);
-    CHECK(std::filesystem::status(cluster.path(3, "f")).permissions() == std::filesystem::perms::owner_all);
-}
-
-TEST_CASE("while one real node has an older program, the others write nothing that it cannot read") {
-    real_cluster cluster(3, /*older=*/2);
-    cluster.write(1, "f", "1");
-    require_barrier(cluster, 1);
-    std::filesystem::permissions(cluster.path(1, "f"), std::filesystem::perms::owner_all);
-    require_barrier(cluster, 1);
-    CHECK(cluster.fatal(2).empty());
-    CHECK(std::filesystem::status(cluster.path(2, "f")).permissions() == std::filesystem::perms::owner_all);
 }

@@ -28,7 +28,7 @@ with cluster() as nodes:
     for cause in set(CAUSES) - {"open"}:
         shutil.rmtree(remover.directory / cause)
     remover.barrier()
-    absent.kill()  # it cannot tell the author which formats it reads
+    absent.kill()
 
     author.save("edit/in/file", "edited")
     author.save("new/in/other")

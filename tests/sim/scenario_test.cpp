@@ -212,7 +212,6 @@ TEST_CASE("drawn runs vary every tunable, up to production sizes") {
         if (t.network.behind_firewall != 0) varied.emplace("behind-firewall");
         if (t.certificates) varied.emplace("certificates");
         if (t.unstamped_disks != 0) varied.emplace("unstamped-disks");
-        if (t.upgraded_from != first.upgraded_from) varied.emplace("upgraded-from");
     }
     for (const auto& [name, value] : usual) {
         INFO(name);

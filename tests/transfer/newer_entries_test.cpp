@@ -15,23 +15,14 @@ raft::entry entry(std::uint64_t index, char version, raft::entry_kind kind = raf
 }  // namespace
 
 TEST_CASE("newer_entry_in finds the first command of an append whose format is too new") {
+    constexpr char newest = newest_command_version, newer = newest_command_version + 1;
     raft::message m;
-    m.body = raft::append_request{{}, {}, {}, {entry(5, 1), entry(6, 4), entry(7, 5)}};
-    CHECK(newer_entry_in(m, 5) == std::nullopt);
-    CHECK(newer_entry_in(m, 4) == log_index(7));
-    CHECK(newer_entry_in(m, 3) == log_index(6));
-    m.body = raft::append_request{{}, {}, {}, {entry(5, 9, raft::entry_kind::configuration)}};
-    CHECK(newer_entry_in(m, 3) == std::nullopt);
+    m.body = raft::append_request{{}, {}, {}, {entry(5, 1), entry(6, newest)}};
+    CHECK(newer_entry_in(m) == std::nullopt);
+    m.body = raft::append_request{{}, {}, {}, {entry(5, newest), entry(6, newer), entry(7, newer)}};
+    CHECK(newer_entry_in(m) == log_index(6));
+    m.body = raft::append_request{{}, {}, {}, {entry(5, newer, raft::entry_kind::configuration)}};
+    CHECK(newer_entry_in(m) == std::nullopt);
     m.body = raft::heartbeat{};
-    CHECK(newer_entry_in(m, 3) == std::nullopt);
-}
-
-TEST_CASE("a forwarded proposal is cut before its first command whose format is too new") {
-    raft::message m;
-    m.body = raft::forwarded_proposal{
-        {command_of_version(1), command_of_version(3), command_of_version(4), command_of_version(1)}};
-    drop_newer_commands(m, 4);
-    CHECK(std::get<raft::forwarded_proposal>(m.body).commands.size() == 4);
-    drop_newer_commands(m, 3);
-    CHECK(std::get<raft::forwarded_proposal>(m.body).commands.size() == 2);
+    CHECK(newer_entry_in(m) == std::nullopt);
 }

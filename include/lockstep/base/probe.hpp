@@ -188,7 +188,6 @@ namespace lockstep {
     X(election_while_change_undecided)                                                                                 \
     X(commands_said_again)                                                                                             \
     X(commands_split_into_batches)                                                                                     \
-    X(command_written_for_older_program)                                                                               \
     X(snapshot_installed_while_append_waits)                                                                           \
     X(newer_snapshot_wanted_meanwhile)                                                                                 \
     X(snapshot_gone_at_source)                                                                                         \

@@ -156,7 +156,6 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "slow-lookups",
                                           "refusing-disks",
                                           "disks-without-xattrs",
-                                          "upgraded-from",
                                           "behind-firewall",
                                           "certificates",
                                           "gone-reports",
@@ -331,7 +330,7 @@ inline void draw_machine_flaw(const world& w, scenario& s) {
     random_generator random = w.fork("machine flaw");
     const bool changes_members = s.founders != 0;
     if (!random.one_in(changes_members ? 6 : 2)) return;
-    s.tuned.machine_flaw = changes_members ? static_cast<std::uint64_t>(machine_flaw::old_library)
+    s.tuned.machine_flaw = changes_members ? static_cast<std::uint64_t>(machine_flaw::restarts)
                                            : random.between(1, static_cast<std::uint64_t>(machine_flaw::last));
     if (random.one_in(2)) s.tuned.node.digest_interval = 1024;
 }
@@ -429,9 +428,8 @@ inline void draw_restores(const world& w, fault_rates& rates) {
         rates.restore_every = duration(random.between(4'000'000'000, 20'000'000'000));
 }
 
-/// In some runs, operators start copies of nodes, or roll machines back. Earlier releases notice neither.
+/// In some runs, operators start copies of nodes, or roll machines back.
 inline void draw_copies(const world& w, const tunables& t, fault_rates& rates) {
-    if (t.upgraded_max != duration::zero()) return;
     random_generator random = w.fork("copies");
     rates.rolls_back = random.one_in(2);
     if (rates.rolls_back) rates.restore_every = std::min<duration>(rates.restore_every, std::chrono::seconds(6));

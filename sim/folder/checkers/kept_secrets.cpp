@@ -140,11 +140,9 @@ void kept_secrets::note_authors(const folder::command& command, const folder::tr
     const folder::entry* const written = command.what == folder::operation::write ? after.find(command.entry) : nullptr;
     const bool has_lost = written && written->hash != command.hash;
     if (has_lost) authors_[written->id].insert(author());
-    const bool lacks_modes = has_old_formats_ && command.parent_modes.empty();
     after.for_each([&](const folder::entry& e) {
         const folder::entry* const old = tree_.find(e.id);
-        const bool has_guessed_mode = !old && lacks_modes && e.id.session.node == no_node;
-        if (!old || *old != e) authors_[e.id].insert(has_lost || has_guessed_mode ? author() : by);
+        if (!old || *old != e) authors_[e.id].insert(has_lost ? author() : by);
     });
 }
 

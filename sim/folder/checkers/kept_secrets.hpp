@@ -36,8 +36,6 @@ public:
     void watch(node_id id, sim_disk& disk);
     /// Call whenever a node has applied a command.
     void applied(log_index index, const folder::command& command, const folder::tree& after);
-    /// Call once a node has written a command for an older program. That cannot give a returning directory its mode.
-    void allow_old_formats() noexcept { has_old_formats_ = true; }
     void after_event(world&) override;
 
 private:
@@ -52,7 +50,6 @@ private:
     world& world_;
     std::string root_;
     std::map<node_id, std::unique_ptr<watched_disk>> disks_;
-    bool has_old_formats_ = false;
     folder::tree tree_;
     std::map<log_index, std::uint64_t> digests_;
     std::map<entry_id, std::set<author>> authors_;  ///< of all edits of each entry

@@ -18,9 +18,8 @@ namespace {
 /// Matches one command with the credits of its node.
 class audit {
 public:
-    audit(edit_credits& credits, const folder::command& command, const folder::tree& before, const folder::tree& after,
-          bool has_old_format)
-        : credits_(credits), command_(command), before_(before), after_(after), has_old_format_(has_old_format) {}
+    audit(edit_credits& credits, const folder::command& command, const folder::tree& before, const folder::tree& after)
+        : credits_(credits), command_(command), before_(before), after_(after) {}
 
     /// Names the change that no user made, or returns an empty string.
     std::string unfounded_change() {
@@ -74,9 +73,8 @@ public:
                         lasting_name(old.second.where.name) == lasting_name(path.substr(path.rfind('/') + 1)));
             };
             const bool is_new = e->type == folder::entry_type::directory && !before_.find(e->id);
-            const bool is_default = has_old_format_ && e->mode == 0755;
-            if (is_new && !is_default && !credits_.had_mode(path, e->mode, first_call()) &&
-                std::ranges::none_of(former, is_same) && !has_mode_of_conflict_copy(*e, path))
+            if (is_new && !credits_.had_mode(path, e->mode, first_call()) && std::ranges::none_of(former, is_same) &&
+                !has_mode_of_conflict_copy(*e, path))
                 return std::string(path);
             path = path.substr(0, path.rfind('/'));
         }
@@ -165,7 +163,7 @@ private:
         if (!claim(aspect::content, content()) && !claim_undamaged())
             return credits_.find(command_.path, aspect::torn, content()) ? "torn bytes as an edit" : "an edit";
         claim_along(aspect::mtime, mtime());  // a power failure may keep the bytes of a write without its time
-        return sets_all() ? "" : new_mode();
+        return new_mode();
     }
 
     /// A replaced file in staging stands for the conflict copy that its edit has become, but never had that name.
@@ -193,7 +191,6 @@ private:
     }
 
     std::string new_attributes() {
-        if (sets_all()) return claim(aspect::mtime, mtime()) ? "" : new_mode();
         const bool has_mtime = command_.type == folder::entry_type::file && command_.sets_mtime;
         return has_mtime && !claim(aspect::mtime, mtime()) ? "a change of the mtime" : new_mode();
     }
@@ -260,8 +257,6 @@ private:
         if (found && found->inode == claimed_.front().inode && found->call <= first_call()) claimed_.push_back(*found);
     }
 
-    /// Whether the format cannot say which attributes the user has changed.
-    bool sets_all() const { return has_old_format_ && command_.sets_mode && command_.sets_mtime; }
     std::uint64_t first_call() const { return claimed_.empty() ? 0 : claimed_.front().call; }
     entry_id own_id() const { return {command_.session, command_.sequence}; }
     bool is_directory() const { return command_.type == folder::entry_type::directory; }
@@ -276,7 +271,6 @@ private:
     const folder::command& command_;
     const folder::tree& before_;
     const folder::tree& after_;
-    bool has_old_format_;
     std::vector<edit_credits::credit> claimed_;
 };
 
@@ -394,7 +388,7 @@ bool provenance::amends_copy(const folder::command& command, const folder::tree&
             });
         folder::command save = command;
         save.path = path;
-        audit books(credits, save, before, after, has_old_formats_);
+        audit books(credits, save, before, after);
         if (command.what != folder::operation::write || !books.unfounded_change().empty()) return false;
         if (!books.unfounded_metadata().empty()) return false;
         books.spend({});
@@ -459,7 +453,7 @@ void provenance::applied(log_index index, const folder::command& logged, const f
     if (command.what == folder::operation::remove && destroyed_.erase(command.path) != 0) return;
     const bool is_new_path = paths_.insert(command.path).second;
     note_copy(command, before, after);
-    audit books(nodes_.at(id)->credits, command, before, after, has_old_formats_);
+    audit books(nodes_.at(id)->credits, command, before, after);
     if (const std::string change = books.unfounded_change(); !change.empty()) {
         if (amends_copy(command, before, after) || follows_lost_removal(command, before)) return;
         if (command.what == folder::operation::create && nodes_.at(id)->moves_in_doubt.erase(command.path) != 0) return;

@@ -55,9 +55,6 @@ public:
     void stopped_cleanly(node_id id);
     /// Call if a node's recovery succeeds only at a later try. The first one begins with its session.
     void recovered_late(node_id id);
-    /// Call once a node has had to send a command in an old log format. In those, an edit sets both mode and mtime, and
-    /// each directory returns with the mode 0755.
-    void allow_old_formats() noexcept { has_old_formats_ = true; }
     /// Call once the cluster has an account that some machine lacks. From then on, a new mode, owner or ACL needs a call of
     /// a user, but may differ from what that call has left on the disk.
     void allow_stand_ins();
@@ -85,7 +82,6 @@ private:
 
     world& world_;
     std::string root_;
-    bool has_old_formats_ = false;
     std::map<node_id, std::unique_ptr<watched_node>> nodes_;
     std::set<std::string> destroyed_;  ///< paths that may be removed once
     std::set<std::string> paths_;      ///< of all commands

@@ -40,17 +40,6 @@ std::string copy_mark_in(const plain_tree& found, const plain_tree& before, node
     return start + "INDEX";
 }
 
-/// docs/changelog.md: a node that restarts while a member is away may bring a removed directory back as 0755.
-void allow_default_modes(plain_tree& both, const plain_tree& base, const plain_tree& first, const plain_tree& found) {
-    const auto has = [](const plain_tree& tree, const item& it) {
-        return std::ranges::any_of(tree, [&](const auto& entry) { return entry.second.id == it.id; });
-    };
-    for (auto& [path, it] : both) {
-        const bool has_returned = it.type == item_type::directory && has(base, it) && !has(first, it);
-        if (has_returned && item_at(found, path).mode == new_directory_mode) it.mode = new_directory_mode;
-    }
-}
-
 /// Any list of steps is a valid story, so that it can be shrunk: a step that is impossible has no effect.
 class player {
 public:
@@ -177,9 +166,7 @@ private:
         start(step.rival);
         pass_barrier(step.rival);
         const plain_tree found = disk(step.rival).tree();
-        plain_tree both = *merged(base, *first, *second, copy_mark_in(found, base, step.rival), on_.hides_conflicts);
-        if (step.restarts && on_.has_used_old_format()) allow_default_modes(both, base, *first, found);
-        model_.replace(both);
+        model_.replace(*merged(base, *first, *second, copy_mark_in(found, base, step.rival), on_.hides_conflicts));
         gather();
     }
 

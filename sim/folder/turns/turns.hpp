@@ -24,8 +24,7 @@ struct stage {
     std::function<void(node_id, duration timeout, std::function<void(barrier_result)>)> barrier;
     std::function<void(node_id, std::function<void()> done)> hand_over;
     std::function<void(node_id)> stop;
-    std::function<bool()> has_used_old_format;  ///< whether a node has sent a command in an old log format
-    metadata_parts parts = 0;                   ///< that all nodes replicate
+    metadata_parts parts = 0;  ///< that all nodes replicate
     bool hides_conflicts = false;
 };
 

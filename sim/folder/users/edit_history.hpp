@@ -95,9 +95,6 @@ public:
         if (std::ranges::any_of(modes_, opens_to_it)) modes_.insert(mode);
     }
     bool is_users_mode(std::uint32_t mode) const { return modes_.contains(mode & 01777); }
-    /// Call once the node knows that its cluster refuses programs that lack sticky bits.
-    void allow_sticky_bits(node_id node) { with_sticky_bits_.insert(node); }
-    bool allows_sticky_bits(node_id node) const { return with_sticky_bits_.contains(node); }
     /// Records that a user removed a file's last link. Later writes to that file need not be preserved.
     void unlinked(node_id node, std::uint64_t serial) { unlinked_.insert({node, serial}); }
     bool is_unlinked(node_id node, std::uint64_t serial) const { return unlinked_.contains({node, serial}); }
@@ -171,7 +168,6 @@ private:
     std::vector<decay> decays_;
     std::set<std::uint64_t> given_up_;
     std::map<std::uint64_t, byte_buffer> stood_;
-    std::set<node_id> with_sticky_bits_;
     std::set<std::uint32_t> modes_{0755};  ///< users create directories with mode 0755
     std::set<std::pair<node_id, std::uint64_t>> unlinked_;
 };

@@ -27,11 +27,6 @@ struct follower : member_doubles::idle_member {
     static node_id leader() { return the_leader; }
     log_index applied_index() const { return applied; }
     follower& log() { return *this; }
-    follower& links() { return *this; }
-    const follower& members() const { return *this; }
-    const follower& transport() const { return *this; }
-    bool reads_configurations(node_id) const { return !has_old_leader; }
-    std::size_t queued_bytes(node_id, channel) const { return queued; }
     using idle_member::send;
     void send(node_id, const member_message& m) { queries.push_back(std::get<log_end_query>(m.body)); }
 
@@ -40,8 +35,6 @@ struct follower : member_doubles::idle_member {
     proposal_receipts<follower> receipts{*this};
     std::vector<log_end_query> queries;
     log_index applied;
-    bool has_old_leader = false;
-    std::size_t queued = 0;
 };
 
 TEST_CASE("a command is resent once the leader's whole log is applied without it, however late the answer is") {
@@ -73,16 +66,6 @@ TEST_CASE("a new leader gets the commands without a query, and a suspected loss 
     CHECK_FALSE(f.resends_after(0s));
     f.box.resend_by(f.now);
     CHECK(f.resends_after(0s));
-}
-
-TEST_CASE("an older leader is not asked, and gets the commands again once the queue is empty") {
-    follower f;
-    f.has_old_leader = true;
-    f.queued = 1;
-    CHECK_FALSE(f.resends_after(60s));
-    f.queued = 0;
-    CHECK(f.resends_after(0s));
-    CHECK(f.queries.empty());
 }
 
 }  // namespace proposal_receipts_test

@@ -65,11 +65,11 @@ struct cluster {
         CHECK(m.open().empty());
         return m;
     }
-    void introduce(std::uint8_t log_format = first_log_format) {
+    void introduce() {
         for (auto& [a, m] : members)
             for (auto& [b, other] : members)
                 if (m->part.peers().contains(b) && other->part.peers().contains(a))
-                    m->part.connected({b, other->identity.disk, {}, log_format});
+                    m->part.connected({b, other->identity.disk, {}});
     }
     void run() {
         while (!mail.empty()) {
@@ -133,13 +133,13 @@ TEST_CASE("nodes whose lists of peers differ found nothing, and found a cluster 
     const std::map<std::uint64_t, ids> right{{1, {2, 3}}, {2, {1, 3}}, {3, {1, 2}}};
     cluster c;
     for (const auto& [id, peers] : right) c.add(id, id == wrong ? its_peers : peers);
-    c.introduce(newest_log_format);
+    c.introduce();
     c.run();
     for (const auto& [id, m] : c.members) CHECK_FALSE(m->identity.founding);
     CHECK_FALSE(c.members.at(node_id(wrong))->warnings.empty());
 
     c.add(wrong, right.at(wrong));
-    c.introduce(newest_log_format);
+    c.introduce();
     c.run();
     CHECK(c.members.at(node_id(1))->identity.founding);
 }
@@ -148,7 +148,7 @@ TEST_CASE("a node says once how the lists of peers differ, and names them as wha
     cluster c;
     auto& one = c.add(1, {2});
     c.add(2, {1, 3});
-    c.introduce(newest_log_format);
+    c.introduce();
     one.part.turn();
     c.run();
     const std::string how = "this node expects nodes 1 and 2; node 2 expects nodes 1, 2 and 3";
@@ -223,25 +223,6 @@ TEST_CASE("membership can be queried before it is open, and reports no cluster")
     CHECK(!m.part.proven(m.self));
     REQUIRE(m.open().empty());
     CHECK(!m.part.founded());
-}
-
-TEST_CASE("a log format is used only after every member has announced support for it in this run") {
-    cluster c;
-    member m(c, 1, {2, 3});
-    m.identity.founding = record_of({1, 2, 3});
-    REQUIRE(m.open().empty());
-    const auto hears = [&](std::uint64_t node, std::uint8_t log_format) {
-        hello said = hello_of(node);
-        said.log_format = log_format;
-        m.part.connected(said);
-        return m.part.log_format(3);
-    };
-    CHECK(m.part.log_format(3) == 2);
-    CHECK(hears(2, 3) == 2);
-    CHECK(hears(3, 4) == 3);
-    CHECK(m.part.log_format(2) == 2);
-    CHECK(hears(2, 2) == 2);  // started again with an older program
-    CHECK(hears(2, 3) == 3);
 }
 
 TEST_CASE("a new node waits for its addition, although the founders have raised their log format") {

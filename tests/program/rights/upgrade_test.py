@@ -32,11 +32,10 @@ class Upgrade(Servers):
                 self.restart(name, options)
         self.expect_the_true_rights()
 
-    def test_the_options_wait_for_the_last_node(self) -> None:
+    def test_the_options_act_before_the_last_node_is_upgraded(self) -> None:
         for name in "ab":
             self.restart(name, OPTIONS)
-        self.assertIn("--owners waits for node 3", root.tries("lockstep status a").stdout)
-        self.assertEqual(os.stat("b/home").st_uid, SERVICE_ID)
+        self.assertEqual(rights("b"), self.first)
         self.restart("c", OPTIONS)
         self.expect_the_true_rights()
 

@@ -301,7 +301,7 @@ def healing_takes_no_actions_until_the_run_is_extended() -> None:
     assert count("#ring button:enabled") == 0
     press("#extend")
     assert "faulty 63s" in scenario() and count("#ring button:enabled") > 0 and browser.text("#notice") == ""
-    run_text("scenario 1\nnodes 1\nfaulty 3s\nquiet\nset upgraded 30s\n")
+    run_text("scenario 1\nworkload machine\nnodes 3\nfaulty 3s\nquiet\nset machine-flaw 5\n")
     seek(4)
     press("#extend")
     shows("#notice", "changed the past")

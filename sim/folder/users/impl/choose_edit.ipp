@@ -119,7 +119,7 @@ LOCKSTEP_DECL void sim_user::choose() {
         constexpr std::uint32_t closed[] = {0550, 0510, 0540, 0501};
         if (options_.closes_directories && !random_.one_in(4))
             return set_directory_mode(to, closed[random_.below(std::size(closed))]);
-        const bool is_sticky = what % 2 != 0 && history_.allows_sticky_bits(node_);
+        const bool is_sticky = what % 2 != 0;
         return set_directory_mode(to, random_.one_in(2) ? 0700 : is_sticky ? 01777 : 0755);
     }
     if (what < 97) return set_mode(file, random_.one_in(2) ? 0600 : 0755);
