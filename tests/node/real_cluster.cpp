@@ -9,7 +9,6 @@
 #include <fstream>
 #include <future>
 #include <iterator>
-#include <mutex>
 #include <stdexcept>
 #include <utility>
 
@@ -25,11 +24,7 @@ struct real_cluster::running {
         thread = std::thread([this, options, started = std::move(started)]() mutable {
             lockstep::asio_runtime rt;
             const auto here =
-                lockstep::make_folder_node<lockstep::tls_policies>(rt, options, [this](const lockstep::report& r) {
-                    if (r.severity != lockstep::report::level::fatal) return;
-                    const std::lock_guard lock(mutex);
-                    fatal = r.text;
-                });
+                lockstep::make_folder_node<lockstep::tls_policies>(rt, options, [](const lockstep::report&) {});
             runtime = &rt;
             node = here.get();
             here->start([&](const lockstep::start_result& result) { started.set_value(result.text); });
@@ -50,8 +45,6 @@ struct real_cluster::running {
         thread.join();
     }
 
-    std::mutex mutex;
-    std::string fatal;  ///< guarded by `mutex`
     lockstep::asio_runtime* runtime = nullptr;
     lockstep::any_folder_node* node = nullptr;
     std::thread thread;
@@ -101,12 +94,6 @@ listing real_cluster::tree(std::uint64_t id) const {
 }
 
 void real_cluster::start(std::uint64_t id) { running_[id] = std::make_unique<running>(options_.at(id)); }
-
-std::string real_cluster::fatal(std::uint64_t id) const {
-    running& there = *running_.at(id);
-    const std::lock_guard lock(there.mutex);
-    return there.fatal;
-}
 
 void real_cluster::kill(std::uint64_t id) { running_.erase(id); }
 

@@ -35,8 +35,6 @@ public:
     void kill(std::uint64_t id);
     lockstep::barrier_result barrier(std::uint64_t id);
     lockstep::node_status status(std::uint64_t id);
-    /// The node's fatal error since its last start; empty if there was none.
-    std::string fatal(std::uint64_t id) const;
     /// Changes to the options take effect at the node's next start.
     lockstep::node_options& options(std::uint64_t id) { return options_.at(id); }
 

@@ -25,10 +25,7 @@ struct peer_address {
 };
 
 /// Versions of the log format: docs/internals/formats/frames.md, "Log formats".
-inline constexpr std::uint8_t first_log_format = 2;
 inline constexpr std::uint8_t newest_log_format = 7;
-/// The first format with entries of kind `configuration`.
-inline constexpr std::uint8_t members_log_format = 4;
 /// The first format with readers, witnesses and locks. A cluster uses it once its configuration says so.
 inline constexpr std::uint8_t shapes_log_format = 5;
 /// The first format in which a removed directory returns with its mode. It also has sticky bits and metadata.

@@ -27,6 +27,8 @@ struct follower : member_doubles::idle_member {
     static node_id leader() { return the_leader; }
     log_index applied_index() const { return applied; }
     follower& log() { return *this; }
+    follower& links() { return *this; }
+    const follower& members() const { return *this; }
     using idle_member::send;
     void send(node_id, const member_message& m) { queries.push_back(std::get<log_end_query>(m.body)); }
 

@@ -88,7 +88,7 @@ struct readiness_report {
 
 struct join_request {
     enum class sender : std::uint8_t {
-        untold = 0,    ///< the first request of a 0.6 node: see older_newcomer_text
+        untold = 0,    ///< the first request of a 0.6 node; it counts as `upgraded`
         reader = 1,    ///< it takes no other role, and needs no address
         upgraded = 2,  ///< any other newcomer
     };
@@ -108,10 +108,6 @@ enum class join_verdict : std::uint8_t {
     refused = 5,      ///< by the leader
     waiting = 6,      ///< the leader has not added the key yet, and may still do so
 };
-
-/// Refuses a request that is `untold`. The text must not change: a 0.6 node compares it, and then asks again as
-/// `upgraded`.
-inline constexpr const char* older_newcomer_text = "upgrade it to version 0.3 or later";
 
 struct join_answer {
     join_verdict verdict = join_verdict::unknown;

@@ -222,10 +222,10 @@ public:
     }
 
     peer_list links() const {
-        peer_list list{peers(), is_keyed(), no_node, first_log_format, admits_guests(), !own_.key.empty()};
+        peer_list list{peers(), is_keyed(), no_node, oldest_log_format, admits_guests(), !own_.key.empty()};
         if (has_changed()) {
             if (!only_raises_format(committed_.value)) list.highest = committed_.value.highest;
-            list.log_format_min = committed_.value.log_format;
+            list.log_format_min = std::max(list.log_format_min, committed_.value.log_format);
         }
         list.readers = peers_of(member_kind::reader);
         list.is_dialled = own_kind_ != member_kind::reader;
