@@ -81,7 +81,7 @@ jobs:
           restore-keys: ccache/${{ matrix.stages }}/
       - name: Build the latest release, for the tests of upgrades
         if: contains(matrix.stages, 'everyday') || matrix.stages == 'thorough'
-        run: tests/released/build_release.sh a05ecbb0
+        run: tests/released/build_release.sh 86b1375a
       - name: Run .ci/run
         env:
           STAGES: ${{ matrix.stages }}

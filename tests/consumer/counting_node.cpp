@@ -1,4 +1,4 @@
-// A node under the load of its own clients, for tests/released/cluster_upgrade.sh. It also builds with 64d68e21.
+// A node under the load of its own clients, for tests/released/cluster_upgrade.sh. It also builds with 0.6.
 //   counting_node ID DIRECTORY ADDRESS...
 // Prints "ANSWERS INSTALLS" ten times a second, until SIGTERM. Ends with 1 at a wrong answer or a report of an error.
 #include <lockstep/cluster.hpp>

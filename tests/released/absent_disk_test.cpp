@@ -22,10 +22,12 @@ TEST_CASE("a disk that is not mounted at the first start after an upgrade remove
         c.program.fill(from.program());
         c.start();
         c.settle();
-        c.node[1]->end(SIGTERM);
+        for (std::size_t id : {1u, 2u, 3u}) c.node[id]->end(SIGTERM);
         CHECK(::umount2(media.c_str(), MNT_DETACH) == 0);
         c.write(1, "new", "changes the directory above");
-        c.program[1] = LOCKSTEP_PROGRAM;
+        c.program.fill(LOCKSTEP_PROGRAM);
+        for (std::size_t id : {2u, 3u}) c.start(id);
+        for (std::size_t id : {2u, 3u}) REQUIRE(within(seconds(20), [&] { return c.is(id, "state", "ready"); }));
         c.start(1);
         CHECK(c.barrier(1).code == 3);
         CHECK(text_of(c.dir[2] / "media/photo") == "a photo");

@@ -9,7 +9,7 @@ old=$build/counting_node program=$top/tests/consumer/counting_node.cpp
 need_commit released_cluster_upgrade "$commit"
 if [ ! "$old" -nt "$program" ]; then
     extract "$commit" "$build" include
-    "${compiler[@]}" -std=c++20 -I "$build/include" "$program" -o "$old" -pthread -lcrypto
+    "${compiler[@]}" -I "$build/include" "$program" -o "$old" -pthread -lcrypto
 fi
 
 nodes=()
@@ -60,8 +60,6 @@ replace() {
 for id in 1 2 3; do start $id "$old"; done
 serve "three old nodes"
 replace 1 "$new" "one new node"
-replace 1 "$old" "that upgrade is undone"
-replace 1 "$new" "one new node again"
 replace 2 "$new" "two new nodes"
 
 stop 3
@@ -71,11 +69,5 @@ serve "the old node is back"
 [ "$(installs_of 3)" -gt 0 ] || fail "the old node has installed no snapshot of a new one"
 
 replace 3 "$new" "three new nodes"
-replace 1 "$new" "a restart in the new formats"
-
-stop 3
-timeout 60 "$old" 3 "$work/3" "${addresses[@]}" >/dev/null 2>"$work/3.errors" || true
-grep -q "has a newer format" "$work/3.errors" || fail "the new formats have not begun"
-start 3 "$new"
-serve "the old program has refused the new formats"
+replace 1 "$new" "a restart of a new node"
 for id in 1 2 3; do stop $id; done

@@ -11,8 +11,8 @@ complain() { echo "$1" >&2; status=1; }
 is_used() {
     case $2 in
         lockstep | state.tar.xz | moved-state.tar.xz) ;;                         # *_test.cpp
-        kv | kv/CMakeLists.txt | kv/kv.hpp | kv/server.cpp) ;;                   # user_program.sh kv
-        embed | embed/CMakeLists.txt | embed/main.cpp) ;;                        # user_program.sh embed
+        kv | kv/CMakeLists.txt | kv/kv.hpp | kv/server.cpp) ;;                   # user_program.sh kv_directories
+        embed | embed/CMakeLists.txt | embed/main.cpp) ;;                        # no test needs it: it may be deleted
         kv-directories.tar.xz | kv-directories.md) [ "$1" = deb6be92 ] ;;        # user_program.sh knows these answers
         ledger | ledger/CMakeLists.txt | ledger/main.cpp) ;;                     # user_program.sh ledger
         ledger-directories.tar.xz) ;;                                            # user_program.sh ledger

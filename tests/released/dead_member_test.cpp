@@ -12,27 +12,17 @@ TEST_CASE("a cluster of a release replaces a node that died before the upgrade, 
         c.start_first();
         c.settle();
         c.node[2]->end(SIGKILL);
-        const auto upgrade = [&](std::size_t id) {
-            CHECK(c.node[id]->end(SIGTERM).code == 0);
-            c.program[id] = LOCKSTEP_PROGRAM;
-            c.start(id);
-            REQUIRE(c.barrier(id).code == 0);
-        };
+        for (std::size_t id : {1u, 3u}) CHECK(c.node[id]->end(SIGTERM).code == 0);
+        c.program.fill(LOCKSTEP_PROGRAM);
+        for (std::size_t id : {1u, 3u}) c.start(id);
+        for (std::size_t id : {1u, 3u}) REQUIRE(c.barrier(id).code == 0);
+
         open_machine four(c.host, 4);
         four.start({"--id", four.id, "--listen", four.listen, "--peer", "1=" + c.listen[1]});
         const arguments replace{"member", "replace", "2", four.as_peer(), "--admin", c.admin[1]};
-
-        upgrade(1);
-        process replacing(c.host, replace);
-        const bool needs_upgrade = from.version() < version_0_2;
-        if (needs_upgrade) {
-            CHECK(within(seconds(60), [&] { return mentions(replacing.complained(), "to be upgraded"); }));
-            upgrade(3);
-        }
-        const outcome replaced = replacing.wait(seconds(100));
+        const outcome replaced = process(c.host, replace).wait(seconds(100));
         INFO(replaced.err);
         REQUIRE(replaced.out == "node 4 has replaced node 2\n");
-        if (!needs_upgrade) upgrade(3);
         four.ask({"secure"});
 
         c.node[1]->end(SIGKILL);  // edits need the vote of node 4 from here on

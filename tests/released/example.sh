@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Builds an example of a release with that release's library, and with an installed copy of the current library. The
-# first program stores data. The second one must open it, and so must the current example.
+# Builds an example of a release with that release's library, and lets it store data. The current example must open them.
 #   example.sh kv|sqlite COMMIT CURRENT_PROGRAM BUILD_DIRECTORY [CMAKE_OPTION ...]
 set -euo pipefail
 source "$(dirname "$0")/releases.sh"
@@ -8,12 +7,6 @@ example=$1 commit=$2 current=$3 build=$4/$2 cmake_options=("${@:5}")
 need_commit "released_example_$example" "$commit"
 source "$top/tests/released/http_nodes.sh"
 [ "$example" = kv ] || founders_option=--founders
-
-# build_example NAME [CMAKE_OPTION ...]
-build_example() {
-    cmake -S "$top/tests/released/examples" -B "$build/$1" -DRELEASE="$build/sources" "${cmake_options[@]}" "${@:2}"
-    cmake --build "$build/$1" --target "$example" --parallel 1
-}
 
 # Each example has these functions. A repeated insert fails, unless the node remembers the first answer of the session.
 #   prepare ID;  put ID KEY VALUE;  insert ID KEY VALUE SESSION;  has ID KEY VALUE
@@ -68,9 +61,7 @@ check_opens() {
 }
 
 extract "$commit" "$build/sources"
-build_example released -DLOCKSTEP_SOURCES="$build/sources"
-build_example rebuilt
-for program in "$build/rebuilt/$example" "$current"; do
-    store "$build/released/$example"
-    check_opens "$program"
-done
+cmake -S "$top/tests/released/examples" -B "$build/released" -DRELEASE="$build/sources" "${cmake_options[@]}"
+cmake --build "$build/released" --target "$example" --parallel 1
+store "$build/released/$example"
+check_opens "$current"

@@ -2,6 +2,7 @@
 #include <tests/program/machine.hpp>
 #include <tests/released/release.hpp>
 
+#include <initializer_list>
 #include <random>
 
 using namespace released_test;
@@ -17,18 +18,26 @@ std::string large_content() {
     return text;
 }
 
-/// Restarts the node with the current program. A file is saved while it is down.
-void upgrade(machine& m) {
-    m.stop();
-    m.write("saved on " + m.home.filename().string(), "text");
-    m.program = LOCKSTEP_PROGRAM;
-    m.start({"--listen", m.listen});
-    m.barrier_for_all();
+/// Stops these nodes, and starts them with the current program. On each, a file is saved while it is down.
+void upgrade_together(std::initializer_list<machine*> machines) {
+    for (machine* m : machines) m->stop();
+    for (machine* m : machines) {
+        m->write("saved on " + m->home.filename().string(), "text");
+        m->program = LOCKSTEP_PROGRAM;
+        m->start({"--listen", m->listen});
+    }
+    for (const machine* m : machines) m->barrier_for_all();
+}
+
+/// One by one, if the release allows that.
+void upgrade(const release& from, std::initializer_list<machine*> machines) {
+    if (from.version() < version_0_6) return upgrade_together(machines);
+    for (machine* m : machines) upgrade_together({m});
 }
 
 }  // namespace
 
-TEST_CASE("keys, changed members, ignore rules and the history survive a rolling upgrade") {
+TEST_CASE("keys, changed members, ignore rules and the history survive an upgrade") {
     const std::string video = large_content();
     for (const release& from : releases(version_0_2)) {
         INFO(from.directory.string());
@@ -48,7 +57,7 @@ TEST_CASE("keys, changed members, ignore rules and the history survive a rolling
         four.join(c.one.invitation({"--replace", "2"}));
         REQUIRE(four.shows("1 voter may fail"));
 
-        for (machine* m : {&c.one, &c.three, &four}) upgrade(*m);
+        upgrade(from, {&c.one, &c.three, &four});
 
         c.one.write("after.local", "text");
         c.three.ask({"restore", "talk"});
@@ -66,54 +75,34 @@ TEST_CASE("keys, changed members, ignore rules and the history survive a rolling
     }
 }
 
-TEST_CASE("the first invitation with a role waits for the upgrade of each reachable member") {
-    for (const release& from : releases(version_0_2, version_0_3)) {
-        INFO(from.directory.string());
-        three_machines c(from.program());
-        for (machine* m : {&c.one, &c.two}) upgrade(*m);
-        check_refused(c.one.command({"invite", c.one.dir, "--reader"}), {"node 3 to be upgraded"});
-
-        c.three.stop();
-        machine reader(c.s, "reader");
-        reader.start({"--reader", "--join", c.one.invitation({"--reader"})});
-        c.three.start({"--listen", c.three.listen});
-        CHECK(within(seconds(60), [&] { return mentions(c.one.ask({"status"}), "upgrade that node"); }));
-        upgrade(c.three);
-        reader.barrier();
-        CHECK(text_of(reader.dir / "saved on three") == "text");
-
-        machine late(c.s, "late");
-        const std::string invitation = c.one.invitation();
-        late.program = from.program();
-        check_refused(late.command({"run", late.dir, "--listen", late.listen, "--join", invitation}), {"upgrade"});
-        late.program = LOCKSTEP_PROGRAM;
-        late.join(invitation);
-
-        c.two.stop();
-        c.two.program = from.program();
-        CHECK(c.two.command({"run", c.two.dir, "--listen", c.two.listen}).code == 3);
-    }
-}
-
-TEST_CASE("an invitation with a role does not wait for a release that has roles, and roles survive the upgrade") {
+TEST_CASE("roles survive an upgrade") {
     for (const release& from : releases(version_0_3)) {
         INFO(from.directory.string());
         three_machines c(from.program());
-        for (machine* m : {&c.one, &c.two}) upgrade(*m);
+        machine reader(c.s, "reader");
+        reader.program = from.program();
+        reader.start({"--reader", "--join", c.one.invitation({"--reader"})});
+        reader.barrier();
+
+        reader.stop();
+        upgrade(from, {&c.one, &c.two, &c.three});
+        reader.program = LOCKSTEP_PROGRAM;
+        reader.start({"--reader"});
+        reader.barrier();
+        CHECK(text_of(reader.dir / "saved on three") == "text");
+        CHECK(c.three.shows("reader"));
+    }
+}
+
+TEST_CASE("a reader of the last release joins during a rolling upgrade") {
+    for (const release& from : releases(version_0_6)) {
+        INFO(from.directory.string());
+        three_machines c(from.program());
+        upgrade(from, {&c.one, &c.two});
         machine reader(c.s, "reader");
         reader.program = from.program();
         reader.start({"--reader", "--join", c.one.invitation({"--reader"})});
         reader.barrier();
         CHECK(text_of(reader.dir / "saved on two") == "text");
-
-        upgrade(c.three);
-        reader.stop();
-        c.three.write("late", "text");
-        c.three.barrier();
-        reader.program = LOCKSTEP_PROGRAM;
-        reader.start({"--reader"});
-        reader.barrier();
-        CHECK(text_of(reader.dir / "late") == "text");
-        CHECK(c.three.shows("reader"));
     }
 }

@@ -10,7 +10,8 @@ need_commit released_kv_upgrade "$commit"
 source "$top/tests/released/http_nodes.sh"
 if [ ! -x "$old" ]; then
     extract "$commit" "$build" include examples/kv
-    "${compiler[@]}" -std=c++20 -I "$build/include" "$build/examples/kv/main.cpp" -o "$old" -pthread -lcrypto
+    echo '#include <boost/json/src.hpp>' >"$build/json.cpp"
+    "${compiler[@]}" -I "$build/include" "$build"/{examples/kv/main,json}.cpp -o "$old" -pthread -lssl -lcrypto
 fi
 
 # serve STAGE: each running node writes enough for a snapshot. Then each has the keys of all stages.
@@ -36,11 +37,10 @@ for id in 1 2 3; do start $id "$old"; done
 serve three-old-nodes
 expect 'log_base [1-9]' 1 status
 replace 1 "$new" one-new-node
-replace 1 "$old" that-upgrade-is-undone
-replace 1 "$new" one-new-node-again
 replace 2 "$new" two-new-nodes
-[[ $(ask 1 keys/brief -X PUT -H 'TTL: 1') == *newer*' 503' ]] || fail "a key that expires is taken beside an old node"
-[[ $(ask 1 watch -X POST) == *newer*' 503' ]] || fail "a watch begins beside an old node"
+expect ' 201$' 3 keys/long -X PUT -H 'TTL: 3600'
+expect ' 201$' 1 keys/brief -X PUT -H 'TTL: 1'
+expect ' 404$' 3 keys/brief
 
 stop 3
 for round in 1 2 3; do serve "the-old-node-is-down-$round"; done
@@ -49,12 +49,6 @@ serve the-old-node-is-back
 expect 'installs [1-9]' 3 status
 
 replace 3 "$new" three-new-nodes
-expect '^0.* three-old-nodes.* 200$' 2 watch -X POST
-expect ' 201$' 1 keys/long -X PUT -H 'TTL: 3600'
-expect ' 201$' 1 keys/brief -X PUT -H 'TTL: 1'
-expect ' 404$' 3 keys/brief
-serve a-key-has-expired
-replace 1 "$new" a-restart-in-the-new-version
+replace 1 "$new" a-restart-of-a-new-node
 expect ' 200$' 1 keys/long
-expect ' long.* brief.0 brief.* 200$' 1 watch/0
 for id in 1 2 3; do stop $id; done

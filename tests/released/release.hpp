@@ -24,8 +24,8 @@ constexpr version_number version_0_1{0, 1};
 constexpr version_number version_0_2{0, 2};
 /// Adds roles and budgets for spares.
 constexpr version_number version_0_3{0, 3};
-/// Adds the modes of directories that return.
-constexpr version_number version_0_5{0, 5};
+/// The oldest one that runs beside the current program.
+constexpr version_number version_0_6{0, 6};
 
 /// The directory of one release. contents.sh checks that it holds nothing that the tests leave out.
 struct release {
@@ -91,6 +91,28 @@ inline std::vector<release> releases(version_number first = version_0_1, std::op
         return version >= first && (!end || version < *end);
     };
     return releases_if(is_in_range, needed + " (tests/released/build_release.sh)");
+}
+
+/// Stops all nodes, and starts them with the current program.
+inline void upgrade_at_once(cluster& c) {
+    for (std::size_t id : {1u, 2u, 3u}) CHECK(c.node[id]->end(SIGTERM).code == 0);
+    c.program.fill(LOCKSTEP_PROGRAM);
+    c.start();
+}
+
+/// Node 1 removes a private directory while node 2 edits a file in it.
+inline void check_directory_returns_with_mode(cluster& c) {
+    fs::create_directory(c.dir[2] / "private");
+    fs::permissions(c.dir[2] / "private", fs::perms(0700));
+    c.write(2, "private/note", "first");
+    c.settle();
+    CHECK(c.node[2]->end(SIGTERM).code == 0);
+    fs::remove_all(c.dir[1] / "private");
+    REQUIRE(c.barrier(1).code == 0);
+    c.write(2, "private/note", "second");
+    c.start(2);
+    c.settle();
+    for (std::size_t id : {1u, 2u, 3u}) CHECK(fs::status(c.dir[id] / "private").permissions() == fs::perms(0700));
 }
 
 /// Three nodes on the state of a release that was stopped with edits still pending.

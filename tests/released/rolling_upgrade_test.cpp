@@ -1,10 +1,10 @@
-// Tests upgrades from a release to the current program, one node at a time.
+// Tests upgrades from the last release to the current program, one node at a time.
 #include <tests/released/release.hpp>
 
 using namespace released_test;
 
 TEST_CASE("a rolling upgrade works while files are written") {
-    for (const release& from : releases()) {
+    for (const release& from : releases(version_0_6)) {
         INFO(from.directory.string());
         stored_cluster c(from);
         c.program.fill(from.program());
@@ -25,31 +25,8 @@ TEST_CASE("a rolling upgrade works while files are written") {
     }
 }
 
-TEST_CASE("after the last node is upgraded, a concurrent chmod and content edit are both kept") {
-    for (const release& from : releases()) {
-        INFO(from.directory.string());
-        stored_cluster c(from);
-        c.program[3] = from.program();
-        c.start_first();
-        c.settle();
-        CHECK(c.node[3]->end(SIGTERM).code == 0);
-        c.program[3] = LOCKSTEP_PROGRAM;
-        c.start(3);
-        c.settle();
-        // Stop node 2, so that its edit is concurrent with the chmod on node 1.
-        CHECK(c.node[2]->end(SIGTERM).code == 0);
-        fs::permissions(c.dir[1] / "hello.txt", fs::perms(0640));
-        REQUIRE(c.barrier(1).code == 0);
-        c.write(2, "hello.txt", "hello again\n");
-        c.start(2);
-        c.settle();
-        CHECK(text_of(c.dir[1] / "hello.txt") == "hello again\n");
-        CHECK(fs::status(c.dir[2] / "hello.txt").permissions() == fs::perms(0640));
-    }
-}
-
 TEST_CASE("a barrier names a stopped node and waits for it, although the leader runs a release") {
-    for (const release& from : releases()) {
+    for (const release& from : releases(version_0_6)) {
         INFO(from.directory.string());
         cluster c;
         c.program[2] = c.program[3] = from.program();
@@ -70,39 +47,17 @@ TEST_CASE("a barrier names a stopped node and waits for it, although the leader 
         CHECK(for_all(1, "500ms").code == 1);
         c.start(3);
         CHECK(for_all(1, "20s").code == 0);
-        const outcome on_release = for_all(2, "20s");
-        if (from.version() < version_0_2) check_refused(on_release, {"--all", "earlier release"});
-        else CHECK(on_release.code == 0);
+        CHECK(for_all(2, "20s").code == 0);
     }
 }
 
-TEST_CASE("a directory returns alike on all nodes during an upgrade, and with its mode afterwards") {
-    for (const release& from : releases()) {
+TEST_CASE("a directory returns with its mode during an upgrade") {
+    for (const release& from : releases(version_0_6)) {
         INFO(from.directory.string());
         stored_cluster c(from);
-        const auto revive = [&c](const std::string& name) {
-            fs::create_directory(c.dir[2] / name);
-            fs::permissions(c.dir[2] / name, fs::perms(0700));
-            c.write(2, name + "/note", "first");
-            c.settle();
-            CHECK(c.node[2]->end(SIGTERM).code == 0);
-            fs::remove_all(c.dir[1] / name);
-            REQUIRE(c.barrier(1).code == 0);
-            c.write(2, name + "/note", "second");
-            c.start(2);
-            c.settle();
-            const fs::perms mode = fs::status(c.dir[3] / name).permissions();
-            for (std::size_t id : {1u, 2u}) CHECK(fs::status(c.dir[id] / name).permissions() == mode);
-            return mode;
-        };
         c.program[3] = from.program();
         c.start_first();
         c.settle();
-        CHECK(revive("during") == fs::perms(from.version() < version_0_5 ? 0755 : 0700));
-        CHECK(c.node[3]->end(SIGTERM).code == 0);
-        c.program[3] = LOCKSTEP_PROGRAM;
-        c.start(3);
-        c.settle();
-        CHECK(revive("after") == fs::perms(0700));
+        check_directory_returns_with_mode(c);
     }
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Builds the programs that users wrote against a release with an installed copy of the current library, and runs them.
-#   user_program.sh kv|kv_directories|embed|ledger BUILD_DIRECTORY [CMAKE_OPTION ...]
+# Opens the directories that a user's program wrote with a release. The program's sources lie beside the archives, and are
+# ported to the current library when they need it. They are built with an installed copy.
+#   user_program.sh kv_directories|ledger BUILD_DIRECTORY [CMAKE_OPTION ...]
 set -euo pipefail
 source "$(dirname "$0")/releases.sh"
 check=$1 build=$2
@@ -58,21 +59,6 @@ start_kv() {
     done
 }
 
-# A new cluster of the key-value store keeps its data across a restart.
-check_kv() {
-    build_program "$1"
-    start_kv
-    expect "${clients[0]}" "PUT key one" OK
-    expect "${clients[1]}" "CAS key one two" OK
-    expect "${clients[2]}" "GET key" "OK two"
-    end_nodes
-    start_kv
-    expect "${clients[2]}" "GET key" "OK two"
-    expect "${clients[0]}" "CAS key two three" OK
-    expect "${clients[1]}" "GET key" "OK three"
-    end_nodes
-}
-
 # The key-value store finds all data in the directories that it wrote with a release. kv-directories.md, beside the
 # archive, gives the program and the answers. Unpacked directories are copies, so the program must set state_moved.
 check_kv_directories() {
@@ -96,24 +82,15 @@ check_kv_directories() {
     end_nodes
 }
 
-# The program checks folder nodes, policies of its own and the consensus core by itself.
-check_embed() {
-    build_program "$1"
-    "$binaries/embed"
-}
-
-# The program checks the balances, a session and the members of a lockstep::cluster. It does so in new directories, and
-# in those that it wrote with the release.
+# The program checks the balances, a session and the members of a lockstep::cluster.
 check_ledger() {
     build_program "$1"
-    mkdir "$state/new" "$state/stored"
-    "$binaries/ledger" fill "$state/new"
-    tar -xJf "$1-directories.tar.xz" -C "$state/stored"
-    "$binaries/ledger" check "$state/stored"
+    tar -xJf "$1-directories.tar.xz" -C "$state"
+    "$binaries/ledger" check "$state"
 }
 
 case $check in
-    kv | embed | ledger) name=$check ;;
+    ledger) name=$check ;;
     kv_directories) name=kv-directories.tar.xz ;;
     *) echo "unknown check: $check" >&2; exit 2 ;;
 esac

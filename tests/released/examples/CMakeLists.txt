@@ -1,12 +1,8 @@
-# The examples kv and sqlite from the sources in RELEASE. They use the library in LOCKSTEP_SOURCES, or an installed one.
+# The examples kv and sqlite from the sources in RELEASE, with the library of those sources.
 cmake_minimum_required(VERSION 3.25)
 project(released_examples CXX)
 
-if(LOCKSTEP_SOURCES)
-    add_subdirectory(${LOCKSTEP_SOURCES} lockstep)
-else()
-    find_package(lockstep 0.3 REQUIRED)
-endif()
+add_subdirectory(${RELEASE} lockstep)
 
 add_executable(kv ${RELEASE}/examples/kv/main.cpp)
 target_link_libraries(kv PRIVATE lockstep::compiled_cluster)
