@@ -201,8 +201,6 @@ int explore(int argc, char** argv) {
     app.add_option("--memory", r.megabytes, "memory limit of the tables in MiB (default: 4096)");
     app.add_option("--replay", r.replay_text, "run only these comma-separated steps, and print their effects");
     app.add_flag("--verbose", r.verbose, "print the bounds, the states at each depth and the costs too");
-    bool quiet = false;
-    app.add_flag("--quiet", quiet, "no effect: accepted for earlier scripts");
     try {
         app.parse(argc, argv);
     } catch (const CLI::CallForHelp& help) {

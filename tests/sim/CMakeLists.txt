@@ -47,7 +47,7 @@ set(python env PYTHONPATH=${helpers}:${helpers}/web LOCKSTEP_SIM=$<TARGET_FILE:l
 add_sim_test(long sim_play_server sim ${python} ${CMAKE_CURRENT_SOURCE_DIR}/play/server_test.py)
 add_sim_test(long sim_play_page sim ${python} ${CMAKE_CURRENT_SOURCE_DIR}/play/page_test.py ${PROJECT_BINARY_DIR}/screenshots)
 # Explores every interleaving of three Raft cores within these bounds.
-add_sim_test(long explore_bounds explore ${sim} explore ${LOCKSTEP_EXPLORED} --memory 2048 --quiet)
+add_sim_test(long explore_bounds explore ${sim} explore ${LOCKSTEP_EXPLORED} --memory 2048)
 add_sim_test(long explore_witness explore ${sim} explore --witness --terms 2 --entries 1 --crashes 1 --drops 0 --stalls 0)
 add_sim_test(long explore_change explore ${sim} explore --change 123:23 --terms 2 --entries 0 --crashes 0 --drops 0 --stalls 0 --inflight 3)
 
@@ -69,7 +69,7 @@ add_sim_test(thorough sim_consensus_more sim ${sim} consensus --seeds 40..299 --
 add_sim_test(thorough sim_machine_more sim ${sim} machine --seeds 40..299 --swarm-seeds 0..39 --jobs 2 --check-determinism)
 add_sim_test(thorough sim_rendezvous_more sim ${sim} rendezvous --seeds 40..199 --swarm-seeds 236..335 --jobs 2 --check-determinism)
 add_sim_test(thorough sim_groups_more sim ${sim} groups --seeds 10..39 --swarm-seeds 0..9 --jobs 2 --check-determinism)
-add_sim_test(thorough explore_more explore ${sim} explore --nodes 3 --terms 2 --entries 2 --crashes 1 --drops 1 --memory 2048 --quiet)
+add_sim_test(thorough explore_more explore ${sim} explore --nodes 3 --terms 2 --entries 2 --crashes 1 --drops 1 --memory 2048)
 
 # Tests the trace viewer in a real browser. It measures load and drawing times, so it runs alone.
 add_sim_test(thorough sim_view sim ${CMAKE_CURRENT_SOURCE_DIR}/view/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/view)

@@ -297,7 +297,7 @@ refused "--reads: want 0 to 3" explore --reads 4
 refused "--timeouts: want 0 to 100" explore --timeouts 101
 refused "--change: want the voters before and after it, such as 12:23, with ids up to --nodes" explore --change 12:34
 refused "--overtakes cannot be combined with --unordered" explore --unordered --overtakes 1
-exits 0 explore --terms 1 --entries 0 --crashes 0 --drops 0 --unordered --memory 64 --states 100000 --quiet
+exits 0 explore --terms 1 --entries 0 --crashes 0 --drops 0 --unordered --memory 64 --states 100000
 
 # `view` writes either all requested outputs (page, log, diagram) or none.
 exits 0 --scenario small.scenario --trace small.ndjson
