@@ -226,6 +226,14 @@ target_compile_definitions(lockstep_standard_tls_cluster
 target_link_libraries(lockstep_standard_tls_cluster
     PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
 
+if(NOT LOCKSTEP_PORTABLE)
+    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/cluster_port.cpp @ONLY
+        CONTENT "#include <lockstep/cluster/http/impl/machine_port.ipp>\n")
+    add_library(lockstep_cluster_port STATIC ${PROJECT_BINARY_DIR}/generated/cluster_port.cpp)
+    target_compile_definitions(lockstep_cluster_port PUBLIC LOCKSTEP_COMPILED_CLUSTER_PORT)
+    target_link_libraries(lockstep_cluster_port PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
+endif()
+
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_groups.cpp @ONLY
     CONTENT "#include <lockstep/cluster/groups/embed/impl/standard_groups.ipp>\n")
 add_library(lockstep_standard_groups STATIC ${PROJECT_BINARY_DIR}/generated/standard_groups.cpp)

@@ -9,9 +9,10 @@ add_test(NAME example_follow_folder
 set_tests_properties(example_follow_folder PROPERTIES TIMEOUT 300 LABELS embed)
 add_to_suites(thorough example_follow_folder NEEDS lockstep-follow-folder)
 
-# Another project would link lockstep::compiled_tls_cluster and Boost::json.
+# Another project would link lockstep::compiled_tls_cluster, lockstep::compiled_cluster_port and Boost::json.
 add_executable(lockstep-kv kv/main.cpp)
-target_link_libraries(lockstep-kv PRIVATE lockstep_standard_tls_cluster lockstep_warnings lockstep_quickest_build)
+target_link_libraries(lockstep-kv
+    PRIVATE lockstep_standard_tls_cluster lockstep_cluster_port lockstep_warnings lockstep_quickest_build)
 
 add_executable(lockstep-sharded-kv sharded_kv/main.cpp)
 target_link_libraries(lockstep-sharded-kv PRIVATE lockstep_standard_groups lockstep_warnings lockstep_quickest_build)

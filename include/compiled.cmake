@@ -21,7 +21,7 @@ function(lockstep_write_bodies)
     list(GET base 0 base)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${base}/lockstep/src.hpp)
     set(condition "/platform\\.hpp|LOCKSTEP_PORTABLE")
-    set(of_folder "/folder/|/(journal_format|linux_kernel_events)\\.ipp")
+    set(of_folder "/folder/|/linux_kernel_events\\.ipp")
     file(STRINGS ${base}/lockstep/src.hpp common REGEX "^#include <|${condition}")
     set(folder_bodies ${common})
     list(FILTER common EXCLUDE REGEX "${of_folder}")
@@ -51,6 +51,8 @@ lockstep_write_bodies()
 lockstep_write_source(tls lockstep/tls_src.hpp)
 lockstep_write_source(sim sim/src.hpp)
 lockstep_write_source(cluster lockstep/cluster/embed/impl/standard_cluster.ipp)
+lockstep_write_lines(cluster_port
+    "#define LOCKSTEP_COMPILED_CLUSTER_PORT" "#include <lockstep/cluster/http/impl/machine_port.ipp>")
 lockstep_write_source(groups lockstep/cluster/groups/embed/impl/standard_groups.ipp)
 lockstep_write_source(folder lockstep/folder/embed/impl/standard_folder.ipp)
 lockstep_write_source(tls_cluster lockstep/cluster/embed/impl/standard_tls_cluster.ipp)
@@ -62,6 +64,8 @@ lockstep_add_archive(lockstep_part_tls SOURCES tls LINKS lockstep_part_common lo
 lockstep_add_archive(lockstep_part_folder_bodies SOURCES folder_bodies LINKS lockstep_part_common)
 lockstep_add_archive(lockstep_part_cluster AS compiled_cluster SOURCES cluster
     DEFINES LOCKSTEP_COMPILED LINKS lockstep_part_common)
+lockstep_add_archive(lockstep_part_cluster_port AS compiled_cluster_port SOURCES cluster_port
+    DEFINES LOCKSTEP_COMPILED_CLUSTER_PORT LINKS lockstep_part_common)
 lockstep_add_archive(lockstep_part_groups AS compiled_groups SOURCES groups
     DEFINES LOCKSTEP_COMPILED_GROUPS LINKS lockstep_part_common)
 lockstep_add_archive(lockstep_part_folder AS compiled_folder SOURCES folder
@@ -74,4 +78,4 @@ lockstep_add_archive(lockstep_part_tls_groups AS compiled_tls_groups SOURCES tls
 lockstep_add_archive(lockstep_part_tls_folder AS compiled_tls_folder SOURCES tls_folder
     DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_FOLDER
     LINKS lockstep_part_tls lockstep_part_folder_bodies)
-lockstep_add_archive(lockstep_part_sim AS compiled_sim SOURCES sim LINKS lockstep_part_folder_bodies lockstep::sim)
+lockstep_add_archive(lockstep_part_sim AS compiled_sim SOURCES sim LINKS lockstep_part_common lockstep::sim)

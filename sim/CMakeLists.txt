@@ -3,8 +3,8 @@
 
 file(GLOB_RECURSE lockstep_sim_headers CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.hpp)
 file(GLOB_RECURSE lockstep_sim_bodies CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.ipp)
-set(lockstep_sim_source ${CMAKE_CURRENT_SOURCE_DIR}/src.hpp)
-list(REMOVE_ITEM lockstep_sim_headers ${lockstep_sim_source})
+set(lockstep_sim_sources ${CMAKE_CURRENT_SOURCE_DIR}/src.hpp ${CMAKE_CURRENT_SOURCE_DIR}/folder/src.hpp)
+list(REMOVE_ITEM lockstep_sim_headers ${lockstep_sim_sources})
 
 # Its headers are included as <sim/core/world.hpp>.
 add_library(lockstep_sim INTERFACE)
@@ -13,15 +13,17 @@ set_target_properties(lockstep_sim PROPERTIES EXPORT_NAME sim INTERFACE_HEADER_S
 target_link_libraries(lockstep_sim INTERFACE lockstep)
 target_sources(lockstep_sim INTERFACE
     FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${lockstep_sim_headers}
-    FILE_SET bodies TYPE HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${lockstep_sim_bodies} ${lockstep_sim_source})
+    FILE_SET bodies TYPE HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${lockstep_sim_bodies} ${lockstep_sim_sources})
 
 if(NOT LOCKSTEP_DEVELOPER)
     return()
 endif()
 
 # The implementation files (*.ipp) and the disk jobs of the simulated file system, compiled once.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lockstep_sim_source})
-file(STRINGS ${lockstep_sim_source} bodies REGEX "^#include <sim/")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lockstep_sim_sources})
+file(STRINGS src.hpp bodies REGEX "^#include <sim/")
+file(STRINGS folder/src.hpp folder_bodies REGEX "^#include <sim/")
+list(APPEND bodies ${folder_bodies})
 set(machine_body "#include <sim/user_machine/impl/machine_runs.ipp>")
 set(tapped_body "#include <sim/service/impl/tapped_node.ipp>")
 set(service_body "#include <sim/service/impl/service_runs.ipp>")

@@ -1,4 +1,5 @@
 // The simulator's function definitions, for separate compilation. See lockstep/base/config.hpp.
+// Those that only a simulated directory needs are in folder/src.hpp.
 #pragma once
 
 #ifndef LOCKSTEP_SEPARATE_COMPILATION
@@ -21,14 +22,7 @@
 #include <sim/disk/impl/sim_disk_power.ipp>
 #include <sim/disk/impl/sim_file_system.ipp>
 #include <sim/faults/impl/call_faults.ipp>
-#include <sim/folder/checkers/impl/feed_listing.ipp>
-#include <sim/folder/checkers/impl/ignored_files.ipp>
-#include <sim/folder/users/impl/choose_edit.ipp>
-#include <sim/folder/users/impl/feed_client.ipp>
-#include <sim/folder/users/impl/private_user.ipp>
 #include <sim/folder/users/impl/rights_edits.ipp>
-#include <sim/folder/users/impl/sim_user.ipp>
-#include <sim/folder/users/impl/user_edits.ipp>
 #include <sim/network/impl/sim_network.ipp>
 #include <sim/service/impl/service_runs.ipp>
 #include <sim/service/impl/tapped_node.ipp>

@@ -1,5 +1,6 @@
 // The status, the metrics and the changes of members of a `cluster`, for its operator: docs/http_api.md.
 // Needs Linux and Boost.JSON: link it, or include <boost/json/src.hpp> in one source.
+// With lockstep::compiled_cluster_port, this header reads neither Beast nor Boost.JSON.
 #pragma once
 
 #include <lockstep/os/platform.hpp>
@@ -8,15 +9,11 @@
 #error "cluster_port needs Linux, and a build without LOCKSTEP_PORTABLE: see docs/installing.md"
 #else
 
-#include <lockstep/admin/http_server.hpp>
 #include <lockstep/cluster.hpp>
-#include <lockstep/cluster/http/machine_routes.hpp>
-#include <lockstep/os/asio_runtime.hpp>
+#include <lockstep/cluster/http/machine_port.hpp>
 
 #include <cstdint>
-#include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace lockstep {
@@ -35,25 +32,10 @@ struct cluster_port {
 
     /// For async_serve(). After an error, nothing listens.
     result<access> open(embed::hosted_cluster& node) const {
-        if (!node.place.runtime) return make_error_code(errc::unsupported);
-        if (node.server) return make_error_code(errc::already_exists);
-        auto react = [routes = detail::machine_routes(node, hosts)](const detail::http_request& asked,
-                                                                    detail::admin_caller caller) mutable {
-            return routes.react(asked, caller);
-        };
-        const auto opened = std::make_shared<server>(node.place.runtime->context(), std::move(react), "changes");
-        if (!address.empty()) LOCKSTEP_TRY(detail::listen_at_ip(*opened, address, insecure));
-        LOCKSTEP_TRY(opened->listen_in(node.place.directory));
-        node.server = opened;
-        return access{opened->endpoint().port()};
+        const auto port = detail::open_machine_port(node, address, insecure, hosts);
+        if (!port) return port.error();
+        return access{*port};
     }
-
-private:
-    /// A node that has removed itself stops at once, and its answer must still leave.
-    struct server : detail::http_server {
-        using http_server::http_server;
-        ~server() { stop_and_dismiss(); }
-    };
 };
 
 }  // namespace lockstep

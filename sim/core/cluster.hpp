@@ -214,10 +214,10 @@ protected:
     void disk_changed(node_id id, const std::string& path) { idle_.disk_changed(id, path); }
 
     /// Records that a node applied an entry. `state` is the digest of the resulting state.
-    void applied(node_id id, const raft::entry& e, std::uint64_t state) {
+    void applied(node_id id, const raft::entry& e, std::uint64_t state, command_speaker speaker = words_of_numbered) {
         if (states_) {
             states_->applied(id, e.index);
-            hooks_.trace->record(trace_lane::of(id), traced::apply, words_of(e),
+            hooks_.trace->record(trace_lane::of(id), traced::apply, words_of(e, speaker),
                                  trace_values().add("index", e.index.value).add("term", e.term.value),
                                  trace_values().add("applied", e.index.value));
         }

@@ -5,7 +5,7 @@
 #include <sim/computer/machine.hpp>
 #include <sim/computer/sim_transport.hpp>
 #include <sim/core/server_tunables.hpp>
-#include <sim/folder/users/sim_user.hpp>
+#include <sim/folder/users/planned_edit.hpp>
 #include <sim/groups/host_tunables.hpp>
 #include <sim/replicated/operations.hpp>
 #include <sim/user_machine/machine_flaw.hpp>

@@ -1,4 +1,5 @@
 // The only translation unit that instantiates the simulated folder node.
+#include <sim/folder/command_words.hpp>
 #include <sim/folder/folder_cluster.hpp>
 
 #include <sim/core/cluster.hpp>
@@ -454,7 +455,7 @@ private:
         auto p = std::make_shared<folder_program>(std::move(o), s, tell);
         p->node.on_applied = [this, id](const raft::entry& e, const folder::tree& tree) {
             standings_.forget(id);
-            applied(id, e, tree.digest());
+            applied(id, e, tree.digest(), words_of_folder_command);
             last_applied_[id] = e.index;
             if (!has_files(id)) return;
             inspector_.applied(e.index);

@@ -24,8 +24,11 @@ struct message_words {
 LOCKSTEP_DECL message_words words_of(const raft::message& m);
 /// Describes a frame between nodes. A frame that cannot be decoded gets the type "unreadable".
 LOCKSTEP_DECL message_words words_of(const shared_bytes& frame);
+/// Describes a command of a replicated state machine.
+LOCKSTEP_DECL std::string words_of_numbered(const shared_bytes& data);
+using command_speaker = std::string (*)(const shared_bytes& data);
 /// Describes the effect of a log entry.
-LOCKSTEP_DECL std::string words_of(const raft::entry& e);
+LOCKSTEP_DECL std::string words_of(const raft::entry& e, command_speaker words_of_command);
 
 /// Records a send. Returns the event id to pass to trace_received() or trace_lost().
 template <class Message>

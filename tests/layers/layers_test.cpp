@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <sstream>
 
 using namespace lockstep::layers;
@@ -77,6 +78,29 @@ TEST_CASE("a program with only a cluster reads no header of the directory or of 
     CHECK(headers > 100);
 }
 
+// One type describes the scenarios of all workloads. So it holds a directory's options, and its parser checks edits.
+TEST_CASE("a program that simulates only a cluster reads no more of the directory than its options", "[layers]") {
+    std::size_t bodies = 0;
+    for (const std::string& file : parse_dependencies(read(dependency_dir / "only_sim.d"))) {
+        INFO(file);
+        const std::string path = fs::path(file).lexically_relative(source_dir).generic_string();
+        if (path.starts_with("include/") && wing_of(path) == wing::directory) CHECK(path.ends_with("/options.hpp"));
+        if (!path.starts_with("sim/") || !path.ends_with(".ipp")) continue;
+        if (path.starts_with("sim/folder/")) CHECK(path.ends_with("/rights_edits.ipp"));
+        ++bodies;
+    }
+    CHECK(bodies > 10);
+}
+
+TEST_CASE("a program with TLS and a compiled port reads no Beast, Boost.JSON or OpenSSL", "[layers]") {
+    const auto files = parse_dependencies(read(dependency_dir / "only_port.d"));
+    CHECK(files.size() > 100);
+    for (const std::string& file : files) {
+        INFO(file);
+        for (const char* heavy : {"/boost/beast", "/boost/json", "/openssl/"}) CHECK(file.find(heavy) == file.npos);
+    }
+}
+
 TEST_CASE("simulated code uses no real clock, randomness, threads or nondeterministic order", "[layers]") {
     for (const auto& path : all_sources()) CHECK(joined(check_names(path, read(source_dir / path))) == "");
 }
@@ -84,7 +108,7 @@ TEST_CASE("simulated code uses no real clock, randomness, threads or nondetermin
 TEST_CASE("transitive includes obey the layer table", "[layers]") {
     std::size_t areas = 0;
     for (const auto& item : fs::directory_iterator(dependency_dir)) {
-        if (item.path().extension() != ".d" || item.path().stem() == "only_raft") continue;
+        if (item.path().extension() != ".d" || item.path().stem().string().starts_with("only_")) continue;
         const auto files = parse_dependencies(read(item.path()));
         CHECK(files.size() > 10);
         std::string area = item.path().stem().string();
@@ -95,24 +119,19 @@ TEST_CASE("transitive includes obey the layer table", "[layers]") {
     CHECK(areas >= 4);
 }
 
-TEST_CASE("src.hpp or tls_src.hpp includes every .ipp file", "[layers]") {
-    for (const auto& [source, folder, prefix] :
-         {std::tuple{"include/lockstep/src.hpp", "include", "include/"}, std::tuple{"sim/src.hpp", "sim", ""}}) {
-        std::vector<std::string> bodies;
-        for (const auto& path : sources_under(folder))
-            if (path.ends_with(".ipp")) bodies.push_back(path.substr(std::string(prefix).size()));
-        if (bodies.empty()) continue;
-        for (const auto& body : bodies) {
-            if (body.find("embed/impl/standard_") != body.npos) {  // the nodes are sources of compiled targets
-                CHECK(read(source_dir / "include/compiled.cmake").find(body) != std::string::npos);
-                continue;
-            }
-            const bool needs_libssl = body.starts_with("lockstep/os/impl/tls_");
-            const auto collected =
-                includes_of(read(source_dir / (needs_libssl ? "include/lockstep/tls_src.hpp" : source)));
-            INFO(source << " must include <" << body << '>');
-            CHECK(std::count(collected.begin(), collected.end(), body) == 1);
-        }
+TEST_CASE("each .ipp file is compiled once under separate compilation", "[layers]") {
+    std::vector<std::string> collected;
+    for (const char* source : {"include/lockstep/src.hpp", "sim/src.hpp", "sim/folder/src.hpp"})
+        std::ranges::copy(includes_of(read(source_dir / source)), std::back_inserter(collected));
+    const auto with_libssl = includes_of(read(source_dir / "include/lockstep/tls_src.hpp"));
+    const std::string targets = read(source_dir / "include/compiled.cmake");
+    for (std::string body : all_sources()) {
+        if (!body.ends_with(".ipp")) continue;
+        if (body.starts_with("include/")) body.erase(0, body.find('/') + 1);
+        INFO(body);
+        const bool has_own_target = body.find("embed/impl/standard_") != body.npos || body.ends_with("_port.ipp");
+        if (has_own_target) CHECK(targets.find(body) != targets.npos);
+        else CHECK(std::ranges::count(body.starts_with("lockstep/os/impl/tls_") ? with_libssl : collected, body) == 1);
     }
 }
 

@@ -40,7 +40,8 @@ endforeach()
 
 # The commands for a service that replicates a state machine.
 add_executable(program_counter service_main.cpp)
-target_link_libraries(program_counter PRIVATE lockstep_standard_tls_cluster lockstep_warnings lockstep_quickest_build)
+target_link_libraries(program_counter
+    PRIVATE lockstep_standard_tls_cluster lockstep_cluster_port lockstep_warnings lockstep_quickest_build)
 add_test(NAME program_cluster_port COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/cluster_port_test.py)
 set_tests_properties(program_cluster_port PROPERTIES TIMEOUT 600 LABELS program COST 1900
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>;SERVICE=$<TARGET_FILE:program_counter>")

@@ -5,6 +5,7 @@
 #include <sim/folder/checkers/granted_rights.hpp>
 #include <sim/folder/checkers/kept_secrets.hpp>
 #include <sim/folder/checkers/provenance.hpp>
+#include <sim/folder/command_words.hpp>
 #include <sim/folder/files_trace.hpp>
 #include <sim/folder/folder_program.hpp>
 #include <sim/folder/folder_status.hpp>
@@ -67,7 +68,7 @@ private:
                                                   [this, &m, who = s.who](const report& r) { reported(m, who, r); });
         p->node.on_applied = [this, id](const raft::entry& e, const folder::tree& tree) {
             standings_.forget(id);
-            applied(id, e, tree.digest());
+            applied(id, e, tree.digest(), words_of_folder_command);
             if (e.kind != raft::entry_kind::command) return;
             if (has_reached(probe::command_written_for_older_program)) {
                 provenance_.allow_old_formats();

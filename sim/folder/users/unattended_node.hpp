@@ -3,7 +3,7 @@
 #pragma once
 
 #include <sim/core/tunables.hpp>
-#include <sim/folder/users/sim_user.hpp>
+#include <sim/folder/users/planned_edit.hpp>
 
 #include <algorithm>
 #include <vector>

@@ -5,7 +5,6 @@
 #include <lockstep/cluster/codec/envelope.hpp>
 #include <lockstep/cluster/machine/command_format.hpp>
 #include <lockstep/cluster/member/commands/session_table.hpp>
-#include <lockstep/folder/codec/command.hpp>
 
 #include <type_traits>
 #include <variant>
@@ -16,14 +15,6 @@ namespace detail {
 inline std::string text_of(log_index i) { return std::to_string(i.value); }
 inline std::string text_of(lockstep::term t) { return std::to_string(t.value); }
 inline std::string position(log_index i, lockstep::term t) { return text_of(i) + " of term " + text_of(t); }
-
-/// Describes an entry of a replicated state machine.
-inline std::string words_of_numbered(const shared_bytes& data) {
-    const auto command = decode_numbered(data, machine_commands_version);
-    if (!command) return "an internal record";
-    const std::string node = "node " + std::to_string(command->origin.value);
-    return command->kind == numbered_command::what::open ? node + " opens its session" : "a command from " + node;
-}
 
 /// A visitor that returns a message's description, and collects its type and other machine-readable fields in `values`.
 struct message_speaker {
@@ -149,21 +140,17 @@ LOCKSTEP_DECL message_words words_of(const shared_bytes& frame) {
     return {std::move(text), std::move(speaker.values)};
 }
 
-LOCKSTEP_DECL std::string words_of(const raft::entry& e) {
-    static constexpr std::string_view operations[] = {
-        "a session begins", "create", "write", "move",  "remove", "set attributes of",
-        "replace",          "purge",  "lock",  "renew", "unlock"};
-    std::string text = "applies " + detail::position(e.index, e.term) + ": ";
-    if (e.kind != raft::entry_kind::command)
-        return text + (e.kind == raft::entry_kind::empty ? "nothing" : "a membership");
-    const auto command = decode_command(e.data);
-    if (!command) return text + detail::words_of_numbered(e.data);
-    text += operations[static_cast<std::size_t>(command->what)];
-    if (!command->path.empty()) text += " " + command->path;
-    if (command->size != 0) text += ", " + std::to_string(command->size) + " bytes";
-    if (command->chunked) text += " in chunks";
-    return text + ", by node " + std::to_string(command->session.node.value) + " (" +
-           std::to_string(command->session.number) + "." + std::to_string(command->sequence) + ")";
+LOCKSTEP_DECL std::string words_of_numbered(const shared_bytes& data) {
+    const auto command = decode_numbered(data, machine_commands_version);
+    if (!command) return "an internal record";
+    const std::string node = "node " + std::to_string(command->origin.value);
+    return command->kind == numbered_command::what::open ? node + " opens its session" : "a command from " + node;
+}
+
+LOCKSTEP_DECL std::string words_of(const raft::entry& e, command_speaker words_of_command) {
+    const std::string text = "applies " + detail::position(e.index, e.term) + ": ";
+    if (e.kind == raft::entry_kind::command) return text + words_of_command(e.data);
+    return text + (e.kind == raft::entry_kind::empty ? "nothing" : "a membership");
 }
 
 }  // namespace lockstep::sim

@@ -1,4 +1,5 @@
-# A standalone project with one program for each compiled part of an installed copy. Each links that part alone.
+# A standalone project with one program for each compiled part of an installed copy. Each links that part alone,
+# except that the cluster with TLS also has a port.
 cmake_minimum_required(VERSION 4.4)
 project(parts_consumer LANGUAGES CXX)
 
@@ -14,6 +15,11 @@ foreach(part cluster tls_cluster folder tls_folder sim)
     add_test(NAME ${part} COMMAND ${part} ${CMAKE_CURRENT_BINARY_DIR}/${part}_data)
     set_tests_properties(${part} PROPERTIES TIMEOUT 120)
 endforeach()
+
+target_link_libraries(tls_cluster PRIVATE lockstep::compiled_cluster_port)
+target_compile_definitions(tls_cluster PRIVATE WITH_PORT)
+file(CONFIGURE OUTPUT boost_json.cpp CONTENT "#include <boost/json/src.hpp>\n" @ONLY)
+target_sources(tls_cluster PRIVATE ${PROJECT_BINARY_DIR}/boost_json.cpp)
 
 # check_archives(PART ARCHIVE...): a program with this part waits for exactly these archives.
 function(check_archives part)
@@ -32,4 +38,6 @@ function(check_archives part)
 endfunction()
 check_archives(cluster cluster common)
 check_archives(tls_cluster tls_cluster tls common)
+check_archives(cluster_port cluster_port common)
+check_archives(sim sim common)
 check_archives(folder folder folder_bodies common)

@@ -6,6 +6,9 @@
 #else
 #include <sim/core/scenario.hpp>
 #endif
+#ifdef WITH_PORT
+#include <lockstep/cluster_port.hpp>
+#endif
 #ifdef WITH_TLS
 #include <lockstep/tls_policies.hpp>
 #endif
@@ -40,6 +43,9 @@ int main(int, char** argv) {
 #if defined(WITH_CLUSTER)
     lockstep::cluster<echo, policies> node(boost::asio::system_executor(), {lockstep::node_id(1), argv[1]});
     node.async_start(use_future).get();
+#ifdef WITH_PORT
+    if (node.async_serve(lockstep::cluster_port{.address = "127.0.0.1:0"}, use_future).get().port == 0) return 1;
+#endif
     return node.async_apply(7, use_future).get() == 7 ? 0 : 1;
 #elif defined(WITH_FOLDER)
     lockstep::node_options options;

@@ -4,16 +4,6 @@
 
 namespace lockstep::sim {
 
-LOCKSTEP_DECL std::vector<planned_edit> draw_edits(const world& w, node_id node, const user_options& options,
-                                                   duration end) {
-    random_generator random = w.fork("edits", node.value);
-    std::vector<planned_edit> edits;
-    for (duration at = draw(random, duration(1000), options.pause_max); at < end;
-         at += draw(random, duration(1000), options.pause_max))
-        edits.push_back({at, node, edits.size() + 1, 0, {}});
-    return edits;
-}
-
 LOCKSTEP_DECL sim_user::sim_user(world& w, sim_disk& disk, node_id node, edit_history& history, user_options options)
     : world_(w), disk_(disk), node_(node), history_(history), options_(std::move(options)),
       random_(w.fork("user", node.value)), at_calls_(w.fork("user at calls", node.value)) {
