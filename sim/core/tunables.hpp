@@ -53,7 +53,7 @@ struct tunables {
     /// Odds that a file refuses leases, so that nodes cannot detect its writers; 0: never.
     std::uint64_t leases_refused_one_in = 0;
     policy_options policies;  ///< log and watcher options of every node
-    /// Nodes start as release 0.1, or with keys as 0.2, and are upgraded one by one within this time; 0: no upgrades.
+    /// For check_upgrade(): the nodes get the newer machine one by one within this time; 0: no upgrades.
     duration upgraded_max{};
     replicated_options members;                ///< options of a replicated state machine that `node` does not cover
     duration stamp_grain{1};                   ///< timestamp resolution on `coarse_disks`
@@ -97,7 +97,6 @@ struct tunables {
     std::uint64_t preferred_leader = 0;
     std::uint64_t rival_leader = 0;     ///< unless it is 0, the preferred node itself prefers this one
     std::uint64_t unstamped_disks = 0;  ///< on the first N machines, a write through a mapping changes no timestamp
-    std::uint64_t upgraded_from = first_log_format;  ///< the log format of an open cluster before its upgrade
     host_tunables hosts;
     server_tunables servers;
     duration close_time_max{};     ///< see disk_options::close_ns_max
@@ -204,7 +203,7 @@ void for_each_tunable(T& t, F f) {
     number("queue-frames", t.transport.queue_frames_max, 16, 8192);
 
     number("unstamped-disks", t.unstamped_disks, 0, 9);
-    number("upgraded-from", t.upgraded_from, first_log_format, newest_log_format);
+    time("failover-within", t.failover_within, duration::zero(), seconds(10));
     number("write-bytes", t.transport.write_bytes, 1, 1 << 20);
     number("strangers-max", t.transport.strangers_max, 8, 64);
 
@@ -392,7 +391,6 @@ void for_each_tunable(T& t, F f) {
     flag("certificates", t.certificates);
     flag("gone-reports", t.policies.reports_gone);
     number("false-gone-one-in", t.policies.false_gone_one_in, 0, 1000);
-    time("failover-within", t.failover_within, duration::zero(), seconds(10));
     flag("local-accounts", t.servers.local_accounts);
 }
 

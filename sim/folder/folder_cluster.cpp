@@ -4,7 +4,6 @@
 
 #include <sim/core/cluster.hpp>
 #include <sim/faults/mount_keeper.hpp>
-#include <sim/faults/upgrade_plan.hpp>
 #include <sim/faults/wrong_options.hpp>
 #include <sim/folder/checkers/absent_files.hpp>
 #include <sim/folder/checkers/barrier_promise.hpp>
@@ -371,7 +370,6 @@ private:
     void begin_workload() override {
         if (what_.tuned.servers.vanish_after != duration::zero()) let_accounts_vanish();
         if (what_.tuned.witnesses != 0 || what_.tuned.node.rest_after != duration::zero()) keep_asking_peers();
-        upgrades_.begin(machines());
         locks_.start(machines(), history_, root_path);
         look_after_held();
         if (what_.tuned.node.history.enabled) past_.start();
@@ -421,7 +419,6 @@ private:
         }
         if (what_.tuned.history_bytes_max != 0) o.history.bytes_max = what_.tuned.history_bytes_max;
         if (what_.tuned.polling) o.watcher = watcher_choice::polling;
-        o.log_format = std::min(o.log_format, upgrades_.log_format_of(id));
         o.listen = address_of(id.value);
         o.peers = peers_of(id.value);
         what_.tuned.servers.configure(o);
@@ -431,7 +428,6 @@ private:
 
     std::shared_ptr<folder_program> make_program(machine& m, node_system& s) override {
         const node_id id = m.id();
-        if (what_.keys && !members().has_joined(id) && may_write_newest_format()) upgrade_newcomer(id);
         node_options o = options_of(id);
         takers_.starting(id, o);
         o.only = parts_.start(id);
@@ -461,9 +457,6 @@ private:
             inspector_.applied(e.index);
             note_recovery(id);
             folders_.applied(id, e, tree);
-            if (!history_.allows_sticky_bits(id) &&
-                program_of(id)->core()->committed_configuration().value.log_format >= revival_log_format)
-                history_.allow_sticky_bits(id);
             if (what_.tuned.node.history.enabled)
                 owed_.applied(id, e.index, tree, program_of(id)->core()->base().index);
             contents_.entry_applied(id, e);
@@ -485,24 +478,9 @@ private:
             if (what.code) reported(m, who, {report::level::error, "does not start: " + what.text});
             if (what.code && directories_.lacked_root(m.id(), began)) without_root(m);
             else if (is_mistaken && (what.code == errc::wrong_cluster || what.code == errc::removed)) begin_anew(m);
-            else if (what.code == errc::newer_format && upgrade_newcomer(m.id())) begin_anew(m);
             else if (!admin_.started(m.id(), what)) started(m, who, what);
         });
         return p;
-    }
-
-    /// An earlier release refuses to join a cluster that has raised its log format. The operator then upgrades it.
-    bool upgrade_newcomer(node_id id) { return what_.keys && !members().has_joined(id) && upgrades_.upgrade_now(id); }
-
-    /// An earlier release that joined now could stop at an entry, so the operator installs this one.
-    bool may_write_newest_format() {
-        std::size_t upgraded = 0;
-        for (node_id id(1); id.value <= what_.nodes; ++id) {
-            if (!members().committed().members.contains(id)) continue;
-            if (upgrades_.log_format_of(id) != newest_log_format) return false;
-            ++upgraded;
-        }
-        return upgraded > 1;
     }
 
     bool is_meant_to_stop(machine& m, const std::string& why) override {
@@ -578,10 +556,6 @@ private:
     }
 
     void command_applied(node_id on, log_index index, const folder::command& command, const folder::tree& tree) {
-        if (has_reached(probe::command_written_for_older_program)) {
-            provenance_.allow_old_formats();
-            secrets_.allow_old_formats();
-        }
         takers_.applied(command);
         restored_.applied(command);
         judge_stand_ins(index, command, tree);
@@ -677,7 +651,6 @@ private:
         r.content_looks = contents_.majority_looks();
     }
 
-    upgrade_plan upgrades_{w_, what_};
     edit_history history_;
     state_losses losses_;
     std::map<node_id, std::uint64_t> events_missed_before_;  ///< by the earlier processes of each node

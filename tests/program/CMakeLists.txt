@@ -30,7 +30,7 @@ foreach(path size_limit disks/batches
         readers/reader_room web/readiness revival moved_rights secrets start_notice returns links watchers command_line
         disks/boots disks/memory disks/damage disks/power_cuts disks/quirks status_advice history/merge history/conflicts untrack laptop take
         history/restore web/ports withheld joining_files disks/older_copies
-        readers/reader_part failover locks/lock_edits)
+        readers/reader_part failover locks/lock_edits sticky)
     get_filename_component(name ${path} NAME)
     add_test(NAME program_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${path}_test.py)
     set_tests_properties(program_${name} PROPERTIES TIMEOUT 600 LABELS program COST 1900

@@ -70,10 +70,6 @@ private:
             standings_.forget(id);
             applied(id, e, tree.digest(), words_of_folder_command);
             if (e.kind != raft::entry_kind::command) return;
-            if (has_reached(probe::command_written_for_older_program)) {
-                provenance_.allow_old_formats();
-                secrets_.allow_old_formats();
-            }
             if (const auto command = decode_command(e.data)) {
                 provenance_.applied(e.index, *command, tree);
                 secrets_.applied(e.index, *command, tree);
@@ -130,7 +126,6 @@ private:
             node_of(id).stop();
             provenance_.stopped_cleanly(id);
         },
-        [this] { return has_reached(probe::command_written_for_older_program); },
         common_parts(),
         what_.tuned.node.hide_conflicts};
     played_story played_;
