@@ -388,9 +388,9 @@ TEST_CASE("a node that is asked for its progress answers at once, with what it w
     host.synced = log_index(3);
     host.waits = "its directory, which is gone";
     fake_barriers answers = host.make_barriers();
-    answers.handle(node_id(2), synced_query{7, {}});
+    answers.handle(node_id(2), progress_query{});
     REQUIRE(host.sent.size() == 1);
-    CHECK(host.sent[0] == std::pair(node_id(2), envelope_body(synced_report{7, log_index(3), host.waits})));
+    CHECK(host.sent[0] == std::pair(node_id(2), envelope_body(to_wire(progress_report{log_index(3), host.waits}))));
 }
 
 TEST_CASE("a node tries an unwritable path once more before it names the path to a barrier") {
@@ -460,7 +460,7 @@ TEST_CASE("a node that stays without a leader says so when it is asked for its p
     const auto waits_after = [&](duration time) {
         host.at += time;
         answers.turn();
-        answers.handle(node_id(2), synced_query{7, {}});
+        answers.handle(node_id(2), progress_query{});
         return std::get<synced_report>(host.sent.back().second).unwritable;
     };
     host.leads = no_node;
@@ -496,14 +496,19 @@ TEST_CASE("a follower answers for the path that the leader has sent ahead of its
     host.synced = log_index(1);
     host.unwritable = "spool/queue";
     fake_barriers follower = host.make_barriers();
+    const auto deliver = [](fake_barriers& to, const synced_report& wire) {
+        from_wire(wire, [&](const auto& m) {
+            if constexpr (requires { to.handle(node_id(2), m); }) to.handle(node_id(2), m);
+        });
+    };
     const auto& note = std::get<synced_report>(a.host.sent.at(0).second);
     const auto& query = std::get<synced_query>(a.host.sent.at(1).second);
 
     follower.handle(node_id(2), query);
     CHECK(host.sent.empty());
-    follower.handle(node_id(2), note);
+    deliver(follower, note);
     follower.handle(node_id(2), query);
-    a.barriers_.handle(node_id(2), std::get<synced_report>(host.sent.at(0).second));
+    deliver(a.barriers_, std::get<synced_report>(host.sent.at(0).second));
     a.barriers_.turn();
     REQUIRE(a.results.size() == 1);
     CHECK(a.results[0].ok);
@@ -513,7 +518,7 @@ TEST_CASE("the arrival of a path counts for no barrier with another path, with n
     const auto passes = [](const std::string& path, log_index index) {
         asked a(barrier_scope::reachable_nodes, node_id(1), path);
         a.report(3, all);
-        a.barriers_.handle(node_id(2), detail::path_notes::arrival("site", index));
+        a.barriers_.handle(node_id(2), path_arrival{index, "site"});
         a.barriers_.turn();
         return !a.results.empty();
     };

@@ -2,12 +2,11 @@
 #include <tests/catch.hpp>
 
 #include <lockstep/folder/node/report/access_board.hpp>
+#include <lockstep/folder/node/report/top_rights.hpp>
 
 using namespace lockstep;
 using namespace std::chrono_literals;
 using detail::access_board;
-using detail::access_note;
-using detail::top_rights;
 
 namespace {
 
@@ -26,8 +25,7 @@ std::vector<peer_status> peers_up_to(std::uint64_t last) {
 /// The notes are those of the nodes 1, 2 and so on.
 access_board board_of(const std::vector<access_note>& notes) {
     access_board board;
-    for (std::size_t at = 1; at < notes.size(); ++at)
-        REQUIRE(board.heard(node_id(at + 1), {access_note::report_id, {}, notes[at].text()}));
+    for (std::size_t at = 1; at < notes.size(); ++at) board.heard(node_id(at + 1), notes[at]);
     board.update(self, notes.front(), peers_up_to(notes.size()), {});
     return board;
 }
@@ -87,19 +85,10 @@ TEST_CASE("a peer that connects again gets the access note at once, also at rest
     CHECK(is_sent(22s));
 }
 
-TEST_CASE("an access note is read whole or not at all, and may have further fields") {
-    const access_note note{true, owner_matching::numbers, true, true, {"0750", "0:7", "g:7:r--"}};
-    const std::string text = note.text();
-    CHECK(access_note::read(text) == note);
-    CHECK(access_note::read("z" + text + "later") == note);
-    for (std::size_t size = 0; size < text.size(); ++size) CHECK(!access_note::read(text.substr(0, size)));
-    CHECK(!access_note::read(std::string(top_rights::field_bytes_max, 'z') + text));
-}
-
 TEST_CASE("ACLs are equal whatever their order, and differ even beyond the length of a note") {
     acl_entries list;
     for (std::uint32_t n = 100; n < 150; ++n) list.push_back({acl_tag::user, {n, "user" + std::to_string(n)}, 4});
-    const auto rights = [&] { return top_rights::of(0750, {.acls = file_acls{list}}); };
+    const auto rights = [&] { return detail::top_rights_of(0750, {.acls = file_acls{list}}); };
     const top_rights first = rights();
     CHECK(first.acl.size() <= top_rights::field_bytes_max);
     std::ranges::reverse(list);

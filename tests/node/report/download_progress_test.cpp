@@ -25,7 +25,7 @@ struct node_and_leader {
     std::vector<work_status> tick() {
         const auto question = node.update(own, own.works(), now += 1s);
         has_asked = question.has_value();
-        if (question && answers) node.answered(leader.answer(*question, log_index(100), 80 * mib).value());
+        if (question && answers) node.answered(leader.answer(*question, log_index(100), 80 * mib));
         node_status s = own;
         node.fill(s);
         return s.progress;
@@ -149,10 +149,4 @@ TEST_CASE("behind a leader of an earlier release, the whole size is unknown") {
     const work_status work = both.receives(5);
     CHECK(work.done == 5 * mib);
     CHECK((!work.bytes && !work.left_ms));
-}
-
-TEST_CASE("a malformed question about the size gets no answer") {
-    const download_progress leader;
-    for (const char* text : {"", "1", "1 ", "1 2 3", "-1 2", "18446744073709551615 0"})
-        CHECK(!leader.answer({download_progress::question_id, {}, text}, {}, 0));
 }

@@ -11,8 +11,8 @@ namespace {
 constexpr node_id peer(2);
 const time_point start(1h);
 
-bool is_at(peer_disks& disks, std::uint64_t synced, time_point now) {
-    return disks.answered(peer, {peer_disks::progress_query, log_index(synced), {}}, now);
+void is_at(peer_disks& disks, std::uint64_t synced, time_point now) {
+    disks.answered(peer, progress_report{log_index(synced), {}}, now);
 }
 
 }  // namespace
@@ -21,7 +21,7 @@ TEST_CASE("a disk is behind since the commit of the first entry that it lacks") 
     peer_disks disks;
     CHECK_FALSE(disks.synced(peer));
     disks.asked(log_index(10), start);
-    CHECK(is_at(disks, 10, start));
+    is_at(disks, 10, start);
     CHECK(disks.synced(peer) == log_index(10));
     CHECK_FALSE(disks.behind_since(peer));
     disks.asked(log_index(11), start + 1s);
@@ -45,12 +45,6 @@ TEST_CASE("a disk that loses an old file is behind since then, not since that fi
     CHECK(disks.behind_since(peer) == start + 100s);
 }
 
-TEST_CASE("answers to the queries of barriers are not consumed") {
-    peer_disks disks;
-    CHECK_FALSE(disks.answered(peer, {1, log_index(3), {}}, start));
-    CHECK_FALSE(disks.synced(peer));
-}
-
 TEST_CASE("after a million commits, the start of a long or a short lag is known within ten seconds") {
     constexpr std::uint64_t last = 1'000'000;
     for (const std::uint64_t synced : {std::uint64_t{0}, last - 100}) {
@@ -72,7 +66,7 @@ TEST_CASE("the unwritable path of a peer is reported until its disk is in sync")
     disks.asked(log_index(10), start);
     is_at(disks, 9, start);
     CHECK(disks.unwritable(peer).empty());
-    disks.answered(peer, {peer_disks::trouble_query, log_index(9), "a: permission denied"}, start);
+    disks.answered(peer, trouble_report{log_index(9), "a: permission denied"}, start);
     is_at(disks, 9, start);
     CHECK(disks.unwritable(peer) == "a: permission denied");
     is_at(disks, 10, start);
@@ -81,7 +75,7 @@ TEST_CASE("the unwritable path of a peer is reported until its disk is in sync")
 
 TEST_CASE("the reason why a peer waits is reported until it works again") {
     peer_disks disks;
-    disks.answered(peer, {peer_disks::progress_query, log_index(9), "its directory, which is gone"}, start);
+    disks.answered(peer, progress_report{log_index(9), "its directory, which is gone"}, start);
     CHECK(disks.waiting_for(peer) == "its directory, which is gone");
     is_at(disks, 9, start);
     CHECK(disks.waiting_for(peer).empty());
@@ -89,8 +83,8 @@ TEST_CASE("the reason why a peer waits is reported until it works again") {
 
 TEST_CASE("a node is blocked since its first report of a reason, even if the reason changes") {
     peer_disks disks;
-    disks.answered(peer, {peer_disks::progress_query, log_index(1), "a leader"}, start);
-    disks.answered(peer, {peer_disks::progress_query, log_index(1), "its directory"}, start + 1s);
+    disks.answered(peer, progress_report{log_index(1), "a leader"}, start);
+    disks.answered(peer, progress_report{log_index(1), "its directory"}, start + 1s);
     CHECK(disks.blocked(peer, start + 5s) == 5s);
     is_at(disks, 1, start + 6s);
     CHECK(disks.blocked(peer, start + 7s) == 0s);

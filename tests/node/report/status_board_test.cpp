@@ -28,7 +28,11 @@ struct noting_node {
     bool tells(noting_node& other, duration at, bool rests = false) {
         board.update(status(at), time_point(at));
         const auto note = board.note_for(other.own.id, rests);
-        return note && other.board.heard(own.id, *note, time_point(at));
+        if (!note) return false;
+        from_wire(*note, [&](const auto& m) {
+            if constexpr (requires { m.transfers; }) other.board.heard(own.id, m, time_point(at));
+        });
+        return true;
     }
 
     status_board board;
@@ -101,20 +105,9 @@ TEST_CASE("a rate counts neither the chunks that were there before, nor the dist
     CHECK(after(26s, 10).rate == 0);
 }
 
-TEST_CASE("notes are small and rare, and malformed ones are refused") {
-    using namespace std::string_literals;
+TEST_CASE("an unchanged note is seldom repeated") {
     noting_node first(1), second(2);
     CHECK(first.tells(second, 1s));
     CHECK(!first.tells(second, 2s));
     CHECK(first.tells(second, 6s));
-
-    status_note note{"a", {{7, node_id(2), 9, 3, "b\n\xff"}}};
-    const std::string text = note.text();
-    CHECK(text == "a\0007\0002\0009\0003\0b\n\xff\0"s);
-    for (std::size_t size = 3; size < text.size(); ++size) CHECK(!status_note::read(text.substr(0, size)));
-    note.transfers.resize(1000);
-    CHECK(note.text().size() < 2 * status_note::full_bytes);
-    CHECK(status_note::read(note.text()));
-    note.transfers[0].arrived = 10;
-    CHECK(!status_note::read(note.text()));
 }

@@ -8,32 +8,15 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/cluster/codec/envelope.hpp>
+#include <lockstep/cluster/codec/rest_note.hpp>
 
 #include <algorithm>
 #include <chrono>
-#include <cstdint>
 #include <map>
-#include <optional>
 #include <utility>
 #include <variant>
 
 namespace lockstep {
-
-/// Travels as a synced_report. Format: docs/internals/formats/messages.md.
-enum class rest_note : std::uint8_t {
-    wake = 0,   ///< goes ahead of the message that ends a rest, which may be long and delay heartbeats
-    offer = 1,  ///< the sender does with few heartbeats for link_rests::offer_life
-};
-inline constexpr std::uint64_t rest_note_id = ~std::uint64_t{0} - 30;
-
-inline synced_report as_report(rest_note note) {
-    return {rest_note_id, log_index(static_cast<std::uint64_t>(note)), {}};
-}
-inline std::optional<rest_note> rest_note_in(const envelope_body& message) {
-    const auto* const report = std::get_if<synced_report>(&message);
-    if (!report || report->id != rest_note_id) return std::nullopt;
-    return *report == as_report(rest_note::offer) ? rest_note::offer : rest_note::wake;
-}
 
 /// Whether nodes exchange this message also while nothing happens.
 inline bool is_routine(const envelope_body& message) {

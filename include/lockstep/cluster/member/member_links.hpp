@@ -125,7 +125,7 @@ public:
 
     bool send(node_id to, const envelope_body& message, channel on) {
         const bool is_use = rests_.is_enabled() && !is_routine(message) && is_connected(to);
-        if (is_use && wake(to)) transmit(to, as_report(rest_note::wake), channel::urgent);
+        if (is_use && wake(to)) transmit(to, to_wire(rest_note::wake), channel::urgent);
         return transmit(to, message, on);
     }
 
@@ -196,7 +196,7 @@ public:
                 set_resting(peer, true);
         }
         if (!members.is_voter(options_.id) && rests_.try_offer(leader, rt_.now()))
-            transmit(leader, as_report(rest_note::offer), channel::urgent);
+            transmit(leader, to_wire(rest_note::offer), channel::urgent);
     }
 
     /// As in `measures_links`. Other transports know neither.

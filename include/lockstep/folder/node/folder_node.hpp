@@ -4,6 +4,7 @@
 //   watcher ──► hints ──► folder_mirror ──► folder_session ──► member
 #pragma once
 
+#include <lockstep/cluster/codec/folder_wire.hpp>
 #include <lockstep/cluster/member/member.hpp>
 #include <lockstep/folder/mirror/barrier/barriers.hpp>
 #include <lockstep/folder/mirror/folder_mirror.hpp>
@@ -225,8 +226,7 @@ public:
     void ask_peers() {
         if (!member_.core()) return;
         if (reporter_.ask_peers())
-            for (const node_id peer : member_.members().peers())
-                barriers_.handle(peer, synced_query{peer_disks::progress_query, {}});
+            for (const node_id peer : member_.members().peers()) barriers_.handle(peer, progress_query{});
         if (!reporter_.is_note_due()) return;
         const node_status own = status();
         reporter_.measure(own);
@@ -310,7 +310,8 @@ private:
         callbacks.digest = [this] { return committed().digest(); };
         callbacks.install = [this](const raft::install_request& wanted) { tree_.fetch(wanted); };
         callbacks.message = [this](node_id from, envelope_body& body) {
-            std::visit([&](auto& message) { this->handle(from, message); }, body);
+            const auto pass_on = [&](const auto& message) { this->handle(from, message); };
+            std::visit([&](const auto& received) { from_wire(received, pass_on); }, body);
         };
         callbacks.intercept = [this](raft::message m) { tree_.pass(std::move(m)); };
         callbacks.peer_up = [this](node_id peer) { tree_.exchange().reachable(peer); };
@@ -561,18 +562,15 @@ private:
 
     // --- messages of other members -----------------------------------------------------------------------------------
 
-    void handle(node_id from, const synced_report& r) {
-        if (locks_.takes(from, r) || pace_.takes(from, r) || reporter_.takes_note(from, r)) return;
-        if (!tree_.takes(from, r) && !reporter_.takes_progress(from, r)) barriers_.handle(from, r);
-    }
-    void handle(node_id from, const synced_query& q) {
-        if (!tree_.takes(from, q)) barriers_.handle(from, q);
-    }
     /// Passes a message to the part that can handle it.
     template <class Message>
     void handle(node_id from, const Message& m) {
         if constexpr (requires { tree_.handle(from, m); }) tree_.handle(from, m);
         else if constexpr (requires { barriers_.handle(from, m); }) barriers_.handle(from, m);
+        else if constexpr (requires { locks_.handle(from, m); }) locks_.handle(from, m);
+        else if constexpr (requires { pace_.handle(from, m); }) pace_.handle(from, m);
+        else if constexpr (requires { reporter_.handle(from, m); }) reporter_.handle(from, m);
+        else static_assert(!folder_message<Message>, "no part handles this message");
     }
 
     // --- time -------------------------------------------------------------------------------------------------------

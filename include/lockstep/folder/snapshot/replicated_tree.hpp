@@ -176,9 +176,10 @@ public:
     void handle(node_id from, const chunk_query& q) {
         keeper_.snapshots().logged().keep_asked_for(q.chunks, [this, from, q] { keeper_.handle(from, q); });
     }
-    /// Returns false if the message is neither about purges nor about spares.
-    bool takes(node_id from, const synced_query& q) { return history_.handle(from, q) || spares_.handle(from, q); }
-    bool takes(node_id from, const synced_report& r) { return history_.handle(from, r) || spares_.handle(from, r); }
+    void handle(node_id from, const purged_query& q) { history_.handle(from, q); }
+    void handle(node_id from, const purged_report& r) { history().purging().purged(from, r.purged, r.left); }
+    void handle(node_id from, const spares_query& q) { spares_.handle(from, q); }
+    void handle(node_id from, const spares_report& r) { spares_.service().peer_synced(from, {r.up_to, r.lacking}); }
     void handle(node_id from, const chunk_answer& a) { keeper_.handle(from, a); }
     void handle(node_id from, const holdings_query& q) { history_.handle(from, q); }
     void handle(node_id from, const holdings_answer& a) { history().peer_holds(from, a); }

@@ -3,6 +3,7 @@
 
 #include <lockstep/base/member_kind.hpp>
 #include <lockstep/base/sha256.hpp>
+#include <lockstep/cluster/codec/folder_wire.hpp>
 #include <lockstep/cluster/codec/node_messages.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/transfer/holdings_server.hpp>
@@ -34,9 +35,6 @@ struct tree_history_callbacks {
 template <class Member, class State, runtime Runtime, file_system FileSystem, class Keeper>
 class tree_history final : history::host {
 public:
-    /// The id of a synced_query that asks up to which index a node has carried out the purges.
-    static constexpr std::uint64_t purged_query = ~std::uint64_t{1};
-
     tree_history(Member& member, State& state, Runtime& rt, FileSystem& fs, Keeper& keeper, spares::service& spared,
                  const history::options& limits, const std::string& directory, tree_history_callbacks callbacks)
         : member_(member), state_(state), rt_(rt), fs_(fs), keeper_(keeper), spares_(spared),
@@ -92,15 +90,8 @@ public:
         keeper_.exchange().store({{command.hash, command.content}}, stored, is_worth_waiting);
     }
 
-    /// Returns false if the message is not about purges.
-    bool handle(node_id from, const synced_query& q) {
-        if (q.id == purged_query)
-            member_.send(from, synced_report{q.id, service_.purged(), left_by_purge(q.index)}, channel::urgent);
-        return q.id == purged_query;
-    }
-    bool handle(node_id from, const synced_report& r) {
-        if (r.id == purged_query) service_.purging().purged(from, r.synced, r.unwritable);
-        return r.id == purged_query;
+    void handle(node_id from, const purged_query& q) {
+        member_.send(from, to_wire(purged_report{service_.purged(), left_by_purge(q.index)}), channel::urgent);
     }
     void handle(node_id from, const holdings_query& q) { holdings_.handle(from, q); }
 
@@ -124,7 +115,7 @@ private:
         while (const auto due = service_.purging().advance(began, reachable)) {
             if (due->proposal) member_.propose({*due->proposal});
             for (const node_id peer : due->asked)
-                member_.send(peer, synced_query{purged_query, due->index}, channel::urgent);
+                member_.send(peer, to_wire(purged_query{due->index}), channel::urgent);
         }
     }
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/cluster/codec/folder_wire.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/folder/codec/command.hpp>
@@ -17,9 +17,6 @@ namespace lockstep {
 template <class Member, class State, runtime Runtime, file_system FileSystem, class Keeper>
 class tree_spares final : spares::host {
 public:
-    /// The id of a synced_query that asks up to which index a peer has the large contents.
-    static constexpr std::uint64_t spares_query = ~std::uint64_t{0} - 8;
-
     tree_spares(Member& member, State& state, Runtime& rt, FileSystem& fs, Keeper& keeper, spares::directory& mirror,
                 const spares::settings& limits)
         : member_(member), state_(state), rt_(rt), fs_(fs), keeper_(keeper),
@@ -61,7 +58,7 @@ public:
         }
         const auto& founding = member_.records().identity().founding;
         const spares::detail::output out = service_->turn(founding ? founding->cluster : cluster_id{});
-        for (const node_id peer : out.asked) member_.send(peer, synced_query{spares_query, {}}, channel::urgent);
+        for (const node_id peer : out.asked) member_.send(peer, to_wire(spares_query{}), channel::urgent);
         keeper_.released(out.released_bytes);
         if (out.wants_collection) keeper_.collector().hurry();
         return out.doubts_edits;
@@ -88,16 +85,9 @@ public:
         diff(committed(), next, [this](entry_id, const auto* before, const auto*) { service_->removed(before); });
     }
 
-    /// Returns false if the message is not about spares.
-    bool handle(node_id from, const synced_query& q) {
-        if (q.id != spares_query) return false;
+    void handle(node_id from, const spares_query&) {
         const spares::held_versions held = service_->held();
-        member_.send(from, synced_report{q.id, held.up_to, held.lacking_text()}, channel::urgent);
-        return true;
-    }
-    bool handle(node_id from, const synced_report& r) {
-        if (r.id == spares_query) service_->peer_synced(from, spares::held_versions::parse(r.synced, r.unwritable));
-        return r.id == spares_query;
+        member_.send(from, to_wire(spares_report{held.up_to, held.lacking}), channel::urgent);
     }
 
     bool allows_thin_files() const override {

@@ -7,8 +7,8 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
+#include <lockstep/cluster/codec/folder_messages.hpp>
 #include <lockstep/cluster/codec/node_messages.hpp>
-#include <lockstep/folder/mirror/barrier/path_notes.hpp>
 
 #include <charconv>
 #include <cstdint>
@@ -97,10 +97,9 @@ public:
         }
     }
 
-    /// Call with a path_notes::arrival() of node `from`.
-    void arrived(node_id from, const synced_report& note) {
+    void arrived(node_id from, const path_arrival& arrival) {
         for (const auto& [number, open] : open_)
-            if (detail::path_notes::is_arrival(note, open.path, open.index)) report(from, number, open.index, {});
+            if (arrival.covers(open.path, open.index)) report(from, number, open.index, {});
     }
 
     struct verdict {

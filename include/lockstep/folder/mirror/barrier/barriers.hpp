@@ -17,10 +17,10 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/cluster/codec/envelope.hpp>
+#include <lockstep/cluster/codec/folder_wire.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/folder/mirror/barrier/barrier_desk.hpp>
 #include <lockstep/folder/mirror/barrier/left_out.hpp>
-#include <lockstep/folder/mirror/barrier/path_notes.hpp>
 #include <lockstep/folder/mirror/local/status.hpp>
 
 #include <algorithm>
@@ -30,6 +30,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <variant>
 
 namespace lockstep {
 
@@ -115,19 +116,33 @@ public:
             if (open.ask_at != time_point{}) open.ask_at = rt_.now();
     }
 
+    void handle(node_id from, const progress_query&) {
+        send(from, to_wire(progress_report{disk_.synced_index(), obstacle()}));
+    }
+    void handle(node_id from, const life_query&) { send(from, to_wire(life_report{disk_.synced_index(), obstacle()})); }
+    /// Is treated like the query of a barrier. The answer repeats the id, and so arrives as a trouble_report.
+    void handle(node_id from, const trouble_query& q) { handle(from, to_wire(q)); }
+    template <class Query>
+    void handle(node_id from, const path_note<Query>& note) {
+        path_notes_.insert_or_assign(from, note);
+    }
     void handle(node_id from, const synced_query& q) {
-        if (q.index == log_index{}) return send(from, synced_report{q.id, disk_.synced_index(), obstacle()});
-        const std::string path = notes_.take_path(from, q);
+        const std::string path = take_path(from, q);
         if (can_report(q.index)) report({from, q.id}, q.index, path);
     }
     void handle(node_id from, const synced_report& r) {
-        if (notes_.takes(from, r)) return;
-        tell_desk(from, r);
+        desk_.report(from, r.id, r.synced, r.unwritable);
         answered_directly(from, r);
         member_.turn_soon();
     }
+    void handle(node_id from, const path_arrival& arrival) {
+        desk_.arrived(from, arrival);
+        for (auto& [id, open] : open_)
+            if (open.answer && arrival.covers(open.path, *open.index)) open.answer->unconfirmed.erase(from);
+        member_.turn_soon();
+    }
     void handle(node_id from, const barrier_query& q) {
-        const std::string path = notes_.take_path(from, q);
+        const std::string path = take_path(from, q);
         if (member_.is_leader()) ask_all(from, q, path);
     }
     void handle(node_id, const barrier_verdict& v) { answered(v.id, v.state, v.missing, {}); }
@@ -210,8 +225,18 @@ private:
     void send(node_id to, const envelope_body& message) { member_.send(to, message, channel::urgent); }
     template <class Query>
     void send(node_id to, const Query& query, const std::string& path) {
-        if (!path.empty()) send(to, detail::path_notes::ahead_of(query, path));
+        if (!path.empty()) send(to, to_wire(path_note<Query>{query.id, path}));
         send(to, query);
+    }
+    /// The path that a query is about. Empty for the whole directory. Call once for each query.
+    template <class Query>
+    std::string take_path(node_id from, const Query& query) {
+        const auto at = path_notes_.find(from);
+        const auto* const note = at == path_notes_.end() ? nullptr : std::get_if<path_note<Query>>(&at->second);
+        if (!note || note->query_id != query.id) return {};
+        std::string path = note->path;
+        path_notes_.erase(at);
+        return path;
     }
 
     bool keeps_desk() const { return member_.is_leader() || member_.kind() == member_kind::reader; }
@@ -338,10 +363,6 @@ private:
     }
 
     void answered_directly(node_id from, const synced_report& r) {
-        if (detail::path_notes::is_arrival(r))
-            for (auto& [id, open] : open_)
-                if (open.answer && detail::path_notes::is_arrival(r, open.path, *open.index))
-                    open.answer->unconfirmed.erase(from);
         const auto at = open_.find(r.id);
         if (at == open_.end() || !at->second.answer) return;
         final_answer& last = *at->second.answer;
@@ -442,15 +463,10 @@ private:
         if (!is_written && unwritable.empty()) return;
         const log_index synced = disk_.synced_index();
         const bool has_only_path = is_written && synced < index;
-        const synced_report said =
-            has_only_path ? detail::path_notes::arrival(path, index) : synced_report{number, synced, unwritable};
-        if (to == member_.id()) tell_desk(to, said);
-        else send(to, said);
-    }
-
-    void tell_desk(node_id from, const synced_report& r) {
-        if (detail::path_notes::is_arrival(r)) desk_.arrived(from, r);
-        else desk_.report(from, r.id, r.synced, r.unwritable);
+        if (to != member_.id())
+            send(to, has_only_path ? to_wire(path_arrival{index, path}) : synced_report{number, synced, unwritable});
+        else if (has_only_path) desk_.arrived(to, {index, path});
+        else desk_.report(to, number, synced, unwritable);
     }
 
     waiting_report& wait_to_report(const report_key& key, log_index index, const std::string& path) {
@@ -478,7 +494,8 @@ private:
     const Disk& disk_;
     const duration retry_;
     barrier_desk desk_;
-    detail::path_notes notes_;
+    /// The last note of each peer, until its query arrives.
+    std::map<node_id, std::variant<path_note<barrier_query>, path_note<synced_query>>> path_notes_;
     open_map open_;
     std::map<report_key, waiting_report> waiting_reports_;
     std::uint64_t last_ = 0;

@@ -2,7 +2,7 @@
 // afterwards that its program never ran, and the lock would stay for a ttl.
 #pragma once
 
-#include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/cluster/codec/folder_wire.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/folder/node/locks/lock_service.hpp>
@@ -20,7 +20,6 @@ namespace lockstep {
 template <class Member>
 class absent_requesters {
 public:
-    static constexpr std::uint64_t query_id = std::numeric_limits<std::uint64_t>::max() - 20;
     static constexpr duration ask_interval = std::chrono::seconds(1);
     static constexpr duration answer_max = std::chrono::seconds(2);  ///< beyond the round trip
 
@@ -76,7 +75,7 @@ private:
             if (request.ttl() <= ttl_above || asked.contains(node) || !member_.links().is_connected(node)) continue;
             asked.insert(node);
             silent_.try_emplace(node, silence{now});
-            member_.send(node, synced_query{query_id, {}}, channel::urgent);
+            member_.send(node, to_wire(life_query{}), channel::urgent);
         }
     }
 

@@ -8,6 +8,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/member_kind.hpp>
 #include <lockstep/base/probe.hpp>
+#include <lockstep/cluster/codec/folder_wire.hpp>
 #include <lockstep/cluster/member/member_change.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/member/start/new_cluster.hpp>
@@ -21,7 +22,6 @@
 #include <lockstep/folder/node/locks/lock_expiry.hpp>
 #include <lockstep/folder/node/locks/lock_lease.hpp>
 #include <lockstep/folder/node/locks/lock_service.hpp>
-#include <lockstep/folder/node/locks/renewal_note.hpp>
 #include <lockstep/folder/tree/apply.hpp>
 #include <lockstep/folder/tree/tree_path.hpp>
 
@@ -126,15 +126,13 @@ public:
         return disk_.mirror() ? disk_.mirror()->displaced_path(staged) : std::string();
     }
 
-    /// Returns false if the report is not about locks.
-    bool takes(node_id from, const synced_report& report) {
-        if (report.id != renewal_note_id && report.id != absent_requesters<Member>::query_id) return false;
+    void handle(node_id from, const renewal_note& m) {
         for (auto& [number, c] : calls_)
-            if (from == member_.leader() && report == renewal_note(c.request, report.synced.value))
-                c.noted = std::max(c.noted, report.synced.value);
+            if (from == member_.leader() && c.request.session.number == m.session && c.request.sequence == m.sequence)
+                c.noted = std::max(c.noted, m.decided);
         member_.turn_soon();
-        return true;
     }
+    void handle(node_id, const life_report&) { member_.turn_soon(); }
 
     /// Call for each command of any node.
     void applied(log_index index, const folder::command& command) {
@@ -408,8 +406,9 @@ private:
             const node_id node = holder.id.session.node;
             if (holder.renewed <= told || !is_current(holder.id.session)) return;
             noted_up_to_ = std::max(noted_up_to_, holder.renewed);
-            if (node != member_.id() && member_.links().is_connected(node))
-                member_.send(node, renewal_note(holder.id, committed_.session(node)->last), channel::urgent);
+            if (node == member_.id() || !member_.links().is_connected(node)) return;
+            const renewal_note note{holder.id.session.number, holder.id.sequence, committed_.session(node)->last};
+            member_.send(node, to_wire(note), channel::urgent);
         });
     }
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include <lockstep/base/time.hpp>
-#include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/cluster/codec/folder_wire.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/transfer/upload_backlog.hpp>
 #include <lockstep/folder/node/parts/proposal_window.hpp>
@@ -24,9 +24,6 @@ namespace lockstep::detail {
 template <class Member>
 class log_pace {
 public:
-    /// The rate travels as a synced_report with this id.
-    static constexpr std::uint64_t report_id = ~std::uint64_t{0} - 42;
-
     /// For this node's undecided edits.
     struct limits {
         std::size_t bytes = SIZE_MAX;  ///< of their contents; 0 if nothing may be proposed now
@@ -40,11 +37,9 @@ public:
         if (leads_with_limit()) unsent_.add(index.value, content_bytes + entry_bytes, now);
     }
 
-    /// Returns false for a report of another kind.
-    bool takes(node_id from, const synced_report& r) {
-        if (r.id != report_id) return false;
-        if (from == member_.leader()) told_ = {member_.current_term(), std::clamp(r.synced.value, rate_min, rate_max)};
-        return true;
+    void handle(node_id from, const log_rate& m) {
+        if (from == member_.leader())
+            told_ = {member_.current_term(), std::clamp(m.bytes_per_second, rate_min, rate_max)};
     }
 
     void turn(time_point now) {
@@ -93,8 +88,7 @@ private:
         if (now < tell_at_) return;
         tell_at_ = now + tell_interval;
         for (const node_id peer : member_.members().data_peers())
-            if (!member_.links().rests(peer))
-                member_.send(peer, synced_report{report_id, log_index(rate_), {}}, channel::urgent);
+            if (!member_.links().rests(peer)) member_.send(peer, to_wire(log_rate{rate_}), channel::urgent);
     }
 
     /// The peers to which this leader sends the contents of its entries.

@@ -1,10 +1,9 @@
 // Compares the access notes of all nodes, and warns of each difference that changes who may read or write. Does no I/O.
 #pragma once
 
-#include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/cluster/codec/folder_wire.hpp>
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/concepts/observer.hpp>
-#include <lockstep/folder/node/report/access_note.hpp>
 #include <lockstep/folder/node/report/note_schedule.hpp>
 
 #include <algorithm>
@@ -24,18 +23,13 @@ class access_board {
 public:
     static constexpr std::size_t tops_named_max = 10;  ///< a cluster may have hundreds of readers
 
-    /// Returns false if the report is no access note.
-    bool heard(node_id peer, const synced_report& report) {
-        if (report.id != access_note::report_id) return false;
-        if (auto note = access_note::read(report.unwritable)) notes_[peer] = std::move(*note);
-        return true;
-    }
+    void heard(node_id peer, const access_note& note) { notes_[peer] = note; }
 
     /// Begins a round. Then call note_for() for each peer.
     void update(node_id self, const access_note& own, const std::vector<peer_status>& peers, time_point now) {
         keep_only(peers, notes_);
         notes_[self] = own;
-        schedule_.update(own.text(), peers, now);
+        schedule_.update(to_wire(own), peers, now);
         const std::set<node_id> before = std::exchange(connected_, {});
         newly_connected_.clear();
         for (const peer_status& peer : peers) {
@@ -45,10 +39,10 @@ public:
         }
     }
 
-    /// The note, if the peer must get it now. A peer that has just started should not wait for a repetition.
+    /// The encoded note, if the peer must get it now. A peer that has just started should not wait for a repetition.
     std::optional<synced_report> note_for(node_id peer, bool rests) {
         if (!schedule_.is_owed(peer, rests) && !newly_connected_.contains(peer)) return std::nullopt;
-        return synced_report{access_note::report_id, {}, schedule_.text()};
+        return schedule_.encoded();
     }
 
     std::vector<std::string> warnings(node_id self, const option_names& names) const {

@@ -1,9 +1,9 @@
 // Measures how far a node is with the files that others have sent: in a first copy, after an absence, or behind a slow
-// link. Only the leader knows the size of the entries that have not arrived, so a node that is behind asks it. Format:
-// docs/internals/formats/messages.md. Does no I/O.
+// link. Only the leader knows the size of the entries that have not arrived, so a node that is behind asks it.
+// Does no I/O.
 #pragma once
 
-#include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/cluster/codec/folder_messages.hpp>
 #include <lockstep/folder/node/report/content_ledger.hpp>
 #include <lockstep/folder/node/report/work_meter.hpp>
 #include <lockstep/folder/node/status.hpp>
@@ -12,21 +12,14 @@
 #include <lockstep/raft/options.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
-#include <string>
-#include <string_view>
 #include <utility>
 
 namespace lockstep::detail {
 
 class download_progress {
 public:
-    /// Both travel as synced_reports.
-    static constexpr std::uint64_t question_id = ~std::uint64_t{0} - 40;
-    static constexpr std::uint64_t answer_id = ~std::uint64_t{0} - 41;
-
     /// Call with the last index of the log at the start, and the size of the files in the snapshot. Those need not arrive.
     void start(log_index log_end, std::uint64_t tree_bytes = 0) {
         log_end_ = log_end;
@@ -57,35 +50,28 @@ public:
 
     /// Call about once a second. `writes` is false until the node has begun to write its directory. Returns a question
     /// for the leader if the node is behind.
-    std::optional<synced_report> update(const node_status& s, bool writes, time_point now) {
+    std::optional<backlog_query> update(const node_status& s, bool writes, time_point now) {
         measure(s, writes, now);
         const auto leader = std::ranges::find(s.peers, s.leader, &peer_status::id);
         const bool is_behind =
             leader != s.peers.end() && (!writes || leader->synced > s.applied || goal_at_ > s.applied);
         unanswered_ = is_behind ? std::min(unanswered_ + 1, unanswered_max) : 0;
         if (!is_behind) return std::nullopt;
-        return synced_report{question_id, std::max({s.applied, log_end_, snapshot_.at}),
-                             std::to_string(taken_ + snapshot_.bytes) + ' ' + std::to_string(s.tree_bytes)};
+        return backlog_query{.at = std::max({s.applied, log_end_, snapshot_.at}),
+                             .taken_bytes = taken_ + snapshot_.bytes,
+                             .tree_bytes = s.tree_bytes};
     }
 
-    /// On the leader. Returns nothing for a malformed question.
-    std::optional<synced_report> answer(const synced_report& question, log_index applied,
-                                        std::uint64_t tree_bytes) const {
-        const std::string_view text = question.unwritable;
-        const std::size_t space = text.find(' ');
-        if (space == text.npos) return std::nullopt;
-        const auto taken = number_in(text.substr(0, space)), has = number_in(text.substr(space + 1));
-        if (!taken || !has) return std::nullopt;
-        std::uint64_t ahead = ledger_.bytes_after(question.synced);
+    /// On the leader.
+    backlog_answer answer(const backlog_query& question, log_index applied, std::uint64_t tree_bytes) const {
+        std::uint64_t ahead = ledger_.bytes_after(question.at);
         // Of older edits, only the growth of the directory is known.
-        if (!ledger_.reaches(question.synced)) ahead = std::max(ahead, excess(tree_bytes, *has));
-        return synced_report{answer_id, applied, std::to_string(*taken + ahead)};
+        if (!ledger_.reaches(question.at)) ahead = std::max(ahead, excess(tree_bytes, question.tree_bytes));
+        return {applied, question.taken_bytes + ahead};
     }
-    void answered(const synced_report& report) {
-        const auto goal = number_in(report.unwritable);
-        if (!goal) return;
-        goal_ = *goal;
-        goal_at_ = report.synced;
+    void answered(const backlog_answer& told) {
+        goal_ = told.goal_bytes;
+        goal_at_ = told.applied;
         unanswered_ = 0;
     }
 
@@ -106,21 +92,11 @@ private:
     static constexpr unsigned unanswered_max = 3;
     /// A message of entries counts only once it is complete, which takes long on a slow link.
     static constexpr std::uint64_t append_bytes = raft::options{}.append_bytes_max;
-    /// Sums of numbers from a peer stay far from an overflow.
-    static constexpr std::uint64_t number_max = std::uint64_t{1} << 60;
 
     struct coming_snapshot {
         log_index at{};
         std::uint64_t bytes = 0;  ///< of the files that differ from the committed tree
     };
-
-    static std::optional<std::uint64_t> number_in(std::string_view digits) {
-        std::uint64_t number = 0;
-        const char* const end = digits.data() + digits.size();
-        const auto parsed = std::from_chars(digits.data(), end, number);
-        if (parsed.ec != std::errc{} || parsed.ptr != end || number > number_max) return std::nullopt;
-        return number;
-    }
 
     static bool is_joining(const node_status& s) {
         const auto self = std::ranges::find(s.members.list, s.id, &member_status::id);

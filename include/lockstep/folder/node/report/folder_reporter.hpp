@@ -3,9 +3,11 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/cluster/codec/folder_wire.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/concepts/transport.hpp>
 #include <lockstep/folder/node/report/access_board.hpp>
 #include <lockstep/folder/node/report/conflict_copies.hpp>
 #include <lockstep/folder/node/report/download_progress.hpp>
@@ -136,7 +138,7 @@ public:
         download_.log_cut(member_.log().base_index());
         const auto question = download_.update(own, condition_.works(), rt_.now());
         // The leader knows only the size of all edits. For a part, the size stays unknown.
-        if (question && part().is_whole()) member_.send(own.leader, *question, channel::urgent);
+        if (question && part().is_whole()) member_.send(own.leader, to_wire(*question), channel::urgent);
         if (own.kind != member_kind::data) return;
         unsent_.update(own);
         if (!condition_.mirror() || condition_.mirror()->is_first_scan()) return;
@@ -151,12 +153,13 @@ public:
     /// Returns whether this node has a trouble that it must tell unasked, since peers at rest do not ask.
     [[nodiscard]] bool ask_peers() {
         stand_in_.check();
-        peer_disks_.ask(member_.members().known().peers(), member_.log().commit_index(), rt_.now(),
-                        [this](node_id to, const synced_query& query) { ask(to, query); });
+        const log_index commit = member_.log().commit_index();
+        peer_disks_.asked(commit, rt_.now());
+        for (const peer_address& peer : member_.members().known().peers()) ask(peer.node, commit);
         const node_id self = condition_.options.id;
-        const synced_report own{peer_disks::progress_query, condition_.synced_index(), condition_.blocked_by()};
+        const progress_report own{condition_.synced_index(), condition_.blocked_by()};
         const bool is_news = own.synced < peer_disks_.synced(self).value_or(log_index{}) ||
-                             own.unwritable != peer_disks_.waiting_for(self);
+                             own.waiting_for != peer_disks_.waiting_for(self);
         peer_disks_.answered(self, own, rt_.now());
         return condition_.options.rest_after != duration::zero() && (is_news || member_.leader() == no_node);
     }
@@ -168,30 +171,28 @@ public:
                 member_.send(peer, *note, channel::urgent);
         if (own.kind != member_kind::witness) send_access_note(own);
     }
-    /// Both return false for a report of another kind.
-    bool takes_note(node_id from, const synced_report& r) {
-        if (r.id == download_progress::answer_id) {
-            download_.answered(r);
-        } else if (r.id == download_progress::question_id) {
-            if (const auto answer = download_.answer(r, member_.log().applied_index(), committed().bytes()))
-                member_.send(from, *answer, channel::urgent);
-        } else {
-            return board_.heard(from, r, rt_.now()) || access_.heard(from, r);
-        }
-        return true;
+    void handle(node_id from, const progress_report& m) { peer_disks_.answered(from, m, rt_.now()); }
+    void handle(node_id from, const trouble_report& m) { peer_disks_.answered(from, m, rt_.now()); }
+    void handle(node_id from, const status_note& m) { board_.heard(from, m, rt_.now()); }
+    void handle(node_id from, const access_note& m) { access_.heard(from, m); }
+    void handle(node_id from, const backlog_query& m) {
+        const backlog_answer answer = download_.answer(m, member_.log().applied_index(), committed().bytes());
+        member_.send(from, to_wire(answer), channel::urgent);
     }
-    bool takes_progress(node_id from, const synced_report& r) { return peer_disks_.answered(from, r, rt_.now()); }
+    void handle(node_id, const backlog_answer& m) { download_.answered(m); }
 
 private:
     /// A node counts as starting until its directory has the edits that it has missed, but no longer than this.
     static constexpr duration first_writes_max = std::chrono::seconds(2);
 
     /// At rest, the last answer of a peer without troubles holds until that peer tells otherwise.
-    void ask(node_id peer, const synced_query& query) {
+    void ask(node_id peer, log_index commit) {
         const log_index synced = peer_disks_.synced(peer).value_or(log_index{});
-        const bool is_well = synced >= member_.log().commit_index() && peer_disks_.waiting_for(peer).empty();
-        if (is_well && member_.links().rests(peer)) peer_disks_.answered(peer, {query.id, synced, {}}, rt_.now());
-        else member_.send(peer, query, channel::urgent);
+        const bool is_well = synced >= commit && peer_disks_.waiting_for(peer).empty();
+        if (is_well && member_.links().rests(peer)) return handle(peer, progress_report{synced});
+        member_.send(peer, to_wire(progress_query{}), channel::urgent);
+        if (peer_disks_.synced(peer).value_or(commit) < commit)
+            member_.send(peer, to_wire(trouble_query{commit}), channel::urgent);
     }
 
     void send_access_note(const node_status& own) {

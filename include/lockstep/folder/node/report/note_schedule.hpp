@@ -3,12 +3,12 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
+#include <lockstep/cluster/codec/node_messages.hpp>
 #include <lockstep/folder/node/status.hpp>
 
 #include <algorithm>
 #include <chrono>
 #include <map>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -27,10 +27,10 @@ public:
     static constexpr duration repeat_after = std::chrono::seconds(5);  ///< for a note that has not changed
 
     /// Begins a round. Then call is_owed() once for each peer.
-    void update(std::string text, const std::vector<peer_status>& peers, time_point now) {
+    void update(synced_report encoded, const std::vector<peer_status>& peers, time_point now) {
         keep_only(peers, rests_);
-        has_changed_ = text != text_;
-        text_ = std::move(text);
+        has_changed_ = encoded != encoded_;
+        encoded_ = std::move(encoded);
         is_due_ = has_changed_ || now >= repeat_at_;
         if (is_due_) repeat_at_ = now + repeat_after;
     }
@@ -42,11 +42,11 @@ public:
         return rests ? has_changed_ || !has_rested : is_due_;
     }
 
-    const std::string& text() const noexcept { return text_; }
+    const synced_report& encoded() const noexcept { return encoded_; }
 
 private:
     std::map<node_id, bool> rests_;  ///< whether the link rested at the last is_owed()
-    std::string text_;
+    synced_report encoded_;
     bool has_changed_ = false;  ///< at the last update()
     bool is_due_ = false;
     time_point repeat_at_{};

@@ -3,28 +3,20 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
-#include <lockstep/cluster/codec/node_messages.hpp>
-#include <lockstep/concepts/transport.hpp>
+#include <lockstep/cluster/codec/folder_messages.hpp>
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <deque>
 #include <map>
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace lockstep {
 
 class peer_disks {
 public:
-    /// Ids that distinguish this class's synced_query messages from those of barriers. A progress query asks for index
-    /// 0, so the peer answers at once, with its progress and what it waits for. A trouble query asks for the commit
-    /// index. The peer answers when its directory reaches that index, or names a path that it cannot write.
-    static constexpr std::uint64_t progress_query = 0;
-    static constexpr std::uint64_t trouble_query = ~std::uint64_t{0};
     static constexpr std::size_t moments_max = 256;
 
     /// Stores a sample of the commit index. behind_since() uses the samples to estimate when an edit was committed.
@@ -34,26 +26,14 @@ public:
         if (moments_.size() > moments_max) thin_out();
     }
 
-    /// Queries the progress of all peers. `send` is called as send(node_id, synced_query).
-    template <class Send>
-    void ask(const std::vector<peer_address>& peers, log_index commit, time_point now, Send send) {
-        asked(commit, now);
-        for (const peer_address& peer : peers) {
-            send(peer.node, synced_query{progress_query, {}});
-            if (synced(peer.node).value_or(commit) < commit) send(peer.node, synced_query{trouble_query, commit});
-        }
-    }
-
-    /// Handles a peer's answer. Returns false if the answer belongs to a barrier's query instead.
-    bool answered(node_id peer, const synced_report& answer, time_point now) {
-        if (answer.id != progress_query && answer.id != trouble_query) return false;
-        disk& known = disks_[peer];
-        known.synced = answer.synced;
-        if (moments_.empty() || moments_.back().commit <= answer.synced) known.in_step_at = now;
-        (answer.id == trouble_query ? known.unwritable : known.waiting_for) = answer.unwritable;
+    void answered(node_id peer, const progress_report& answer, time_point now) {
+        disk& known = reached(peer, answer.synced, now);
+        known.waiting_for = answer.waiting_for;
         if (known.waiting_for.empty()) known.blocked_at.reset();
         else if (!known.blocked_at) known.blocked_at = now;
-        return true;
+    }
+    void answered(node_id peer, const trouble_report& answer, time_point now) {
+        reached(peer, answer.synced, now).unwritable = answer.unwritable;
     }
 
     /// The log index up to which `peer` has written all edits to its directory; nullopt before its first answer.
@@ -105,6 +85,13 @@ private:
         log_index commit;
         time_point at;
     };
+
+    disk& reached(node_id peer, log_index index, time_point now) {
+        disk& known = disks_[peer];
+        known.synced = index;
+        if (moments_.empty() || moments_.back().commit <= index) known.in_step_at = now;
+        return known;
+    }
 
     /// Bounds memory by dropping every second sample in the older half. Long lags are then measured less exactly.
     void thin_out() {

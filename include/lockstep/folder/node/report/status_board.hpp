@@ -2,11 +2,10 @@
 // Only the sender of a large file knows its path, and only a receiver knows how much has arrived.
 #pragma once
 
-#include <lockstep/cluster/codec/node_messages.hpp>
+#include <lockstep/cluster/codec/folder_wire.hpp>
 #include <lockstep/folder/node/report/content_names.hpp>
 #include <lockstep/folder/node/report/note_schedule.hpp>
 #include <lockstep/folder/node/report/recent_rate.hpp>
-#include <lockstep/folder/node/report/status_note.hpp>
 #include <lockstep/folder/node/status.hpp>
 
 #include <algorithm>
@@ -32,12 +31,7 @@ public:
 
     content_names& names() noexcept { return names_; }
 
-    /// Returns false if the report is no note.
-    bool heard(node_id peer, const synced_report& report, time_point now) {
-        if (report.id != status_note::report_id) return false;
-        if (auto note = status_note::read(report.unwritable)) notes_[peer] = {std::move(*note), now + note_life};
-        return true;
-    }
+    void heard(node_id peer, const status_note& note, time_point now) { notes_[peer] = {note, now + note_life}; }
 
     /// Call with a status that has this node's own transfers.
     void fill(node_status& s, time_point now) const {
@@ -80,13 +74,13 @@ public:
             if (one.kind == transfer_kind::receiving)
                 note.transfers.push_back({one.content, one.source, one.bytes, one.arrived, one.path});
         }
-        schedule_.update(note.text(), s.peers, now);
+        schedule_.update(to_wire(note), s.peers, now);
     }
 
-    /// The note, if the peer must get it now.
+    /// The encoded note, if the peer must get it now.
     std::optional<synced_report> note_for(node_id peer, bool rests) {
         if (!schedule_.is_owed(peer, rests)) return std::nullopt;
-        return synced_report{status_note::report_id, {}, schedule_.text()};
+        return schedule_.encoded();
     }
 
 private:

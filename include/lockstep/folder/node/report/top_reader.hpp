@@ -7,7 +7,7 @@
 #include <lockstep/concepts/watcher.hpp>
 #include <lockstep/folder/mirror/local/account_book.hpp>
 #include <lockstep/folder/mirror/local/root.hpp>
-#include <lockstep/folder/node/report/access_note.hpp>
+#include <lockstep/folder/node/report/top_rights.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -64,7 +64,7 @@ private:
         if constexpr (stores_metadata<FileSystem>)
             if (owners != owner_matching::off) value = read_accounts(fs, opened->root, owners);
         if (!value) return value.error();
-        return top_rights::of(status->mode, *value);
+        return top_rights_of(status->mode, *value);
     }
 
     static result<file_metadata> read_accounts(FileSystem& fs, const typename FileSystem::directory& top,
