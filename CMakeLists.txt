@@ -215,14 +215,14 @@ target_link_libraries(lockstep_tls_compiled PUBLIC lockstep_compiled lockstep::t
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp @ONLY
     CONTENT "#include <lockstep/cluster/embed/impl/standard_cluster.ipp>\n")
 add_library(lockstep_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp)
-target_compile_definitions(lockstep_standard_cluster INTERFACE LOCKSTEP_COMPILED)
+target_compile_definitions(lockstep_standard_cluster INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_LOG_READER)
 target_link_libraries(lockstep_standard_cluster PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
 
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_tls_cluster.cpp @ONLY
     CONTENT "#include <lockstep/cluster/embed/impl/standard_tls_cluster.ipp>\n")
 add_library(lockstep_standard_tls_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_tls_cluster.cpp)
 target_compile_definitions(lockstep_standard_tls_cluster
-    INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_CLUSTER)
+    INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_CLUSTER LOCKSTEP_COMPILED_LOG_READER)
 target_link_libraries(lockstep_standard_tls_cluster
     PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
 

@@ -63,7 +63,7 @@ lockstep_add_archive(lockstep_part_common SOURCES common)
 lockstep_add_archive(lockstep_part_tls SOURCES tls LINKS lockstep_part_common lockstep::tls)
 lockstep_add_archive(lockstep_part_folder_bodies SOURCES folder_bodies LINKS lockstep_part_common)
 lockstep_add_archive(lockstep_part_cluster AS compiled_cluster SOURCES cluster
-    DEFINES LOCKSTEP_COMPILED LINKS lockstep_part_common)
+    DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_LOG_READER LINKS lockstep_part_common)
 lockstep_add_archive(lockstep_part_cluster_port AS compiled_cluster_port SOURCES cluster_port
     DEFINES LOCKSTEP_COMPILED_CLUSTER_PORT LINKS lockstep_part_common)
 lockstep_add_archive(lockstep_part_groups AS compiled_groups SOURCES groups
@@ -71,7 +71,7 @@ lockstep_add_archive(lockstep_part_groups AS compiled_groups SOURCES groups
 lockstep_add_archive(lockstep_part_folder AS compiled_folder SOURCES folder
     DEFINES LOCKSTEP_COMPILED LINKS lockstep_part_folder_bodies)
 lockstep_add_archive(lockstep_part_tls_cluster AS compiled_tls_cluster SOURCES tls_cluster
-    DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_CLUSTER
+    DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_CLUSTER LOCKSTEP_COMPILED_LOG_READER
     LINKS lockstep_part_tls)
 lockstep_add_archive(lockstep_part_tls_groups AS compiled_tls_groups SOURCES tls_host
     DEFINES LOCKSTEP_COMPILED_TLS_HOST LINKS lockstep_part_groups lockstep_part_tls)

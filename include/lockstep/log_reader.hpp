@@ -2,13 +2,20 @@
 // docs/reference.md.
 #pragma once
 
+#include <lockstep/base/errc.hpp>
 #include <lockstep/cluster/embed/log_replays.hpp>
 #include <lockstep/cluster/machine/replicable.hpp>
+
+#ifndef LOCKSTEP_COMPILED_LOG_READER
+#include <lockstep/cluster/embed/real_log_replays.hpp>
+#endif
 
 #include <concepts>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <memory>
+#include <system_error>
 #include <utility>
 
 namespace lockstep {
@@ -26,18 +33,19 @@ public:
 
     /// `path` is the directory of a stopped node, a copy of it, or a file `dropped-log-N` that a rewind has left there.
     /// Also throws for a running node (errc::busy), and for another kind of directory.
-    explicit log_reader(const std::filesystem::path& path) : log_(path.string(), kind_of<Machine>()) {}
+    explicit log_reader(const std::filesystem::path& path)
+        : log_(detail::open_log_replays(path.string(), kind_of<Machine>())) {}
 
     /// The index of the snapshot, or 0 if there is none.
-    log_index first_index() const noexcept { return log_.first_index(); }
+    log_index first_index() const noexcept { return log_->first_index(); }
     /// The index of the last entry, or first_index() if none follows it.
-    log_index last_index() const noexcept { return log_.last_index(); }
+    log_index last_index() const noexcept { return log_->last_index(); }
 
     /// Calls `f(index, command)` for each command after first_index() that a node would apply, oldest first. So it
     /// leaves out repeated requests and the cluster's own entries. Never calls apply(). Lets exceptions of `f` pass.
     template <std::invocable<log_index, const command&> F>
     void for_each(F f) const {
-        log_.list([&f](log_index index, const shared_bytes& bytes, std::uint32_t version) {
+        log_->list([&f](log_index index, const shared_bytes& bytes, std::uint32_t version) {
             auto decoded = command();
             archives::read_value(bytes, decoded, version);
             std::invoke(f, index, std::as_const(decoded));
@@ -47,13 +55,11 @@ public:
     /// The state after the entry at `index`, which must be from first_index() to last_index() (errc::invalid_argument).
     /// Each call loads the snapshot and replays the log as a node does. Lets exceptions of apply() and on_time() pass.
     Machine state_at(log_index index) const {
-        const machine_state state = log_.state_at(index);
-        // Nothing else refers to the machine, which was not created const.
-        return std::move(*const_cast<Machine*>(static_cast<const Machine*>(state.machine())));
+        return std::move(*std::static_pointer_cast<Machine>(log_->machine_at(index)));
     }
 
 private:
-    detail::log_replays log_;
+    std::unique_ptr<detail::log_replays> log_;
 };
 
 }  // namespace lockstep

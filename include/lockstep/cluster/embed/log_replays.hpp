@@ -1,85 +1,37 @@
-// The part of log_reader that is the same for all machines: opens a recorded_log on the real disk, replays it, and turns
-// failures into std::system_error.
+// The part of log_reader that is the same for all machines, behind virtual calls.
 #pragma once
 
-#include <lockstep/cluster/node/parts/machine_options.hpp>
-#include <lockstep/cluster/node/rewind/dropped_log.hpp>
-#include <lockstep/cluster/node/rewind/stored_log.hpp>
-#include <lockstep/os/reading_file_system.hpp>
+#include <lockstep/base/bytes.hpp>
+#include <lockstep/base/ids.hpp>
+#include <lockstep/cluster/machine/any_machine.hpp>
 
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
-#include <system_error>
-#include <utility>
+
+namespace lockstep::os::detail {
+class reading_file_system;
+}
 
 namespace lockstep::detail {
 
+/// Its functions throw as those of log_reader do.
 class log_replays {
 public:
     using command_visitor = std::function<void(log_index, const shared_bytes&, std::uint32_t version)>;
 
-    log_replays(const std::string& path, machine_kind kind) : kind_(std::move(kind)) {
-        if (kind_.open) insist({errc::unsupported, path + ": log_reader cannot replay a machine on disk"});
-        const auto place = fs_->open_directory(path);
-        if (place) open_directory(*place, path);
-        else if (place.error() == errc::not_a_directory) open<dropped_log<file_system_type>>(path);
-        else insist({place.error(), path});
-    }
+    virtual ~log_replays() = default;
 
-    log_index first_index() const noexcept { return log_->first_index(); }
-    log_index last_index() const noexcept { return log_->last_index(); }
-
-    machine_state state_at(log_index index) const { return replayed(kind_, index); }
-    void list(const command_visitor& visit) const {
-        machine_kind listing = kind_;
-        listing.make = [&visit] { return std::make_unique<listener>(visit); };
-        replayed(std::move(listing), last_index());
-    }
-
-private:
-    using file_system_type = os::detail::reading_file_system;
-
-    /// Stands in for the user's machine. Which commands reach a machine never depends on its state or its answers.
-    class listener final : public any_machine {
-    public:
-        explicit listener(const command_visitor& visit) : visit_(visit) {}
-        void apply(const apply_context& at, const shared_bytes& command, std::uint32_t version, byte_sink&) override {
-            visit_(at.index, command, version);
-        }
-        std::uint64_t digest() const override { return 0; }
-        const void* get() const noexcept override { return nullptr; }
-
-    private:
-        const command_visitor& visit_;
-    };
-
-    static void insist(const storage_error& failure) {
-        if (failure.code) throw std::system_error(failure.code, failure.detail);
-    }
-
-    void open_directory(const file_system_type::directory& place, const std::string& path) {
-        const auto lock = fs_->share_lock(place, "lock");
-        if (lock.error() == errc::busy) insist({errc::busy, path + " belongs to a running node, stop it first"});
-        if (!lock) insist({lock.error(), path + "/lock"});
-        open<stored_log<file_system_type>>(path);
-    }
-    template <class Log>
-    void open(const std::string& path) {
-        log_ = std::make_unique<Log>(*fs_, path);
-        insist(log_->open(kind_.takes_bytes));
-    }
-
-    machine_state replayed(machine_kind kind, log_index to) const {
-        machine_state state(std::move(kind), machine_tuning().digest_interval);
-        insist(log_->replay(state, to));
-        return state;
-    }
-
-    machine_kind kind_;
-    std::unique_ptr<file_system_type> fs_ = std::make_unique<file_system_type>();  ///< `log_` refers to it
-    std::unique_ptr<recorded_log> log_;
+    virtual log_index first_index() const noexcept = 0;
+    virtual log_index last_index() const noexcept = 0;
+    /// The user's machine after the entry at `index`. Nothing else refers to it.
+    virtual std::shared_ptr<void> machine_at(log_index index) const = 0;
+    virtual void list(const command_visitor& visit) const = 0;
 };
+
+/// Defined in real_log_replays.hpp. The compiled clusters contain it, and define LOCKSTEP_COMPILED_LOG_READER.
+template <class FileSystem = os::detail::reading_file_system>
+std::unique_ptr<log_replays> open_log_replays(const std::string& path, machine_kind kind);
 
 }  // namespace lockstep::detail
