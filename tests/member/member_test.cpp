@@ -180,6 +180,23 @@ TEST_CASE("members form a cluster, and each applies the commands of all of them"
     CHECK(c.nodes[2]->applied == c.nodes[0]->applied);
 }
 
+TEST_CASE("a member refuses a peer below the log format that its kind of node has in 0.6") {
+    hanging_runtime rt;
+    network net(rt);
+    os::posix_file_system fs;
+    member_options options = plain_node::options_of(2, 3);
+    const bool admits_format_5 = GENERATE(false, true);
+    if (admits_format_5) options.peer_log_format_min = oldest_log_format;
+    plain_node node(rt, net, fs, options);
+    node.start();
+    network::node streams(net);
+    member_test_policies::transport peer(rt, streams);
+    REQUIRE(peer.start({node_id(3), disk_id::from(3, 1), {}, /*log_format=*/5}, "node3", {{node_id(2), "node2"}}, {}));
+    rt.advance(2s);
+    CHECK(node.up.empty() != admits_format_5);
+    CHECK(node.observer.text.contains("upgrade all nodes at once, or to 0.6 first") != admits_format_5);
+}
+
 TEST_CASE("a member stops at an entry that its node cannot read, and names it") {
     const auto [command, said] = GENERATE(std::pair("unreadable", " of the Raft log cannot be read, this node stops"),
                                           std::pair("newer", " of the Raft log has a newer format"));

@@ -326,26 +326,6 @@ TEST_CASE("a cancelled barrier sends no more queries, and its flush ends") {
     CHECK(results.empty());
 }
 
-TEST_CASE("an unwritable path is recognised from the text of an older leader's answer") {
-    fake_host host;
-    host.leads = node_id(2);
-    fake_barriers asks = host.make_barriers();
-    std::vector<barrier_result> results;
-    asks.add(host.at + 30s, [&](barrier_result r) { results.push_back(std::move(r)); });
-    for (auto& done : std::exchange(host.flushes, {})) done();
-    asks.turn();
-    REQUIRE(host.sent.size() == 1);
-    const auto id = std::get<barrier_query>(host.sent[0].second).id;
-    asks.handle(node_id(2), barrier_answer{id, false, "node 3 is not in step yet"});
-    CHECK(results.empty());
-    asks.handle(node_id(2), barrier_answer{id, false, "node 3 cannot write f; node 1 is not in step yet"});
-    asks.handle(node_id(2), synced_report{id, all, {}});
-    asks.handle(node_id(3), synced_report{id, log_index(1), "f"});
-    asks.turn();
-    REQUIRE(results.size() == 1);
-    CHECK(results[0].why == barrier_failure::unwritable);
-}
-
 TEST_CASE("an unwritable path is recognised from the state in a leader's verdict, whatever its text") {
     fake_host host;
     host.leads = node_id(2);

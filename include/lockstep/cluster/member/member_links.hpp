@@ -96,6 +96,7 @@ public:
         if constexpr (changes_peers<typename P::transport>) {
             peer_list list = known.links();
             list.is_dialled = list.is_dialled && listens();
+            list.log_format_min = std::max(list.log_format_min, options_.peer_log_format_min);
             transport_.set_peers(std::move(list));
         }
         std::set<node_id> gone = std::exchange(linked_, {});

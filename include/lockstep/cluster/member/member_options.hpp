@@ -87,6 +87,8 @@ struct member_options {
     std::string listen;               ///< "host:port"
     std::vector<peer_address> peers;  ///< the other members
     group_id group;                   ///< the same on all members
+    /// The log format that this kind of node reports in 0.6. The handshake refuses a peer below it.
+    std::uint8_t peer_log_format_min = revival_log_format;
     raft::options raft;
     duration turn_interval = std::chrono::milliseconds(200);
     std::uint64_t digest_interval = 1024;  ///< log entries between checks that the members' states agree

@@ -52,6 +52,7 @@ inline member_options member_options_of(const cluster_options& o, const machine_
     m.certificates = o.certificates;
     m.found_anew = o.found_anew;
     m.group = machine_group;
+    m.peer_log_format_min = oldest_log_format;
     m.raft = o.raft;
     m.preferred_leader = o.preferred_leader;
     // A command above this limit needs an empty log, and never finds one behind its time entry.
