@@ -53,7 +53,7 @@ list(REMOVE_ITEM lockstep_headers ${lockstep_source} ${lockstep_tls_source})
 add_library(lockstep INTERFACE)
 add_library(lockstep::lockstep ALIAS lockstep)
 set_target_properties(lockstep PROPERTIES INTERFACE_HEADER_SETS_TO_VERIFY HEADERS)
-target_compile_features(lockstep INTERFACE cxx_std_20)
+target_compile_features(lockstep INTERFACE cxx_std_23)
 target_sources(lockstep INTERFACE
     FILE_SET HEADERS BASE_DIRS include FILES ${lockstep_headers}
     FILE_SET bodies TYPE HEADERS BASE_DIRS include FILES ${lockstep_bodies} ${lockstep_source} ${lockstep_tls_source})
@@ -75,7 +75,6 @@ if(LOCKSTEP_DEVELOPER)
     if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
         message(FATAL_ERROR "g++ 16 or later is needed, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. CXX selects another")
     endif()
-    # The programs, tests and benchmarks are C++23. The installed headers must still compile as C++20.
     set(CMAKE_CXX_STANDARD 23)
     set(CMAKE_CXX_STANDARD_REQUIRED ON)
 

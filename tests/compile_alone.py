@@ -13,8 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
 
-# Users may include the headers in C++20.
-COMPILER = ("tests/toolchains/clang++", "-std=c++20", "-Iinclude", "-I.", "-fpch-instantiate-templates")
+COMPILER = ("tests/toolchains/clang++", "-std=c++23", "-Iinclude", "-I.", "-fpch-instantiate-templates")
 # The cost of a header from outside, in headers of the project. Only the speed depends on these guesses.
 BOOST_WEIGHT = 20
 OTHER_WEIGHT = 3

@@ -28,7 +28,7 @@ if(LOCKSTEP_INSTALL)
     set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libdevel)
     set(CPACK_DEBIAN_LIBRARY_PACKAGE_DEPENDS
         "libboost1.81-dev | libboost-dev (>= 1.81), libcereal-dev, libssl-dev, libxxhash-dev")
-    set(CPACK_DEBIAN_LIBRARY_DESCRIPTION "A header-only Raft library for C++20
+    set(CPACK_DEBIAN_LIBRARY_DESCRIPTION "A header-only Raft library for C++23
 It replicates a struct or a directory. The package has the headers, the
 simulator, and files for CMake and pkg-config.")
 endif()

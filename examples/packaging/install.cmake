@@ -33,7 +33,7 @@ set(pc_flags [[-I${includedir} -pthread]])
 if(LOCKSTEP_PORTABLE)
     string(APPEND pc_flags " -DLOCKSTEP_PORTABLE")
 endif()
-lockstep_install_pc(lockstep DESCRIPTION "A header-only Raft library for C++20"
+lockstep_install_pc(lockstep DESCRIPTION "A header-only Raft library for C++23"
     REQUIRES libcrypto HEADERS_OF libxxhash CFLAGS "${pc_flags}" LIBS -pthread)
 lockstep_install_pc(lockstep-tls DESCRIPTION "Lockstep with encrypted links"
     REQUIRES "lockstep = ${PROJECT_VERSION}, libssl")

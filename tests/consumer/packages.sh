@@ -59,8 +59,8 @@ with_pkg-config() {
     export PKG_CONFIG_PATH=$PWD/moved/lib/pkgconfig
     has_version "$(pkg-config --modversion lockstep)"
     mkdir build
-    "$CXX" -std=c++20 main.cpp -o build/bank $(pkg-config --cflags --libs lockstep)
-    "$CXX" -std=c++20 -E simulate.cpp -o /dev/null $(pkg-config --cflags lockstep-sim)
+    "$CXX" -std=c++23 main.cpp -o build/bank $(pkg-config --cflags --libs lockstep)
+    "$CXX" -std=c++23 -E simulate.cpp -o /dev/null $(pkg-config --cflags lockstep-sim)
     [[ $(pkg-config --libs lockstep-tls) == *-lssl* ]]
 }
 

@@ -28,7 +28,7 @@ foreach(path base concepts content storage transport watch raft cluster/codec cl
     string(JOIN "" lines ${headers})
     file(CONFIGURE OUTPUT ${dependency_dir}/${area}.cpp CONTENT "${lines}" @ONLY)
     add_custom_command(OUTPUT ${dependency_dir}/${area}.d
-        COMMAND ${CMAKE_CXX_COMPILER} ${compiler_arguments} -std=c++20 "-I$<JOIN:${directories},;-I>"
+        COMMAND ${CMAKE_CXX_COMPILER} ${compiler_arguments} -std=c++23 "-I$<JOIN:${directories},;-I>"
                 -I${PROJECT_SOURCE_DIR} ${macros} -M -MF ${dependency_dir}/${area}.d ${dependency_dir}/${area}.cpp
         DEPENDS ${all_files} ${dependency_dir}/${area}.cpp
         COMMENT "Listing what ${path}/ reads" VERBATIM COMMAND_EXPAND_LISTS)

@@ -57,7 +57,7 @@ source_text() {
 }
 
 without_bodies=(-DLOCKSTEP_SEPARATE_COMPILATION -DLOCKSTEP_SEPARATE_DISK_JOBS -DBOOST_ASIO_SEPARATE_COMPILATION)
-output=$(source_text | LC_ALL=C "$@" "${without_bodies[@]}" -std=c++20 -fsyntax-only -x c++ - 2>&1)
+output=$(source_text | LC_ALL=C "$@" "${without_bodies[@]}" -std=c++23 -fsyntax-only -x c++ - 2>&1)
 errors=$(grep 'error:' <<<"$output")
 fail() {
     printf '%s\n%s\n' "$output" "$1" >&2

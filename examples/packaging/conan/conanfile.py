@@ -14,7 +14,7 @@ SOURCES = ("CMakeLists.txt", "LICENSE", "include/*", "sim/*", "examples/packagin
 
 class Lockstep(ConanFile):  # type: ignore[misc]
     name = "lockstep"
-    description = "A header-only Raft library for C++20, with a deterministic simulator"
+    description = "A header-only Raft library for C++23, with a deterministic simulator"
     license = "BSL-1.0"
     package_type = "header-library"
     settings: Any = "os", "arch", "compiler", "build_type"  # Conan replaces the names with an object
@@ -35,7 +35,7 @@ class Lockstep(ConanFile):  # type: ignore[misc]
 
     def validate(self) -> None:
         if self.settings.compiler.cppstd:
-            check_min_cppstd(self, 20)
+            check_min_cppstd(self, 23)
 
     def layout(self) -> None:
         cmake_layout(self)

@@ -8,6 +8,10 @@
 // templates, and one source for each file system instantiates them. Other projects leave this macro undefined.
 #pragma once
 
+#if __cplusplus <= 202002L
+#error "Lockstep needs C++23: compile with -std=c++23"
+#endif
+
 #ifdef LOCKSTEP_SEPARATE_COMPILATION
 #define LOCKSTEP_DECL
 #define LOCKSTEP_LAZY_DECL

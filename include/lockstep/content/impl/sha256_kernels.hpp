@@ -30,7 +30,7 @@ struct sha256_kernel {
     void (*compress)(sha256_columns&, std::size_t bytes) = nullptr;
 };
 
-#if defined(__x86_64__) && defined(__ELF__) && (defined(__clang__) || __GNUC__ >= 12)
+#if defined(__x86_64__) && defined(__ELF__)
 
 inline constexpr std::uint32_t sha256_round_constants[64] = {
     0x428a2f98, 0x71374491, 0xb5c0fbcf, 0xe9b5dba5, 0x3956c25b, 0x59f111f1, 0x923f82a4, 0xab1c5ed5,
@@ -163,12 +163,8 @@ inline std::vector<sha256_kernel> usable_kernels() {
     return kernels;
 }
 
-/// Older compilers have no name for this feature. Precondition: the processor has AVX2, and so this leaf of CPUID.
-inline bool has_sha_instructions() {
-    std::uint32_t eax = 7, ebx = 0, ecx = 0, edx = 0;
-    __asm__("cpuid" : "+a"(eax), "=b"(ebx), "+c"(ecx), "=d"(edx));
-    return ((ebx >> 29) & 1) != 0;
-}
+/// Precondition: usable_kernels() has run.
+inline bool has_sha_instructions() { return __builtin_cpu_supports("sha") != 0; }
 
 #else
 
