@@ -48,13 +48,15 @@ set_tests_properties(program_cluster_port PROPERTIES TIMEOUT 600 LABELS program 
 add_to_suites(long program_cluster_port NEEDS lockstep_main program_counter)
 
 add_test(NAME program_owner_cuts COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/disks/owner_cuts_test.py)
-add_test(NAME rights_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../released/with_program.sh rights_upgrade a4af00e9
+add_test(NAME rights_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../released/with_program.sh rights_upgrade 86b1375a
     ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/upgrade_test.py)
+add_test(NAME rights_stored_state COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../released/with_program.sh rights_stored_state
+    a4af00e9 ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/stored_state_test.py)
 add_test(NAME rights_kept_modes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../released/with_program.sh rights_kept_modes
     86b1375a ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/kept_modes_test.py)
-set_tests_properties(program_owner_cuts rights_upgrade rights_kept_modes PROPERTIES TIMEOUT 600 LABELS program
-    ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
-add_to_suites(thorough program_owner_cuts rights_upgrade rights_kept_modes NEEDS lockstep_main)
+set_tests_properties(program_owner_cuts rights_upgrade rights_stored_state rights_kept_modes
+    PROPERTIES TIMEOUT 600 LABELS program ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
+add_to_suites(thorough program_owner_cuts rights_upgrade rights_stored_state rights_kept_modes NEEDS lockstep_main)
 
 # Several users on one machine, the rights of the system's unit, and unusual settings of a machine.
 foreach(name users user_group system owners lookups stand_ins servers restores differences taking restored_disk

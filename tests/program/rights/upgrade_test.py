@@ -1,4 +1,4 @@
-"""A cluster of the last release without owners is upgraded node by node, and turns the options on."""
+"""A cluster of the last release is upgraded node by node, and turns the options for servers on."""
 import os
 
 from nodes import until
