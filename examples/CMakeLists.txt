@@ -9,13 +9,17 @@ add_test(NAME example_follow_folder
 set_tests_properties(example_follow_folder PROPERTIES TIMEOUT 300 LABELS embed)
 add_to_suites(thorough example_follow_folder NEEDS lockstep-follow-folder)
 
+add_library(lockstep_kv_http STATIC kv/http_server.cpp)
+target_link_libraries(lockstep_kv_http PRIVATE lockstep_compiled lockstep_warnings lockstep_quickest_build)
+
 # Another project would link lockstep::compiled_tls_cluster, lockstep::compiled_cluster_port and Boost::json.
 add_executable(lockstep-kv kv/main.cpp)
 target_link_libraries(lockstep-kv
-    PRIVATE lockstep_standard_tls_cluster lockstep_cluster_port lockstep_warnings lockstep_quickest_build)
+    PRIVATE lockstep_kv_http lockstep_standard_tls_cluster lockstep_cluster_port lockstep_warnings lockstep_quickest_build)
 
 add_executable(lockstep-sharded-kv sharded_kv/main.cpp)
-target_link_libraries(lockstep-sharded-kv PRIVATE lockstep_standard_groups lockstep_warnings lockstep_quickest_build)
+target_link_libraries(lockstep-sharded-kv
+    PRIVATE lockstep_kv_http lockstep_standard_groups lockstep_warnings lockstep_quickest_build)
 add_test(NAME example_sharded_kv COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sharded_kv/demo.sh $<TARGET_FILE:lockstep-sharded-kv>)
 set_tests_properties(example_sharded_kv PROPERTIES TIMEOUT 600 LABELS groups)
 add_to_suites(long example_sharded_kv NEEDS lockstep-sharded-kv)

@@ -51,7 +51,8 @@ foreach(source IN LISTS kv_sources)
     file(CONFIGURE OUTPUT ${manual_dir}/changed/kv/${name} CONTENT "@code@" @ONLY)
 endforeach()
 add_executable(manual_changed_kv ${manual_dir}/changed/kv/main.cpp)
-target_link_libraries(manual_changed_kv PRIVATE lockstep_standard_tls_cluster lockstep_cluster_port lockstep_quickest_build)
+target_link_libraries(manual_changed_kv
+    PRIVATE lockstep_kv_http lockstep_standard_tls_cluster lockstep_cluster_port lockstep_quickest_build)
 add_test(NAME manual_running_a_service COMMAND env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/program python3 -B -u
     ${CMAKE_CURRENT_SOURCE_DIR}/running_a_service_test.py
     $<TARGET_FILE:lockstep_main> $<TARGET_FILE:lockstep-kv> $<TARGET_FILE:manual_changed_kv>)
