@@ -109,13 +109,17 @@ TEST_CASE("zeros that are only counted are cut and hashed like zeros that are gi
             const cut_content expected = cut(with, all, 0);
             cut_content got;
             with.feed(first, got.sink());
-            with.feed_zeros(zeros, got.sink());
+            with.feed_zeros_unhashed(zeros, got.sink());
             with.feed(last, got.sink());
             CHECK(with.bytes() == all.size());
-            got.whole = with.finish(got.sink());
-            CHECK(got.whole == expected.whole);
+            with.finish(got.sink());
             CHECK(got.chunks == expected.chunks);
             CHECK(equal(got.joined, all));
+            sha256_hasher whole;
+            whole.update(first);
+            hash_zeros(whole, zeros);
+            whole.update(last);
+            CHECK(whole.finish() == expected.whole);
         }
     }
 }

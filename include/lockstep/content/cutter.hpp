@@ -69,13 +69,7 @@ public:
         held_.assign(rest.begin(), rest.end());
     }
 
-    /// Equivalent to feed() with `count` zero bytes, but faster: most of the zeros are only added to the
-    /// content's hash.
-    template <class Sink>
-    void feed_zeros(std::uint64_t count, Sink&& sink) {
-        hash_zeros(whole_, count);
-        feed_zeros_unhashed(count, sink);
-    }
+    /// Equivalent to feed_unhashed() with `count` zero bytes, but faster: most of the zeros are only counted.
     template <class Sink>
     void feed_zeros_unhashed(std::uint64_t count, Sink&& sink) {
         if (zero_bytes_.empty()) zero_bytes_.resize(sizes_.max);
@@ -146,7 +140,7 @@ private:
 
     chunking sizes_;
     std::optional<chunk_ref> zeros_;
-    byte_buffer zero_bytes_;  ///< sizes_.max zero bytes, allocated by the first feed_zeros()
+    byte_buffer zero_bytes_;  ///< sizes_.max zero bytes, allocated by the first feed_zeros_unhashed()
     sha256_hasher whole_;
     byte_buffer held_;
     std::uint64_t bytes_ = 0;

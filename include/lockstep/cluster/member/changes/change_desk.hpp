@@ -9,7 +9,6 @@
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/cluster/member/roster.hpp>
-#include <lockstep/concepts/transport.hpp>
 #include <lockstep/raft/core.hpp>
 
 #include <algorithm>

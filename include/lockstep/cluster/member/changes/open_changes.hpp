@@ -7,8 +7,6 @@
 #include <lockstep/cluster/codec/member_messages.hpp>
 #include <lockstep/cluster/member/member_change.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
-#include <lockstep/cluster/member/node_names.hpp>
-#include <lockstep/concepts/transport.hpp>
 
 #include <chrono>
 #include <cstddef>

@@ -87,12 +87,7 @@ result<file_origin> find_origin(FileSystem& fs, typename FileSystem::directory& 
 
 }  // namespace detail
 
-/// Both are false after an error. So they must not decide about a vote.
-template <file_system FileSystem>
-bool is_copied_file(FileSystem& fs, typename FileSystem::directory& directory, std::string_view name,
-                    const identity_file& written_to) {
-    return detail::find_origin(fs, directory, name, written_to) == detail::file_origin::copy;
-}
+/// False after an error, so it must not decide about a vote.
 template <file_system FileSystem>
 bool is_copied_state(FileSystem& fs, typename FileSystem::directory& state, const node_identity& identity) {
     return detail::find_origin(fs, state, identity) == detail::file_origin::copy;
@@ -108,7 +103,6 @@ enum class copied_state : std::uint8_t {
 struct state_origin {
     bool is_copy = false;  ///< the state directory was copied or restored since the last start
     bool moved = false;    ///< an administrator has declared the state directory up to date
-    bool alone = false;    ///< unused: the stored members say whether the cluster has only this node
     member_files files{};
 };
 

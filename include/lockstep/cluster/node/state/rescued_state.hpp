@@ -12,7 +12,6 @@
 #include <lockstep/storage/durable_file.hpp>
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>

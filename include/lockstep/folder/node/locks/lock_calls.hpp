@@ -9,7 +9,6 @@
 #include <lockstep/base/member_kind.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/cluster/codec/folder_wire.hpp>
-#include <lockstep/cluster/member/member_change.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/member/start/new_cluster.hpp>
 #include <lockstep/concepts/transport.hpp>

@@ -25,7 +25,6 @@ public:
     static constexpr duration update_pause = std::chrono::milliseconds(500);
     static constexpr duration repeat_after = detail::note_schedule::repeat_after;
     static constexpr duration note_life = 3 * repeat_after;  ///< of its transfers; the name stays
-    static constexpr duration rate_window = detail::recent_rate::window;
 
     explicit status_board(std::string machine) : machine_(std::move(machine)) {}
 
