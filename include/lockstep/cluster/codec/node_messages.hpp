@@ -156,8 +156,7 @@ struct prepare_query {
     static constexpr std::uint64_t ahead_in_order = std::uint64_t{1} << 63;
 
     std::uint64_t id = 0;
-    /// Empty to withdraw the query with this id, or with the id `ahead` all that were sent ahead for `file`. Earlier
-    /// releases ignore such a query.
+    /// Empty to withdraw the query with this id, or with the id `ahead` all that were sent ahead for `file`.
     shared_bytes manifest;
     content::file_label file{};  ///< only once the log format is raised
 

@@ -1,7 +1,6 @@
 // Asks the members of a cluster whether it is alive, before one of them founds a new cluster from its state.
 //
-// The question is a pre-vote. It changes nothing, and every release answers it. A member refuses it if it hears a
-// leader, or has a newer log.
+// The question is a pre-vote. It changes nothing. A member refuses it if it hears a leader, or has a newer log.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>

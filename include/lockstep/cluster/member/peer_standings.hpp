@@ -17,7 +17,6 @@
 #include <map>
 #include <optional>
 #include <utility>
-#include <variant>
 
 namespace lockstep {
 
@@ -35,7 +34,7 @@ public:
     }
 
     /// What a member, which may be this one, has last reported: no links before its first report. Returns nothing for
-    /// a peer that has not connected, or whose release sends no reports.
+    /// a peer that has not connected, or whose transport does not carry hello::run.
     std::optional<member_standing> of(node_id node) const {
         if (node == member_.id()) return own();
         if (!peers_.contains(node)) return std::nullopt;

@@ -221,7 +221,7 @@ public:
     /// Call after the entry was made durable, and its local record written to the journal.
     void recorded(entry_id entry) {
         drifted_.erase(entry);
-        // Version 0.5 proposed a file before it was durable, so only a read shows that a doubted one has survived.
+        // A proposal stored before 0.6 may not be durable, so only a read shows that a doubted file has survived.
         if (const known_record record = local_.find(entry); !record || !record->doubted) unseen_.erase(entry);
     }
     /// Call when the disk holds the committed state of the entry. See local_tree::share().
