@@ -31,7 +31,7 @@ struct change_request {
         promote = 4,
         demote = 5,
         secure = 6,        ///< list the key of each member of an open cluster
-        raise_format = 7,  ///< to shapes_log_format; only a node of release 0.6 asks for that
+        raise_format = 7,  ///< to shapes_log_format
     };
     std::uint64_t id = 0;
     what kind = what::add;

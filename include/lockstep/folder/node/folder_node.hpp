@@ -621,7 +621,7 @@ private:
         if (directory_ && kind() == member_kind::reader) aside_room_.turn(root_location());
         if (!member_.core()) return barriers_.expire();
         renewal_.turn(now);
-        member_.changes().raise_format(revival_log_format);  // no file goes thin before that
+        budget_.turn();
         top_.turn();
         if (replicates()) mirror_->follow_rights();
         budget_.watch_disk(condition_.disk_trouble() == errc::no_space, tree_.spares());

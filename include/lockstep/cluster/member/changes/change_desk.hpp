@@ -46,17 +46,6 @@ public:
         advance();  // the leader's own report may have been the last one missing
     }
 
-    /// Proposes a configuration with this log format, if this node leads and the present one has a lower format. A
-    /// single data member keeps its format, so that its options go on naming its members and its address.
-    void raise_format(std::uint8_t format) {
-        if (!member_.is_leader() || present().log_format >= format) return;
-        if (!Member::can_change_members || !core().may_change_configuration()) return;
-        if (member_.members().peers_of(member_kind::data).empty()) return;
-        raft::configuration next = basis_for({.kind = change_request::what::raise_format});
-        next.log_format = format;
-        propose(std::move(next));
-    }
-
     /// Precondition: this node leads, and the request is no transfer.
     change_answer decide(const change_request& request) {
         if (request.kind == change_request::what::secure) return secure(request);

@@ -53,8 +53,6 @@ public:
         if (refusal.empty()) return request(request_for(wanted), timeout, std::move(done));
         return end_soon({change_result::what::refused, std::move(refusal)}, std::move(done));
     }
-    /// Call regularly. If this node leads, it raises the cluster's log format to one that each member's program reads.
-    void raise_format(std::uint8_t format) { desk_.raise_format(format); }
     /// Stops asking for a change. One that has begun goes on. `done` is not called, unless the change has just ended.
     void give_up(std::uint64_t number) { requests_.give_up(number); }
     /// Lets another voter lead, if this member leads and one can. Calls `done` within about two election timeouts.

@@ -1,9 +1,12 @@
 // Decides which budget for spares a folder_node has, and tells its user how they could take less of a full disk.
 #pragma once
 
+#include <lockstep/cluster/codec/member_messages.hpp>
+#include <lockstep/cluster/member/member_change.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/folder/node/options.hpp>
 #include <lockstep/folder/node/status.hpp>
+#include <lockstep/raft/core.hpp>
 
 #include <algorithm>
 #include <optional>
@@ -17,13 +20,27 @@ template <class Member>
 class spare_budget {
 public:
     spare_budget(Member& member, const node_options& options) : member_(member), options_(options) {
-        static_assert(detail::offers_core<Member> && detail::offers_membership<Member>);
+        static_assert(detail::offers_core<Member> && detail::offers_log<Member> && detail::offers_membership<Member> &&
+                      detail::offers_changes<Member>);
     }
 
     /// Call once the state is open. Returns the budget, in the form of node_options::spare_max.
     std::optional<std::uint64_t> open(bool state_has_budget) {
         bytes_ = state_has_budget ? options_.spare_max : all_spares;
         return bytes_;
+    }
+
+    /// Asks for the log format without which no file goes thin. Call once the consensus core runs, and after each
+    /// applied entry. The request then precedes the first edit.
+    void turn() {
+        if (is_asking_ || !wants_format() || !member_.may_store_configurations()) return;
+        // A leader takes no configuration before an entry of its term is committed.
+        if (member_.leader() == no_node ||
+            member_.core()->term_at(member_.log().commit_index()) != member_.current_term())
+            return;
+        is_asking_ = true;
+        member_.changes().request({.kind = change_request::what::raise_format}, request_timeout,
+                                  [this](const change_result&) { is_asking_ = false; });
     }
 
     /// Logs the advice once each time that a disk becomes full.
@@ -57,6 +74,16 @@ public:
     }
 
 private:
+    static constexpr duration request_timeout = std::chrono::seconds(10);
+
+    bool wants_format() const {
+        const auto& members = member_.members();
+        if (!Member::can_change_members || bytes_ == all_spares || members.peers_of(member_kind::data).empty())
+            return false;
+        return members.known().committed().value.log_format < shapes_log_format &&
+               (bytes_.has_value() || members.is_founder());
+    }
+
     /// On a full disk, the large file of which most is still to be read. Otherwise null.
     static const transfer_status* too_large_to_send(const node_status& s) {
         if (s.state_kind != node_state::disk_full) return nullptr;
@@ -85,6 +112,7 @@ private:
     Member& member_;
     const node_options& options_;
     std::optional<std::uint64_t> bytes_ = all_spares;
+    bool is_asking_ = false;
     bool was_full_ = false;
 };
 
