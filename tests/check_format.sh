@@ -4,4 +4,4 @@ set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 mode=(--dry-run -Werror)
 [ "${1:-}" != --fix ] || mode=(-i)
-git ls-files -z '*.hpp' '*.ipp' '*.cpp' '*.c' | xargs -0 clang-format-14 "${mode[@]}"
+git ls-files -z '*.hpp' '*.ipp' '*.cpp' '*.c' | xargs -0 clang-format-22 "${mode[@]}"

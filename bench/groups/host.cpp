@@ -101,12 +101,16 @@ private:
     }
     void tell(const std::string& words) { answer_ += ' ' + words; }
 
-    group_node& make(group_id group, lockstep::cluster_options o) requires std::same_as<Node, group_node> {
+    group_node& make(group_id group, lockstep::cluster_options o)
+        requires std::same_as<Node, group_node>
+    {
         for (node_id id(1); id.value <= host_count; ++id) o.founders.push_back({id, lockstep::on_host(id)});
         return nodes_.try_emplace(group, *host_, group, o).first->second;
     }
     /// A plain cluster keeps its defaults, but takes the timers of a group.
-    plain_node& make(group_id group, const lockstep::cluster_options& like) requires std::same_as<Node, plain_node> {
+    plain_node& make(group_id group, const lockstep::cluster_options& like)
+        requires std::same_as<Node, plain_node>
+    {
         const std::string name = to_string(group.value);
         lockstep::cluster_options o{like.id, given_.directory + '/' + name, given_.address_of(given_.id, group)};
         for (node_id id(1); id.value <= host_count; ++id) o.founders.push_back({id, given_.address_of(id, group)});

@@ -35,7 +35,7 @@ void read_events(int inotify, Take take) {
 bool file_holds(const std::filesystem::path& path, lockstep::byte_view wanted) {
     const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
     if (fd < 0) return false;
-    struct stat status {};
+    struct stat status{};
     bool same = ::fstat(fd, &status) == 0 && static_cast<std::size_t>(status.st_size) == wanted.size();
     lockstep::byte_buffer part(std::min<std::size_t>(wanted.size(), std::size_t{1} << 18));
     for (std::size_t at = 0; same && at < wanted.size();) {

@@ -25,7 +25,7 @@ std::atomic<bool> interrupted = false;
 }  // namespace
 
 void catch_interrupts() {
-    struct sigaction action {};
+    struct sigaction action{};
     action.sa_handler = [](int) { interrupted = true; };
     for (const int number : {SIGINT, SIGTERM}) ::sigaction(number, &action, nullptr);
     std::signal(SIGPIPE, SIG_IGN);

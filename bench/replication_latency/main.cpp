@@ -43,7 +43,7 @@ int complain(const std::string& text, int code) {
 }
 
 std::string file_system_name(const std::string& directory) {
-    struct statfs about {};
+    struct statfs about{};
     if (::statfs(directory.c_str(), &about) != 0) return "unknown";
     switch (static_cast<unsigned long>(about.f_type)) {
         case 0xef53: return "ext4";

@@ -12,7 +12,7 @@ namespace program {
 
 inline bool is_journal(int output) {
     const char* const named = std::getenv("JOURNAL_STREAM");
-    struct ::stat found {};
+    struct ::stat found{};
     return named && ::fstat(output, &found) == 0 &&
            named == std::to_string(found.st_dev) + ":" + std::to_string(found.st_ino);
 }

@@ -93,7 +93,7 @@ private:
     void give_aside_to_owner() const {
         const int place = directory_->native_handle();
         const auto made = files_.open_directory_at(*directory_, aside_);
-        struct ::stat owner {};
+        struct ::stat owner{};
         if (!made || ::geteuid() != 0 || ::fstat(place, &owner) != 0) return;
         // The user could have given that name to another directory meanwhile.
         if (const auto items = files_.list(*made); items && items->empty())

@@ -94,8 +94,7 @@ fs::path states_home() {
 /// Returns a name such as "shared-3fa9c1d27b04".
 std::string state_name(const std::string& directory) {
     std::string name = fs::path(directory).filename().string().substr(0, 32);
-    std::ranges::replace_if(
-        name, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
+    std::ranges::replace_if(name, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
     return name + "-" + lockstep::sha256(lockstep::as_bytes(directory)).to_string().substr(0, 12);
 }
 
@@ -135,7 +134,7 @@ bool is_mount_point(const std::string& directory) {
 }
 
 bool is_placed_by_root(const fs::path& state) {
-    struct ::stat parent {};
+    struct ::stat parent{};
     return ::stat((state / "..").c_str(), &parent) == 0 && parent.st_uid == 0 &&
            (parent.st_mode & lockstep::others_write) == 0;
 }
@@ -309,7 +308,7 @@ bool holds_key(const fs::path& place) { return holds_file(place, "key"); }
 lockstep::result<::uid_t> owner_of(const fs::path& place) {
     const auto entered = enter(place);
     if (!entered) return entered.error();
-    struct ::stat found {};
+    struct ::stat found{};
     if (::fstat(entered->native_handle(), &found) != 0) return lockstep::os::file_error(errno);
     if (is_self_or_root(found.st_uid)) return found.st_uid;
     return lockstep::os::posix_file_system().keep_private(*entered, "", 0) ? ::geteuid() : found.st_uid;

@@ -104,8 +104,7 @@ public:
     }
     void append(log_batch batch, unique_function<void(storage_error)> done) {
         durable_write w = write_of(batch);
-        write(
-            std::move(w), [&](auto told) { log_.append(std::move(batch), std::move(told)); }, std::move(done));
+        write(std::move(w), [&](auto told) { log_.append(std::move(batch), std::move(told)); }, std::move(done));
     }
     void reset(log_position at, term t, node_id voted_for, unique_function<void(storage_error)> done) {
         write(

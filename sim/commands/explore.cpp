@@ -30,7 +30,7 @@ struct request {
 
 struct named_bound {
     const char* option;
-    std::uint64_t bounds::*number;
+    std::uint64_t bounds::* number;
     std::uint64_t max;
     const char* what;
 };
@@ -54,7 +54,7 @@ struct taken {
     double core_seconds = 0;
 };
 taken taken_so_far() {
-    struct rusage used {};
+    struct rusage used{};
     ::getrusage(RUSAGE_SELF, &used);
     const auto seconds = [](const timeval& t) {
         return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_usec) * 1e-6;

@@ -19,8 +19,7 @@ inline std::string value_of(const event_line& e, std::string_view name) {
 
 /// Replaces control characters with spaces, so that the text stays on one line.
 inline std::string one_line(std::string text) {
-    std::replace_if(
-        text.begin(), text.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20; }, ' ');
+    std::replace_if(text.begin(), text.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20; }, ' ');
     return text;
 }
 

@@ -22,8 +22,7 @@ namespace {
 #if defined(__GNUC__)
 [[gnu::format(printf, 1, 2)]]
 #endif
-std::string
-text(const char* format, ...) {
+std::string text(const char* format, ...) {
     char line[1024];
     std::va_list values;
     va_start(values, format);

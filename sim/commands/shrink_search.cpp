@@ -23,9 +23,7 @@ public:
     shrunk_run run() && {
         // Expectations name times, which the reductions shift.
         if (best_.what.expected.empty()) reduce();
-        shrinker(
-            best_.what, [this](const scenario& s) { return try_one(s); }, limits_.runs_max - best_.runs)
-            .run();
+        shrinker(best_.what, [this](const scenario& s) { return try_one(s); }, limits_.runs_max - best_.runs).run();
         if (shows_progress_) std::fprintf(stderr, "\r\033[K");
         return std::move(best_);
     }

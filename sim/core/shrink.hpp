@@ -48,7 +48,7 @@ private:
 
     /// Removes ever smaller ranges from the list, until no single item can be removed.
     template <class Item>
-    void fewer(std::vector<Item> scenario::*list) {
+    void fewer(std::vector<Item> scenario::* list) {
         std::size_t piece = (smallest_.*list).size();
         while (piece != 0 && runs_left_ != 0) {
             bool less = false;

@@ -162,10 +162,7 @@ private:
                  count(fault_kind::fill_host);
                  host.box().disk().set_capacity(host.box().disk().used_bytes() + bytes_left);
                  host.room().enter(room::full);
-                 later(lasts, [this, &host] {
-                     while_down(
-                         host, [] { return true; }, [this, &host] { clear(host); });
-                 });
+                 later(lasts, [this, &host] { while_down(host, [] { return true; }, [this, &host] { clear(host); }); });
              });
     }
     void clear(host_watch& host) {

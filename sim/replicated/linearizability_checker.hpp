@@ -14,7 +14,7 @@
 namespace lockstep::sim {
 
 template <service S>
-requires testing::sequential_model<S>
+    requires testing::sequential_model<S>
 class linearizability_checker final : public checker {
 public:
     using operation = testing::operation<typename S::input, typename S::output>;

@@ -17,16 +17,17 @@ namespace lockstep::sim {
 /// linearizability. To describe operations in reports, add
 /// `static std::string text(const input&, const output*)`.
 template <class S>
-concept service = state_machine<typename S::machine> && std::default_initializable<typename S::machine> &&
+concept service =
+    state_machine<typename S::machine> && std::default_initializable<typename S::machine> &&
     std::copyable<typename S::input> && std::copyable<typename S::output> &&
     requires(random_generator& random, const typename S::input& in, const typename S::machine& m, log_index at) {
-    /// Draws a random client request.
-    { S::draw(random) } -> std::same_as<typename S::input>;
-    /// The command to propose, or nullopt for a read, which is served after a read barrier.
-    { S::command(in) } -> std::same_as<std::optional<shared_bytes>>;
-    /// The client's result. For a command, `at` is its log index. The machine may have applied later commands, so it
-    /// must keep recent results. Returns nullopt if the result is no longer kept.
-    { S::answer(m, in, at) } -> std::same_as<std::optional<typename S::output>>;
-};
+        /// Draws a random client request.
+        { S::draw(random) } -> std::same_as<typename S::input>;
+        /// The command to propose, or nullopt for a read, which is served after a read barrier.
+        { S::command(in) } -> std::same_as<std::optional<shared_bytes>>;
+        /// The client's result. For a command, `at` is its log index. The machine may have applied later commands, so it
+        /// must keep recent results. Returns nullopt if the result is no longer kept.
+        { S::answer(m, in, at) } -> std::same_as<std::optional<typename S::output>>;
+    };
 
 }  // namespace lockstep::sim

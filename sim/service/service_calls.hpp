@@ -30,8 +30,7 @@ public:
         ++count_;
         const std::uint64_t hash = checksum(c.bytes.view());
         world_.trace(trace_kind::user, node, hash);
-        const std::uint64_t open = steps_.begin_call(
-            node, [this, c] { return text_of(c); }, hash);
+        const std::uint64_t open = steps_.begin_call(node, [this, c] { return text_of(c); }, hash);
         return [this, node, c, hash, open](error_code error, const machine_answer& answer) {
             if (!error && loses_answer()) error = errc::outcome_unknown;
             const auto text = [this, c, error, answer] {

@@ -61,9 +61,7 @@ struct elements;
 template <>
 struct elements<0> {
     template <class T, class Next>
-    static constexpr bool precede = requires {
-        T{Next()};
-    };
+    static constexpr bool precede = requires { T{Next()}; };
 };
 
 // clang-format off
@@ -99,9 +97,7 @@ consteval std::size_t count_fields() {
 }
 
 template <class T>
-concept tuple_like = requires {
-    std::tuple_size<T>::value;
-};
+concept tuple_like = requires { std::tuple_size<T>::value; };
 
 template <class T>
 concept has_visible_fields = std::is_class_v<T> && std::is_aggregate_v<T> && !tuple_like<T> && (count_fields<T>() != 0);

@@ -31,7 +31,7 @@ public:
         stack.ss_sp = stack_.get();
         stack.ss_size = stack_bytes;
         ::sigaltstack(&stack, &former_stack_);
-        struct sigaction action {};
+        struct sigaction action{};
         action.sa_sigaction = &on_signal;
         action.sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER;
         for (std::size_t i = 0; i < signals.size(); ++i) ::sigaction(signals[i], &action, &former_[i]);

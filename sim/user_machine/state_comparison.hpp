@@ -27,18 +27,14 @@ struct field_findings {
 
 /// It points into its own state, so it differs between equal states.
 template <class T>
-concept refers_elsewhere =
-    std::is_pointer_v<T> || is_a<T, std::weak_ptr> || is_a<T, std::reference_wrapper> || requires {
-    typename T::iterator_category;
-};
+concept refers_elsewhere = std::is_pointer_v<T> || is_a<T, std::weak_ptr> || is_a<T, std::reference_wrapper> ||
+                           requires { typename T::iterator_category; };
 template <class T>
 concept set_or_map = std::same_as<typename T::value_type, typename T::key_type> ||
-    std::same_as<typename T::value_type::second_type, typename T::mapped_type>;
+                     std::same_as<typename T::value_type::second_type, typename T::mapped_type>;
 template <class T>
 concept hashed_items = is_hashed<T> && set_or_map<T> && std::ranges::forward_range<const T> &&
-    requires(const T& items, const typename T::key_type& key) {
-    items.equal_range(key);
-};
+                       requires(const T& items, const typename T::key_type& key) { items.equal_range(key); };
 template <class T>
 concept adapts_container = is_a<T, std::queue> || is_a<T, std::stack> || is_a<T, std::priority_queue>;
 

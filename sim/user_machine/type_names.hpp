@@ -70,8 +70,7 @@ template <class Enum>
 std::string enumerator_name(Enum value) {
     static const auto names = []<std::size_t... Number>(std::index_sequence<Number...>) {
         return std::array{unqualified(last_argument(signature_with_number<Enum, Number>()))...};
-    }
-    (std::make_index_sequence<named_values_max>());
+    }(std::make_index_sequence<named_values_max>());
     const auto number = +static_cast<std::underlying_type_t<Enum>>(value);
     const auto place = static_cast<std::size_t>(number);
     const bool has_name = place < names.size() && names[place].find_first_of("0123456789'") != 0;

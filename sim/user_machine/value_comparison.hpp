@@ -26,33 +26,21 @@ template <template <class...> class Template, class... Arguments>
 inline constexpr bool is_a<Template<Arguments...>, Template> = true;
 
 template <class T>
-concept complete = !std::is_void_v<T> && requires {
-    sizeof(T);
-};
+concept complete = !std::is_void_v<T> && requires { sizeof(T); };
 template <class T>
-concept has_items = requires {
-    typename T::value_type;
-};
+concept has_items = requires { typename T::value_type; };
 template <class T>
-concept allocates = requires {
-    typename T::allocator_type;
-};
+concept allocates = requires { typename T::allocator_type; };
 template <class T>
-concept is_hashed = requires {
-    typename T::hasher;
-};
+concept is_hashed = requires { typename T::hasher; };
 template <class T>
-concept has_period = requires {
-    typename T::period;
-};
+concept has_period = requires { typename T::period; };
 template <class T>
 concept ordered_items =
     std::ranges::forward_range<const T> && !is_hashed<T> && (std::is_array_v<T> || tuple_like<T> || allocates<T>);
 template <class T>
-concept owning_pointer = (is_a<T, std::unique_ptr> ||
-                          is_a<T, std::shared_ptr>)&&complete<typename T::element_type>&& requires(const T& pointer) {
-    *pointer;
-};
+concept owning_pointer = (is_a<T, std::unique_ptr> || is_a<T, std::shared_ptr>) && complete<typename T::element_type> &&
+                         requires(const T& pointer) { *pointer; };
 
 /// Whether `a == b` compiles. A container declares it even if its items lack it, and so does a struct that holds one.
 template <std::size_t DepthLeft = 8>

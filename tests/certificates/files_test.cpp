@@ -48,8 +48,7 @@ struct certified_ends {
             if (s) (*s)->write({shared_bytes(byte_buffer(1))}, [](error_code) {});
             made.emplace(std::move(s));
         });
-        REQUIRE(drive(
-            runtime, [&] { return made && read; }, 20s));
+        REQUIRE(drive(runtime, [&] { return made && read; }, 20s));
         return {made->error(), *read, *made ? **made : nullptr};
     }
     bool shows(const std::string& host) {
@@ -63,8 +62,7 @@ struct certified_ends {
         return texts;
     }
     void pause(duration time) {
-        drive(
-            runtime, [] { return false; }, time);
+        drive(runtime, [] { return false; }, time);
     }
 
     temporary_directory place;
@@ -215,8 +213,7 @@ TEST_CASE_METHOD(certified_ends, "without any connection, an expiry and a lastin
     const certificate_files files = usual("a", {.ends_in = 3s});
     start(files, usual("b"));
     const auto await_complaints = [this](std::size_t count) {
-        REQUIRE(drive(
-            runtime, [&] { return complaints().size() >= count; }, 20s));
+        REQUIRE(drive(runtime, [&] { return complaints().size() >= count; }, 20s));
     };
     await_complaints(1);
     CHECK(listener.certificate_expiry() <= 0s);

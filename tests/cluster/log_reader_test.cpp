@@ -30,7 +30,7 @@ std::vector<std::filesystem::path> all_below(const std::string& directory) {
 std::string times_of(const std::vector<std::filesystem::path>& paths) {
     std::ostringstream text;
     for (const auto& path : paths) {
-        struct ::stat s {};
+        struct ::stat s{};
         REQUIRE(::stat(path.c_str(), &s) == 0);
         text << path << ' ' << s.st_size << ' ' << s.st_mtime << ' ' << s.st_ctime;
 #ifdef __linux__

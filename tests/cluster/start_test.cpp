@@ -21,10 +21,7 @@ TEST_CASE("a wrong option fails the start with its name, and creates nothing") {
         {"founders", [](auto& o) { o.founders[1].address = "nowhere"; }},
         {"founders", [](auto& o) { o.founders[1].address = o.founders[2].address; }},
         {"founders", [](auto& o) { o.founders.resize(11); }},
-        {"addresses",
-         [](auto& o) {
-             o.addresses.push_back({node_id(2), "nowhere"});
-         }},
+        {"addresses", [](auto& o) { o.addresses.push_back({node_id(2), "nowhere"}); }},
         {"founding_wait", [](auto& o) { o.founding_wait = -1s; }},
         {"stop_timeout", [](auto& o) { o.stop_timeout = -1s; }},
         {"timeout", [](auto& o) { o.timeout = {}; }},

@@ -33,7 +33,7 @@ TEST_CASE("a shared folder hides a conflict copy, which has its author's owner a
     REQUIRE(names.size() == 2);
     REQUIRE(names.begin()->starts_with(".plan.conflict-n2-"));
     const auto copy = nodes.path(3, *names.begin());
-    struct ::stat found {};
+    struct ::stat found{};
     REQUIRE(::stat(copy.c_str(), &found) == 0);
     CHECK(found.st_uid == 33);
     CHECK(found.st_gid == 34);

@@ -237,7 +237,7 @@ TEST_CASE("a directory that a peer removes and a local edit revives keeps its in
     w.settle();
     REQUIRE(w.same());
     const auto inode = [&](const char* name) {
-        struct stat found {};
+        struct stat found{};
         REQUIRE(::stat(w.path(1, name).c_str(), &found) == 0);
         return found.st_ino;
     };
@@ -374,7 +374,7 @@ TEST_CASE("a directory that is renamed and given another mode at once has both e
     native::rename(w.path(1, "d"), w.path(1, "e"));
     ::chmod(w.path(1, "e").c_str(), 0700);
     w.settle();
-    struct stat now {};
+    struct stat now{};
     REQUIRE(::stat(w.path(2, "e").c_str(), &now) == 0);
     CHECK((now.st_mode & 07777) == 0700);
     CHECK(w.same());
@@ -524,7 +524,7 @@ TEST_CASE("files below directories with mode 0 are written without privileges") 
             w.runtime().advance(std::chrono::milliseconds(1200));
         }
     for (std::size_t i : {1u, 2u}) {
-        struct stat now {};
+        struct stat now{};
         CHECK(::stat(w.path(i, "a/b").c_str(), &now) != 0);  // still inaccessible
         INFO(w[i].sync->explain());
         CHECK(!w[i].sync->first_behind());
@@ -1135,7 +1135,7 @@ TEST_CASE("soon after a change in a directory, its names are compared with the r
     w.write(1, "d/f", "text");
     w.settle();
     native::last_write_time(w.path(1, "d"), native::last_write_time(w.path(1, "d")) - std::chrono::hours(1));
-    struct stat now {};
+    struct stat now{};
     REQUIRE(::stat(w.path(1, "d").c_str(), &now) == 0);
     w[1].sync->hinted({lockstep::hint{lockstep::hint::kind::name, "d/f"}});
     w.runtime().run_until_idle();

@@ -57,8 +57,7 @@ TEST_CASE("asio_runtime: the loop runs a brief job only if it is lent to the lan
     add(0, lane::log);
     add(1, lane::log);
     add(2, lane::scan);
-    CHECK(testing::drive(
-        rt, [&] { return places.find('?') == std::string::npos; }, 20s));
+    CHECK(testing::drive(rt, [&] { return places.find('?') == std::string::npos; }, 20s));
     CHECK(places == "Ltt");
 }
 
@@ -72,18 +71,15 @@ TEST_CASE("asio_runtime: timers that are always due do not starve posted tasks")
         if (++posts < 100) rt.post([&] { post(); });
     };
     post();
-    CHECK(testing::drive(
-        rt, [&] { return posts == 100; }, 30s));
+    CHECK(testing::drive(rt, [&] { return posts == 100; }, 30s));
 }
 
 TEST_CASE("asio_runtime runs jobs in other threads and their callbacks on the event loop") {
     asio_runtime rt;
     const auto loop = std::this_thread::get_id();
     std::thread::id job = loop, end;
-    rt.offload(
-        lane::files, [&] { job = std::this_thread::get_id(); }, [&] { end = std::this_thread::get_id(); });
-    REQUIRE(testing::drive(
-        rt, [&] { return end != std::thread::id(); }, 30s));
+    rt.offload(lane::files, [&] { job = std::this_thread::get_id(); }, [&] { end = std::this_thread::get_id(); });
+    REQUIRE(testing::drive(rt, [&] { return end != std::thread::id(); }, 30s));
     CHECK(job != loop);
     CHECK(end == loop);
 }
@@ -92,16 +88,12 @@ TEST_CASE("asio_runtime: a blocked lane does not delay other lanes") {
     asio_runtime rt;
     std::promise<void> release;
     bool stuck_done = false, other_done = false;
-    rt.offload(
-        lane::files, [&] { release.get_future().wait(); }, [&] { stuck_done = true; });
-    rt.offload(
-        lane::log, [] {}, [&] { other_done = true; });
-    CHECK(testing::drive(
-        rt, [&] { return other_done; }, 30s));
+    rt.offload(lane::files, [&] { release.get_future().wait(); }, [&] { stuck_done = true; });
+    rt.offload(lane::log, [] {}, [&] { other_done = true; });
+    CHECK(testing::drive(rt, [&] { return other_done; }, 30s));
     CHECK_FALSE(stuck_done);
     release.set_value();
-    CHECK(testing::drive(
-        rt, [&] { return stuck_done; }, 30s));
+    CHECK(testing::drive(rt, [&] { return stuck_done; }, 30s));
 }
 
 TEST_CASE("asio_runtime: stop() waits for running jobs and destroys pending callbacks on the event loop") {
@@ -119,8 +111,7 @@ TEST_CASE("asio_runtime: stop() waits for running jobs and destroys pending call
                 finished = true;
             },
             [&, g = std::make_unique<grave>(&first_end)] { end_ran = true; });
-        rt.offload(
-            lane::log, [] {}, [&, g = std::make_unique<grave>(&second_end)] { end_ran = true; });
+        rt.offload(lane::log, [] {}, [&, g = std::make_unique<grave>(&second_end)] { end_ran = true; });
         while (!started) std::this_thread::yield();
         rt.post([&] {
             release.set_value();
@@ -130,8 +121,7 @@ TEST_CASE("asio_runtime: stop() waits for running jobs and destroys pending call
         rt.run();
         rt.post([&] { end_ran = true; });
         CHECK(rt.schedule(rt.now(), [&] { end_ran = true; }) == 0);
-        rt.offload(
-            lane::log, [&] { end_ran = true; }, [] {});
+        rt.offload(lane::log, [&] { end_ran = true; }, [] {});
         rt.stop();
     }
     CHECK_FALSE(end_ran);

@@ -154,8 +154,7 @@ TEST_CASE("asio_streams runs no callback after its destruction") {
     streams->connect(free_address(), [&](result<std::shared_ptr<asio_stream>>) { called = true; });
     streams->connect("nonsense", [&](result<std::shared_ptr<asio_stream>>) { called = true; });
     streams = nullptr;
-    testing::drive(
-        rt, [] { return false; }, 30ms);
+    testing::drive(rt, [] { return false; }, 30ms);
     CHECK_FALSE(called);
 }
 

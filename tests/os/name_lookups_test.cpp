@@ -25,8 +25,7 @@ struct slow_names {
         });
     }
     bool has_results(std::size_t count) {
-        return testing::drive(
-            rt, [&] { return results.size() == count; }, 30s);
+        return testing::drive(rt, [&] { return results.size() == count; }, 30s);
     }
     name_lookups::resolver resolver() {
         return [opened = gate.get_future().share(), count = asked](const std::string& host) -> result<host_addresses> {

@@ -52,7 +52,7 @@ struct world {
         REQUIRE(fs.open_file(open(directory_name), name, open_mode::create_new, mode).has_value());
     }
     struct stat status(const std::string& name) const {
-        struct stat found {};
+        struct stat found{};
         REQUIRE(::lstat(path(name).c_str(), &found) == 0);
         return found;
     }

@@ -28,7 +28,7 @@ struct nodes : cluster {
         return lines.substr(0, lines.find_last_not_of(' ') + 1);
     }
     unsigned mode(std::size_t id, const std::string& name) const {
-        struct stat found {};
+        struct stat found{};
         REQUIRE(::stat((dir[id] / name).c_str(), &found) == 0);
         return found.st_mode & 0777;
     }

@@ -147,8 +147,7 @@ TEST_CASE("an edit is detected on a file system with whole-second timestamps") {
     // An mtime that the file system rounded does not count as an edit.
     n.write(1, "timed", "x");
     REQUIRE(n.barrier(1).code == 0);
-    struct stat before {
-    }, after{};
+    struct stat before{}, after{};
     REQUIRE(::stat((n.dir[1] / "timed").c_str(), &before) == 0);
     pause(milliseconds(2500));
     REQUIRE(n.barrier(2).code == 0);

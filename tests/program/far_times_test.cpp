@@ -14,7 +14,7 @@ namespace {
 constexpr std::int64_t second = 1'000'000'000;
 
 timespec time_of(const fs::path& path) {
-    struct stat found {};
+    struct stat found{};
     REQUIRE(::lstat(path.c_str(), &found) == 0);
     return found.st_mtim;
 }

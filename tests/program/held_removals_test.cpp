@@ -18,7 +18,7 @@ struct with_lost_file : cluster {
         // Retry until the node has seen the complete directory with a trusted timestamp.
         REQUIRE(within(seconds(20), [&] {
             REQUIRE(node[1]->end(SIGTERM).code == 0);
-            struct stat before {};
+            struct stat before{};
             REQUIRE(::stat((dir[1] / "docs").c_str(), &before) == 0);
             fs::remove(dir[1] / "docs/plan");
             const timespec times[] = {before.st_atim, before.st_mtim};

@@ -16,7 +16,7 @@ constexpr uid_t somebody = 1000;
 constexpr gid_t web = 33;
 
 struct stat status_of(const fs::path& path) {
-    struct stat found {};
+    struct stat found{};
     REQUIRE(::lstat(path.c_str(), &found) == 0);
     return found;
 }

@@ -26,8 +26,8 @@ std::optional<int> count_files(const fs::path& path) {
     if (!directory) return std::nullopt;
     int files = -2;  // "." and ".."
     while (::readdir(directory)) ++files;
-    struct stat opened {};
-    struct stat now {};
+    struct stat opened{};
+    struct stat now{};
     const bool stayed =
         ::fstat(::dirfd(directory), &opened) == 0 && ::stat(path.c_str(), &now) == 0 && now.st_ino == opened.st_ino;
     ::closedir(directory);
@@ -152,7 +152,7 @@ TEST_CASE("a site with subdirectories and a large file stays complete when its o
         const std::jthread visitor([&](const std::stop_token& stop) {
             const fs::path site = nodes.dir[2] / "site";
             const auto inode = [&] {
-                struct stat status {};
+                struct stat status{};
                 return ::lstat(site.c_str(), &status) == 0 ? status.st_ino : 0;
             };
             while (!stop.stop_requested()) {

@@ -51,7 +51,7 @@ std::map<fs::path, std::string> stamps_below(std::initializer_list<fs::path> dir
     std::map<fs::path, std::string> stamps;
     for (const fs::path& top : directories)
         for (const auto& item : fs::recursive_directory_iterator(top)) {
-            struct ::stat now {};
+            struct ::stat now{};
             REQUIRE(::lstat(item.path().c_str(), &now) == 0);
             stamps[item.path()] = std::to_string(now.st_ino) + " " + std::to_string(now.st_ctim.tv_sec) + "." +
                                   std::to_string(now.st_ctim.tv_nsec) + " " + std::to_string(now.st_size);

@@ -9,7 +9,7 @@ namespace fs = std::filesystem;
 namespace {
 
 struct stat status_of(const fs::path& path) {
-    struct stat found {};
+    struct stat found{};
     REQUIRE(::stat(path.c_str(), &found) == 0);
     return found;
 }

@@ -24,7 +24,7 @@ template <class T>
 struct box {
     T held{};
     int count = 2;
-    void serialize(auto& ar) { ar& held& CEREAL_NVP(count); }
+    void serialize(auto& ar) { ar & held & CEREAL_NVP(count); }
 };
 struct crate : box<bool> {
     int sizes[2] = {3, 4};

@@ -149,8 +149,7 @@ TEST_CASE("a paused node runs nothing, then runs all due events in order, except
             order += "b";
             s.runtime.cancel(unwanted);
         });
-        s.runtime.offload(
-            lane::files, [&] { ++ran; }, [&] { ++ran; });
+        s.runtime.offload(lane::files, [&] { ++ran; }, [&] { ++ran; });
     };
     REQUIRE(b.box.start());
     b.box.pause(5s);
@@ -233,9 +232,7 @@ TEST_CASE("a slow node takes longer for its jobs and its events, and keeps their
         std::string order;
         b.program = [&](node_system& s) {
             for (char c = 'a'; c <= 'z'; ++c) s.runtime.post([&, c] { order += c; });
-            for (int i = 0; i < 100; ++i)
-                s.runtime.offload(
-                    lane::files, [] {}, [&] { done = b.w.now(); });
+            for (int i = 0; i < 100; ++i) s.runtime.offload(lane::files, [] {}, [&] { done = b.w.now(); });
         };
         b.box.set_slowness(slowness);
         REQUIRE(b.box.start());
@@ -273,9 +270,7 @@ TEST_CASE("jobs stall at the configured rate, and stalls are counted") {
         CHECK((longest > o.runtime.stall_max / 2) == (stall_one_in != 0));
         b.box.system()->runtime.stop_stalls();
         const std::uint64_t before = b.box.jobs().stalled;
-        for (int i = 0; i < 1000; ++i)
-            b.runtime().offload(
-                lane::files, [] {}, [] {});
+        for (int i = 0; i < 1000; ++i) b.runtime().offload(lane::files, [] {}, [] {});
         b.run_for(10s);
         CHECK(b.box.jobs().stalled == before);
         return late;

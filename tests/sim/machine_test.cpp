@@ -64,8 +64,7 @@ TEST_CASE("the jobs and completions of each lane run in order") {
             for (char c : {'a', 'b', 'c'}) {
                 s.runtime.offload(
                     lane::log, [&log, c] { log += c; }, [&log, c] { log += static_cast<char>(c - 'a' + 'A'); });
-                s.runtime.offload(
-                    lane::scan, [&scan, c] { scan += c; }, [] {});
+                s.runtime.offload(lane::scan, [&scan, c] { scan += c; }, [] {});
             }
             return std::make_shared<int>(0);
         });

@@ -350,9 +350,8 @@ TEST_CASE("shrinking can remove any node, and renumbers references to the others
 TEST_CASE("shrinking keeps the final phase that a failure needs") {
     const auto read = parse_scenario("scenario 1\nnodes 5\nwithout 2 5 down\nidle 10s\n");
     REQUIRE(read.wrong == "");
-    const scenario small = shrinker(
-                               read.what, [](const scenario& s) { return s.nodes >= 3 && !s.without.empty(); }, 100)
-                               .run();
+    const scenario small =
+        shrinker(read.what, [](const scenario& s) { return s.nodes >= 3 && !s.without.empty(); }, 100).run();
     CHECK(small.nodes == 3);
     CHECK(small.without.size() == 1);
     CHECK(small.idle == duration::zero());

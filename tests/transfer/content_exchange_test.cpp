@@ -765,8 +765,7 @@ TEST_CASE("a node passes on the chunks of a partial download for a short time") 
     const made_content c = make_content(1, 10);
     REQUIRE(w[1].put(c.all()));
     w.cut(1, 3);
-    w[2].exchange->gather(
-        c.refs(), node_id(1), [](const auto&) {}, /*may_be_relayed=*/true);
+    w[2].exchange->gather(c.refs(), node_id(1), [](const auto&) {}, /*may_be_relayed=*/true);
     const bool is_late = GENERATE(false, true);
     REQUIRE(w.pass(is_late ? 4s : 1s));
     told t;

@@ -29,10 +29,7 @@ public:
 
     keeper(exchange_world& w, std::uint64_t number, compaction_options c = {}, collection_options k = {})
         : net(w), box(w[number]), snapshots(*this, *this, w.loop(), box.files, *box.exchange,
-                                            {cuts, 1000,
-                                             [this] {
-                                                 return sync::root_location{directory.path(), "m"};
-                                             },
+                                            {cuts, 1000, [this] { return sync::root_location{directory.path(), "m"}; },
                                              [](const tree_snapshot*, const unique_function<void()>& done) { done(); },
                                              [](const unique_function<void()>& done) { done(); }}),
           compact(*this, *this, w.loop(), snapshots, c),

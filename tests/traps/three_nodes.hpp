@@ -86,7 +86,7 @@ inline std::map<std::string, std::string> tree_of(const fs::path& root) {
             const std::string name = item.path().filename().native();
             if (below.empty() && name == ".lockstep") continue;
             const std::string path = below.empty() ? name : below + "/" + name;
-            struct stat now {};
+            struct stat now{};
             if (::lstat(item.path().c_str(), &now) != 0) continue;
             std::string& line = out[path];
             const std::string mode = std::to_string(now.st_mode & 07777);

@@ -88,7 +88,7 @@ lockstep::result<> take_rights_of_service(const std::string& state) {
     constexpr unsigned all_files = 1u << CAP_DAC_OVERRIDE;
     ::__user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
     const ::__user_cap_data_struct kept[_LINUX_CAPABILITY_U32S_3]{{all_files, all_files, 0}, {}};
-    struct ::stat owner {};
+    struct ::stat owner{};
     const bool is_taken = ::stat(state.c_str(), &owner) == 0 && ::prctl(PR_SET_KEEPCAPS, 1) == 0 &&
                           ::setgroups(0, nullptr) == 0 && ::setgid(owner.st_gid) == 0 && ::setuid(owner.st_uid) == 0 &&
                           ::syscall(SYS_capset, &header, kept) == 0;

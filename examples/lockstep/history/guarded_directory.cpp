@@ -37,7 +37,7 @@ lockstep::result<> guarded_directory::open(lockstep::result<directory> top) {
 }
 
 void guarded_directory::give_entries_to_owner_of(const std::string& path) {
-    struct ::stat found {};
+    struct ::stat found{};
     if (::geteuid() == 0 && ::stat(path.c_str(), &found) == 0 && found.st_uid != 0)
         owner_.emplace(found.st_uid, found.st_gid);
 }
@@ -289,7 +289,7 @@ lockstep::result<std::string> guarded_directory::volume_of(const std::string& pa
 }
 
 bool guarded_directory::may_stage_in(const directory& control) {
-    struct ::stat found {};
+    struct ::stat found{};
     if (::faccessat(control.native_handle(), ".", W_OK, AT_EACCESS) != 0) return false;
     if (owner_ && ::fstat(control.native_handle(), &found) == 0 && found.st_uid == owner_->first) return true;
     return files_.keep_private(control, "", lockstep::others_write).has_value();

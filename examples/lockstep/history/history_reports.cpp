@@ -31,7 +31,7 @@ std::string mode_text(const tree_item& item) {
 }
 
 bool exists_now(node_connection& node, const std::string& path) {
-    struct ::stat ignored {};
+    struct ::stat ignored{};
     return ::lstat((node.node().directory + "/" + path).c_str(), &ignored) == 0 ||
            node.head(with_query("/tree", {{"path", path}})).status != 404;
 }

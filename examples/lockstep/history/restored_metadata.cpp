@@ -44,7 +44,7 @@ bool has_part_without_past(const lockstep::file_metadata& present, const lockste
 
 /// The group that a new entry in this directory gets, if its creator has the group `own`.
 std::uint32_t group_handed_on(const std::string& directory, std::uint32_t own) {
-    struct ::stat found {};
+    struct ::stat found{};
     return ::stat(directory.c_str(), &found) == 0 && (found.st_mode & S_ISGID) != 0 ? found.st_gid : own;
 }
 

@@ -89,7 +89,7 @@ lockstep::result<diff3_run> run_diff3(std::string_view ours, std::string_view ba
 
 bool looks_like_text(const std::string& file) {
     const lockstep::os::descriptor opened(::open(file.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-    struct ::stat found {};
+    struct ::stat found{};
     if (!opened || ::fstat(opened.get(), &found) != 0 || !S_ISREG(found.st_mode)) return false;
     std::array<char, 4096> start{};
     const ::ssize_t count = ::read(opened.get(), start.data(), start.size());

@@ -31,8 +31,8 @@ bool is_one_inode(const struct ::stat& a, const struct ::stat& b) {
 
 /// A file that was only renamed is still replicated.
 bool is_replaced(int descriptor, const std::string& path) {
-    struct ::stat held {};
-    struct ::stat named {};
+    struct ::stat held{};
+    struct ::stat named{};
     ::fstat(descriptor, &held);
     if (::lstat(path.c_str(), &named) == 0) return !is_one_inode(held, named);
     return held.st_nlink == 0 || path_of_descriptor(descriptor).find("/.lockstep/") != path.npos;
@@ -85,7 +85,7 @@ std::string inherited_files::reopen() {
 
 std::string inherited_files::lost_output() const {
     for (const file& one : files_) {
-        struct ::stat now {};
+        struct ::stat now{};
         if ((one.flags & O_ACCMODE) == O_RDONLY || ::fstat(one.descriptor, &now) != 0) continue;
         const bool is_written = now.st_size != one.status.st_size || now.st_mtim.tv_nsec != one.status.st_mtim.tv_nsec;
         if (is_written && is_in_staging(path_of_descriptor(one.descriptor)))
@@ -111,7 +111,7 @@ std::string inherited_files::replace(const file& old) const {
     if (access != O_RDONLY) flags |= O_CREAT;
     if (access == O_WRONLY) flags |= old.is_emptied ? O_TRUNC : O_APPEND;
     const lockstep::os::descriptor fresh = open_without_links(old.path, flags, old.status.st_mode & 0777);
-    struct ::stat status {};
+    struct ::stat status{};
     if (!fresh || ::fstat(fresh.get(), &status) != 0) return std::generic_category().message(errno);
     if (!S_ISREG(status.st_mode)) return "it is not a regular file";
     ::fcntl(fresh.get(), F_SETFL, flags & ~O_NONBLOCK);

@@ -26,7 +26,7 @@ private:
         int descriptor = -1;
         int flags = 0;
         std::string path;  ///< absolute
-        struct ::stat status {};
+        struct ::stat status{};
         bool is_emptied = false;  ///< as by a `>` of this very command
     };
 

@@ -81,7 +81,7 @@ private:
         ::sigemptyset(&taken);
         for (const int number :
              {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH, SIGTSTP, SIGCONT, SIGCHLD}) {
-            struct ::sigaction present {};
+            struct ::sigaction present{};
             if (::sigaction(number, nullptr, &present) == 0 && present.sa_handler != SIG_IGN)
                 ::sigaddset(&taken, number);
         }

@@ -45,7 +45,7 @@ std::uint64_t disk_use_of(const std::string& directory) {
     std::error_code error;
     fs::recursive_directory_iterator at(directory, fs::directory_options::skip_permission_denied, error);
     for (std::size_t seen = 0; !error && at != fs::end(at) && seen < measured_entries_max; ++seen) {
-        struct ::stat file {};
+        struct ::stat file{};
         if (::lstat(at->path().c_str(), &file) == 0 && S_ISREG(file.st_mode))
             bytes += static_cast<std::uint64_t>(std::min<std::int64_t>(file.st_size, file.st_blocks * 512));
         at.increment(error);

@@ -18,7 +18,7 @@ namespace {
 
 /// Changes nothing if `group` has these `rights` already. Follows no link.
 lockstep::result<> share_entry(int dir, const char* name, ::gid_t group, ::mode_t rights) {
-    struct ::stat found {};
+    struct ::stat found{};
     if (::fstatat(dir, name, &found, AT_SYMLINK_NOFOLLOW) != 0) return lockstep::os::file_error(errno);
     const ::mode_t present = found.st_gid == group ? found.st_mode : found.st_mode << 3;
     if ((present & rights) == rights) return {};
@@ -36,7 +36,7 @@ std::string control_path(const std::string& directory) {
 
 /// The group's bit is for the members of the directory's own group, for whom that of the others does not count.
 lockstep::result<> let_all_enter(int dir) {
-    struct ::stat found {};
+    struct ::stat found{};
     if (::fstat(dir, &found) != 0) return lockstep::os::file_error(errno);
     if (is_open_to_users(found.st_mode) && (found.st_mode & S_IXGRP) != 0) return {};
     if (::fchmod(dir, (found.st_mode & 07700) | S_IXGRP | S_IXOTH) != 0) return lockstep::os::file_error(errno);
@@ -83,7 +83,7 @@ lockstep::result<user_socket> provide_user_socket(const std::string& directory, 
     if (present != 0) LOCKSTEP_TRY(files.status_at(*control, lockstep::sync::marker_name));
     const int dir = control->native_handle();
     user_socket made;
-    struct ::stat found {};
+    struct ::stat found{};
     if (::fstatat(dir, name, &found, AT_SYMLINK_NOFOLLOW) != 0 || found.st_ino != present) {
         auto listener = listen_for_users(control_path(directory));
         if (!listener) return listener.error();

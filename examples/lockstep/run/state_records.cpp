@@ -39,7 +39,7 @@ lockstep::result<> write_record(const std::string& state, std::string_view name,
 }
 
 bool has_private_token(const std::string& state) {
-    struct ::stat found {};
+    struct ::stat found{};
     return ::lstat((state + "/" + token_name).c_str(), &found) == 0 && (found.st_mode & lockstep::others_access) == 0;
 }
 

@@ -31,8 +31,9 @@ public:
     /// A null pointer makes an empty function. Wrap a pointer to a member in std::mem_fn.
     /// Throws what the allocation or the move of `f` throws.
     template <class F>
-    requires(!std::is_same_v<F, unique_function> && !std::is_member_pointer_v<F> &&
-             std::is_invocable_r_v<R, F&, Args...>) unique_function(F f) {
+        requires(!std::is_same_v<F, unique_function> && !std::is_member_pointer_v<F> &&
+                 std::is_invocable_r_v<R, F&, Args...>)
+    unique_function(F f) {
         if constexpr (std::is_pointer_v<F>)
             if (f == nullptr) return;
         void* const place = place_;

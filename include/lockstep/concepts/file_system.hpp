@@ -146,10 +146,10 @@ inline bool is_transient(const error_code& why) noexcept { return why == errc::i
 /// ctime implies unchanged permissions. Precondition: when `known` was read, its ctime was so old that any later change
 /// produces a different ctime.
 template <class F>
-concept reuses_status = requires(F& fs, const typename F::directory& dir, std::string_view name,
-                                 const file_status& known) {
-    { fs.status_at(dir, name, known) } -> std::same_as<result<file_status>>;
-};
+concept reuses_status =
+    requires(F& fs, const typename F::directory& dir, std::string_view name, const file_status& known) {
+        { fs.status_at(dir, name, known) } -> std::same_as<result<file_status>>;
+    };
 
 /// Optional: a `file_system` may name the kind of network or shared file system that holds a directory, such as "NFS".
 /// Other machines can change files there without causing events on this one. Empty for a local file system.
@@ -224,10 +224,10 @@ concept allocates_space = requires(F& fs, typename F::file& file, std::uint64_t 
 /// Optional: a `file_system` may say whether `name` no longer leads to an open file, because another program has
 /// removed, renamed or replaced the file. False if that cannot be determined.
 template <class F>
-concept tells_lost_names = requires(F& fs, const typename F::directory& dir, std::string_view name,
-                                    const typename F::file& file) {
-    { fs.has_lost_name(dir, name, file) } -> std::same_as<bool>;
-};
+concept tells_lost_names =
+    requires(F& fs, const typename F::directory& dir, std::string_view name, const typename F::file& file) {
+        { fs.has_lost_name(dir, name, file) } -> std::same_as<bool>;
+    };
 
 /// Optional: a `file_system` may turn the path of an existing directory into an absolute one.
 template <class F>
@@ -294,14 +294,14 @@ concept releases_cache = requires(F& fs, typename F::file& file, std::uint64_t a
 
 /// Optional: a `file_system` may prove that no program has written to a file, where timestamps are too recent for that.
 template <class F>
-concept watches_writes = requires(F& fs, const typename F::directory& dir, std::string_view name,
-                                  const typename F::write_watch& watch) {
-    // The watch follows the file through renames.
-    { fs.watch_writes(dir, name) } -> std::same_as<result<typename F::write_watch>>;
-    // Waits for a tick of the clock, and returns a status whose ctime any later write changes. Fails if a program may
-    // have written to the file since the watch began, or has it open for writing.
-    { fs.unwritten_status(watch) } -> std::same_as<result<file_status>>;
-};
+concept watches_writes =
+    requires(F& fs, const typename F::directory& dir, std::string_view name, const typename F::write_watch& watch) {
+        // The watch follows the file through renames.
+        { fs.watch_writes(dir, name) } -> std::same_as<result<typename F::write_watch>>;
+        // Waits for a tick of the clock, and returns a status whose ctime any later write changes. Fails if a program may
+        // have written to the file since the watch began, or has it open for writing.
+        { fs.unwritten_status(watch) } -> std::same_as<result<file_status>>;
+    };
 
 /// Optional: a `file_system` may prove for many files at once that no program has opened or changed any of them.
 template <class F>
@@ -333,16 +333,12 @@ enum class mapped_writes : std::uint8_t {
 
 /// Optional: a `file_system` may tell that for the volume of a directory.
 template <class F>
-concept tells_mapped_writes = requires(F& fs, const typename F::directory& dir) {
-    fs.mapped_writes_in(dir);
-};
+concept tells_mapped_writes = requires(F& fs, const typename F::directory& dir) { fs.mapped_writes_in(dir); };
 
 /// Optional: a `file_system` may name the mount of the volume of a directory, by a word that changes whenever unsynced
 /// writes to it may have been lost without a boot. Empty if that is unknown.
 template <class F>
-concept names_mounts = requires(F& fs, const typename F::directory& dir) {
-    fs.mount_id(dir);
-};
+concept names_mounts = requires(F& fs, const typename F::directory& dir) { fs.mount_id(dir); };
 
 /// A file that a program has open, by the numbers of its file_status.
 struct open_inode {

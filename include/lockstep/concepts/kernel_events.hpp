@@ -50,9 +50,9 @@ template <class K, class Directory>
 concept kernel_events = requires(K& k, const Directory& dir, watch_id id, unique_function<void()> ready) {
     { k.start(std::move(ready)) } -> std::same_as<result<>>;  // errors: instance_limit, too_many_open_files
     { k.add(dir) } -> std::same_as<result<watch_id>>;         // error: watch_limit
-    {k.remove(id)};
+    { k.remove(id) };
     { k.read() } -> std::same_as<std::vector<kernel_event>>;  // the waiting events, up to a limit; may be empty
-    {k.stop()};
+    { k.stop() };
 };
 
 /// Optional: a `kernel_events` may watch a file itself, so that writes through any of its hard links are reported. The

@@ -87,25 +87,25 @@ struct storage_error {
 /// drop_prefix: the caller no longer needs the records up to `at`, whose append is done. The storage deletes them when
 /// that is cheap, and may keep some forever. No crash may lose records after `at`.
 template <class L>
-concept log_storage = requires(L& l, const L& cl, log_batch batch, log_index from, log_index to, std::size_t bytes_max,
-                               log_position at, lockstep::term t, node_id voted_for,
-                               unique_function<void(recovered_log, storage_error)> opened,
-                               unique_function<void(storage_error)> appended,
-                               unique_function<void(std::vector<log_record>, storage_error)> records) {
-    {l.open(std::move(opened))};
-    {l.append(std::move(batch), std::move(appended))};
-    {l.reset(at, t, voted_for, std::move(appended))};
-    {l.drop_prefix(at)};
-    {l.read(from, to, bytes_max, std::move(records))};
-    { cl.bytes() } -> std::same_as<std::uint64_t>;  // size on disk
-    {l.close()};
-};
+concept log_storage =
+    requires(L& l, const L& cl, log_batch batch, log_index from, log_index to, std::size_t bytes_max, log_position at,
+             lockstep::term t, node_id voted_for, unique_function<void(recovered_log, storage_error)> opened,
+             unique_function<void(storage_error)> appended,
+             unique_function<void(std::vector<log_record>, storage_error)> records) {
+        { l.open(std::move(opened)) };
+        { l.append(std::move(batch), std::move(appended)) };
+        { l.reset(at, t, voted_for, std::move(appended)) };
+        { l.drop_prefix(at) };
+        { l.read(from, to, bytes_max, std::move(records)) };
+        { cl.bytes() } -> std::same_as<std::uint64_t>;  // size on disk
+        { l.close() };
+    };
 
 /// Optional: a `log_storage` may make sure that dropped records leave its disk, as a purge of the history needs. After
 /// begin_segment() has succeeded, drop_prefix() of all records appended before it makes has_older_segments() false.
 template <class L>
 concept erases_records = requires(L& l, const L& cl, unique_function<void(storage_error)> done) {
-    {l.begin_segment(std::move(done))};
+    { l.begin_segment(std::move(done)) };
     { cl.has_older_segments() } -> std::same_as<bool>;
 };
 
@@ -119,13 +119,13 @@ concept tells_failure = requires(const L& l) {
 /// A node that erases records never calls this.
 template <class L>
 concept reuses_space = requires(L& l, std::uint64_t bytes) {
-    {l.keep_for_reuse(bytes)};
+    { l.keep_for_reuse(bytes) };
 };
 
 /// Optional: a node that seldom reads its log says so. The log may then make appends cheaper, and reads slower.
 template <class L>
 concept bypasses_page_cache = requires(L& l) {
-    {l.bypass_page_cache()};
+    { l.bypass_page_cache() };
 };
 
 }  // namespace lockstep

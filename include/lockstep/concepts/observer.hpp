@@ -45,7 +45,7 @@ struct option_names {
 /// observe() runs on the event loop and must not call the node. After a `fatal` report the node has stopped for good.
 template <class O>
 concept observer = requires(O& o, const report& r) {
-    {o.observe(r)};
+    { o.observe(r) };
 };
 
 }  // namespace lockstep

@@ -38,13 +38,14 @@ concept constructs_watcher =
 /// The user creates these objects and passes them by reference. They must outlive the node:
 ///   runtime, file_system, byte_streams, observer
 template <class P>
-concept member_policies = runtime<typename P::runtime> && file_system<typename P::file_system> &&
-    byte_streams<typename P::byte_streams> && transport<typename P::transport> && constructs_transport<P> &&
-    log_storage<typename P::log_storage> && constructs_log_storage<P> && observer<typename P::observer>;
+concept member_policies =
+    runtime<typename P::runtime> && file_system<typename P::file_system> && byte_streams<typename P::byte_streams> &&
+    transport<typename P::transport> && constructs_transport<P> && log_storage<typename P::log_storage> &&
+    constructs_log_storage<P> && observer<typename P::observer>;
 
 /// A folder node also takes a kernel_events by reference.
 template <class P>
 concept policies = member_policies<P> && kernel_events<typename P::kernel_events, typename P::file_system::directory> &&
-    watcher<typename P::watcher, typename P::file_system::directory> && constructs_watcher<P>;
+                   watcher<typename P::watcher, typename P::file_system::directory> && constructs_watcher<P>;
 
 }  // namespace lockstep

@@ -48,10 +48,10 @@ using task = unique_function<void()>;
 template <class R>
 concept runtime = requires(R& r, time_point at, timer_id id, lane l, task f) {
     { r.now() } -> std::same_as<time_point>;                     // monotonic clock
-    {r.post(std::move(f))};                                      // runs soon, in the order of the post() calls
+    { r.post(std::move(f)) };                                    // runs soon, in the order of the post() calls
     { r.schedule(at, std::move(f)) } -> std::same_as<timer_id>;  // runs at `at` or later
-    {r.cancel(id)};                                              // does nothing if the timer has already run
-    {r.offload(l, std::move(f), std::move(f))};                  // arguments: lane, job, done
+    { r.cancel(id) };                                            // does nothing if the timer has already run
+    { r.offload(l, std::move(f), std::move(f)) };                // arguments: lane, job, done
     { r.random() } -> std::same_as<std::uint64_t>;               // unpredictable; from a seed in a simulation
 };
 
@@ -68,7 +68,7 @@ enum class job_length : std::uint8_t { any, brief };
 /// Optional: a runtime may run a brief job on the event loop, if its lane is idle. The order of the lane holds.
 template <class R>
 concept takes_brief_jobs = requires(R& r, lane l, task f) {
-    {r.offload_brief(l, std::move(f), std::move(f))};
+    { r.offload_brief(l, std::move(f), std::move(f)) };
 };
 
 template <class Runtime>
@@ -81,7 +81,7 @@ void offload_tasks(Runtime& rt, lane l, task job, task done, job_length length) 
 /// Optional: offload_aside() is like offload(), for a side lane.
 template <class R>
 concept has_side_lanes = requires(R& r, side_lane l, task f) {
-    {r.offload_aside(l, std::move(f), std::move(f))};
+    { r.offload_aside(l, std::move(f), std::move(f)) };
 };
 /// Optional: progress_aside() is like progress_of(), for a side lane.
 template <class R>

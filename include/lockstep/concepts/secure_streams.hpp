@@ -20,16 +20,16 @@ namespace lockstep {
 /// connect() still makes a clear stream. Once set_key() was called, a listener accepts both kinds, and the transport
 /// refuses the kind that it does not want. Errors and optional members: docs/concepts/secure_streams.md.
 template <class B>
-concept secure_streams = byte_streams<B> &&
-    requires(B& b, const typename B::stream& s, const private_key& key, const std::string& address,
-             unique_function<void(result<std::shared_ptr<typename B::stream>>)> connected) {
-    { b.new_key() } -> std::same_as<private_key>;  // unpredictable, like new_secret()
-    { b.new_secret() } -> std::same_as<invitation_secret>;
-    { b.set_key(key) } -> std::same_as<public_key>;     // the key of this end, for later streams
-    {b.connect_secure(address, std::move(connected))};  // completes after both ends have proven their keys
-    // Empty on a clear stream. On an accepted stream, valid once a read has returned bytes; until then it may be empty.
-    { s.peer_key() } -> std::same_as<public_key>;
-};
+concept secure_streams =
+    byte_streams<B> && requires(B& b, const typename B::stream& s, const private_key& key, const std::string& address,
+                                unique_function<void(result<std::shared_ptr<typename B::stream>>)> connected) {
+        { b.new_key() } -> std::same_as<private_key>;  // unpredictable, like new_secret()
+        { b.new_secret() } -> std::same_as<invitation_secret>;
+        { b.set_key(key) } -> std::same_as<public_key>;       // the key of this end, for later streams
+        { b.connect_secure(address, std::move(connected)) };  // completes after both ends have proven their keys
+        // Empty on a clear stream. On an accepted stream, valid once a read has returned bytes; until then it may be empty.
+        { s.peer_key() } -> std::same_as<public_key>;
+    };
 
 /// Why certificate files cannot be used. Without a `code`, they can.
 struct certificate_fault {
@@ -42,9 +42,9 @@ struct certificate_fault {
 /// After use_certificates() has succeeded, a secure stream exists only if each end has verified the chain and the dates
 /// of the other. The transport decides which hosts may talk.
 template <class B>
-concept certified_streams = secure_streams<B> &&
-    requires(B& b, const typename B::stream& s, const certificate_files& files, const std::string& address,
-             unique_function<void(const report&)> tell, error_code error) {
+concept certified_streams = secure_streams<B> && requires(B& b, const typename B::stream& s,
+                                                          const certificate_files& files, const std::string& address,
+                                                          unique_function<void(const report&)> tell, error_code error) {
     { b.use_certificates(files, std::move(tell)) } -> std::same_as<certificate_fault>;
     { b.certificate_expiry() } -> std::same_as<std::chrono::seconds>;  // of this end; negative once it has expired
     { B::is_certificate_error(error) } -> std::same_as<bool>;          // of connect_secure(): this end has refused

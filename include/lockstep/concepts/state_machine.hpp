@@ -14,7 +14,7 @@ namespace lockstep {
 /// loop in log order, once per index while the process runs.
 template <class M>
 concept state_machine = requires(M& m, const M& cm, log_index index, const shared_bytes& command) {
-    {m.apply(index, command)};
+    { m.apply(index, command) };
     // The digest must cover all state that apply() reads, and must not depend on the layout in memory.
     { cm.digest() } -> std::same_as<std::uint64_t>;
 };

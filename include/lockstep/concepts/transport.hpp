@@ -142,18 +142,18 @@ struct transport_callbacks {
 /// All calls and callbacks run on the event loop; no callback runs inside a call. Queues are bounded: send() returns
 /// false if it dropped the frame. Traffic on bulk never blocks control.
 template <class T>
-concept transport = requires(T& t, const T& ct, const hello& self, const std::string& listen,
-                             std::vector<peer_address> peers, transport_callbacks callbacks, node_id to, channel on,
-                             shared_bytes frame, cluster_id cluster) {
-    // Fails if it cannot listen, for example with address_in_use.
-    { t.start(self, listen, std::move(peers), std::move(callbacks)) } -> std::same_as<result<>>;
-    {t.set_cluster(cluster)};  // sets the cluster id for later handshakes
-    { t.send(to, on, std::move(frame)) } -> std::same_as<bool>;
-    { ct.queued_bytes(to, on) } -> std::same_as<std::size_t>;
-    { ct.is_connected(to, on) } -> std::same_as<bool>;
-    { ct.counters() } -> std::same_as<transport_counters>;
-    {t.stop()};
-};
+concept transport =
+    requires(T& t, const T& ct, const hello& self, const std::string& listen, std::vector<peer_address> peers,
+             transport_callbacks callbacks, node_id to, channel on, shared_bytes frame, cluster_id cluster) {
+        // Fails if it cannot listen, for example with address_in_use.
+        { t.start(self, listen, std::move(peers), std::move(callbacks)) } -> std::same_as<result<>>;
+        { t.set_cluster(cluster) };  // sets the cluster id for later handshakes
+        { t.send(to, on, std::move(frame)) } -> std::same_as<bool>;
+        { ct.queued_bytes(to, on) } -> std::same_as<std::size_t>;
+        { ct.is_connected(to, on) } -> std::same_as<bool>;
+        { ct.counters() } -> std::same_as<transport_counters>;
+        { t.stop() };
+    };
 
 /// A transport that knows the state of its links, so that time-outs can follow them. It also takes frames for the
 /// channel `urgent`, which may overtake those of `control`, or travel as such.
@@ -175,7 +175,7 @@ concept measures_room = transport<T> && requires(T& t, node_id to, channel on) {
 /// notices within seconds that the peer is gone, and delays no frame.
 template <class T>
 concept rests_links = measures_links<T> && requires(T& t, node_id peer, bool rests) {
-    {t.set_resting(peer, rests)};
+    { t.set_resting(peer, rests) };
 };
 
 /// Heartbeats and pings alone take most of this rate, in bytes a second.
@@ -185,14 +185,14 @@ inline constexpr std::uint64_t upload_limit_min = 8 << 10;
 /// limit, and those on `control` go before those on `bulk`. limit_upload() is called before start().
 template <class T>
 concept limits_upload = transport<T> && requires(T& t, std::uint64_t bytes_per_second) {
-    {t.limit_upload(bytes_per_second)};
+    { t.limit_upload(bytes_per_second) };
 };
 
 /// A transport over `certified_streams`. After require_certificates(), which is called before start(), every link is
 /// encrypted, and a node is admitted only if its certificate names the host of an address that the list has for it.
 template <class T>
 concept checks_certificates = transport<T> && requires(T& t) {
-    {t.require_certificates()};
+    { t.require_certificates() };
 };
 
 namespace detail {
@@ -217,7 +217,7 @@ concept listens_later = transport<T> && requires(T& t, const std::string& addres
 /// called before start(), that ignores its `peers`. With an empty `listen`, start() does not listen.
 template <class T>
 concept changes_peers = transport<T> && requires(T& t, peer_list list) {
-    {t.set_peers(std::move(list))};
+    { t.set_peers(std::move(list)) };
 };
 
 /// A transport that carries a newcomer's request to its inviter. Its streams model `secure_streams`, and have a key.
@@ -226,10 +226,10 @@ concept changes_peers = transport<T> && requires(T& t, peer_list list) {
 /// `inviter`; otherwise the error is wrong_node. `answered` is called once, within a time limit, unless the transport
 /// is stopped or destroyed first.
 template <class T>
-concept carries_joins = changes_peers<T> &&
-    requires(T& t, const std::string& address, key_hash inviter, shared_bytes request,
-             unique_function<void(result<shared_bytes>)> answered) {
-    {t.ask_to_join(address, inviter, std::move(request), std::move(answered))};
-};
+concept carries_joins =
+    changes_peers<T> && requires(T& t, const std::string& address, key_hash inviter, shared_bytes request,
+                                 unique_function<void(result<shared_bytes>)> answered) {
+        { t.ask_to_join(address, inviter, std::move(request), std::move(answered)) };
+    };
 
 }  // namespace lockstep

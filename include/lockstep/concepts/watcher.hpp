@@ -70,20 +70,20 @@ concept watcher = requires(W& w, const W& cw, const std::string& path, const Dir
                            watcher_callbacks callbacks, unique_function<void(error_code)> done) {
     { w.start(dir, std::move(callbacks)) } -> std::same_as<result<>>;  // flush() may create marker files in `dir`
     { w.add(path, dir) } -> std::same_as<bool>;                        // true if the directory is new at this path
-    {w.remove(path)};                                                  // also removes all watches below the path
-    {w.flush(std::move(done))};
+    { w.remove(path) };                                                // also removes all watches below the path
+    { w.flush(std::move(done)) };
     { cw.counters() } -> std::same_as<watcher_counters>;
-    {w.stop()};
+    { w.stop() };
 };
 
 /// Optional: a `watcher` may watch files themselves, to notice writes through hard links outside the added directories.
 /// A file watch reports the first write, as a hint with `by_file`, and ends. To notice the next write, add the file
 /// again before scanning it.
 template <class W, class Directory>
-concept file_watcher = requires(W& w, const std::string& path, const Directory& dir, std::string_view name,
-                                std::uint64_t inode) {
-    // Watches the file `name` in `dir`. Hints report the file as `path`.
-    { w.add_file(path, dir, name, inode) } -> std::same_as<file_watch>;
-};
+concept file_watcher =
+    requires(W& w, const std::string& path, const Directory& dir, std::string_view name, std::uint64_t inode) {
+        // Watches the file `name` in `dir`. Hints report the file as `path`.
+        { w.add_file(path, dir, name, inode) } -> std::same_as<file_watch>;
+    };
 
 }  // namespace lockstep

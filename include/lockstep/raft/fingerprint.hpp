@@ -79,10 +79,10 @@ void fingerprint_into(Sink& sink, const configuration_at& c) {
 
 /// Hashes the size of a range, then its elements.
 template <fingerprint_sink Sink, class Range>
-requires requires(const Range& r) {
-    r.size();
-    r.begin();
-}
+    requires requires(const Range& r) {
+        r.size();
+        r.begin();
+    }
 void fingerprint_into(Sink& sink, const Range& all) {
     sink.number(all.size());
     for (const auto& one : all) fingerprint_into(sink, one);

@@ -29,8 +29,8 @@ struct joint_voters {
 /// The largest number that a majority of `voters` has reached. `reached(id)` must return 0 for a voter that
 /// has reached nothing.
 template <class Reached>
-requires std::invocable<Reached&, node_id> std::uint64_t majority_reached(const std::set<node_id>& voters,
-                                                                          Reached reached) {
+    requires std::invocable<Reached&, node_id>
+std::uint64_t majority_reached(const std::set<node_id>& voters, Reached reached) {
     if (voters.empty()) return reached_all;
     std::vector<std::uint64_t> numbers;
     numbers.reserve(voters.size());
@@ -42,7 +42,8 @@ requires std::invocable<Reached&, node_id> std::uint64_t majority_reached(const 
 
 /// The result of a vote. `ballot(id)` returns an empty optional for a voter that has not answered.
 template <class Ballot>
-requires std::invocable<Ballot&, node_id> vote_result majority_vote(const std::set<node_id>& voters, Ballot ballot) {
+    requires std::invocable<Ballot&, node_id>
+vote_result majority_vote(const std::set<node_id>& voters, Ballot ballot) {
     if (voters.empty()) return vote_result::won;
     std::size_t yes = 0;
     std::size_t open = 0;

@@ -60,13 +60,13 @@ struct log_room {
 };
 
 template <class Log>
-concept is_sharable = requires(Log& log, sharing_terms terms, room_demand demand,
-                               unique_function<void(storage_error)> done) {
-    {log.share(terms)};
-    { log.damage() } -> std::same_as<log_damage>;
-    { log.room() } -> std::same_as<log_room>;
-    {log.make_room(demand, std::move(done))};
-};
+concept is_sharable =
+    requires(Log& log, sharing_terms terms, room_demand demand, unique_function<void(storage_error)> done) {
+        { log.share(terms) };
+        { log.damage() } -> std::same_as<log_damage>;
+        { log.room() } -> std::same_as<log_room>;
+        { log.make_room(demand, std::move(done)) };
+    };
 
 template <class Log>
 void share_log(Log& log, const sharing_terms& terms) {

@@ -112,11 +112,19 @@ public:
         return call(
             [&] { return write_error_ == errc::no_space ? result<std::uint64_t>(0) : base_.available_bytes(dir); });
     }
-    std::string sharing(const directory& dir) requires tells_sharing<Base> { return base_.sharing(dir); }
-    bool is_own_name(const directory& dir, std::string_view name) requires tells_own_names<Base> {
+    std::string sharing(const directory& dir)
+        requires tells_sharing<Base>
+    {
+        return base_.sharing(dir);
+    }
+    bool is_own_name(const directory& dir, std::string_view name)
+        requires tells_own_names<Base>
+    {
         return base_.is_own_name(dir, name);
     }
-    bool ignores_case(const directory& dir, std::string_view name) requires tells_case<Base> {
+    bool ignores_case(const directory& dir, std::string_view name)
+        requires tells_case<Base>
+    {
         return base_.ignores_case(dir, name);
     }
     std::string boot_id() { return base_.boot_id(); }
@@ -140,7 +148,9 @@ public:
         if (fails && torn_ != 0) (void)base_.write_at(f, at, in.first(std::min(torn_, in.size())));
         return call([&] { return write_error_ ? result<>(write_error_) : base_.write_at(f, at, in); });
     }
-    result<> clone(file& from, file& to) requires clones_files<Base> {
+    result<> clone(file& from, file& to)
+        requires clones_files<Base>
+    {
         return call([&] { return write_error_ ? result<>(write_error_) : base_.clone(from, to); });
     }
     result<> resize(file& f, std::uint64_t size) {
@@ -164,7 +174,9 @@ public:
             return refuses_leases_ ? refused : base_.has_writers(f);
         });
     }
-    result<std::vector<open_inode>> open_files() requires lists_open_files<Base> {
+    result<std::vector<open_inode>> open_files()
+        requires lists_open_files<Base>
+    {
         return call([&] { return hides_open_files_ ? result<std::vector<open_inode>>() : base_.open_files(); });
     }
 

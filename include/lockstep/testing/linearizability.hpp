@@ -40,17 +40,17 @@ struct operation {
 /// A sequential model of the tested object.
 template <class M>
 concept sequential_model = std::copyable<typename M::state> && std::equality_comparable<typename M::state> &&
-    requires(const typename M::state& s, const typename M::input& in, const typename M::output* out,
-             std::uint64_t seed) {
-    { M::initial() } -> std::same_as<typename M::state>;
-    /// Returns the state after the operation, or nothing if it cannot have this output in this state. `out` is nullptr
-    /// if the output is unknown.
-    { M::step(s, in, out) } -> std::same_as<std::optional<typename M::state>>;
-    /// The part of the state that the operation uses. Operations on different parts must be independent.
-    { M::part(in) } -> std::totally_ordered;
-    /// A hash of the state. Two states count as equal if their hashes match for each of two seeds.
-    { M::digest(s, seed) } -> std::same_as<std::uint64_t>;
-};
+                           requires(const typename M::state& s, const typename M::input& in,
+                                    const typename M::output* out, std::uint64_t seed) {
+                               { M::initial() } -> std::same_as<typename M::state>;
+                               /// Returns the state after the operation, or nothing if it cannot have this output in this state. `out` is nullptr
+                               /// if the output is unknown.
+                               { M::step(s, in, out) } -> std::same_as<std::optional<typename M::state>>;
+                               /// The part of the state that the operation uses. Operations on different parts must be independent.
+                               { M::part(in) } -> std::totally_ordered;
+                               /// A hash of the state. Two states count as equal if their hashes match for each of two seeds.
+                               { M::digest(s, seed) } -> std::same_as<std::uint64_t>;
+                           };
 /// Optional: `static bool only_reads(const input&)` returns true for operations that never change any state. This
 /// speeds up the search.
 

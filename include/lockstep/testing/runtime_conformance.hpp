@@ -152,12 +152,9 @@ private:
         const auto callback = [&ran, held] { ran = true; };
         rt().post(callback);
         rt().schedule(rt().now() + std::chrono::hours(1), callback);
-        rt().offload(
-            lane::log, [held] {}, callback);
-        offload_tasks(
-            rt(), lane::files, [held] {}, callback, job_length::brief);
-        offload_tasks(
-            rt(), side_lane::syncs, [held] {}, callback, job_length::any);
+        rt().offload(lane::log, [held] {}, callback);
+        offload_tasks(rt(), lane::files, [held] {}, callback, job_length::brief);
+        offload_tasks(rt(), side_lane::syncs, [held] {}, callback, job_length::any);
         fixture_ = nullptr;
         expect(!ran, "a task ran after the runtime stopped");
         expect(held.use_count() == 2, "a task was not destroyed");  // only `held` and `callback` remain

@@ -91,7 +91,9 @@ public:
     /// (another key), end_of_stream or corrupt (it does not speak TLS), permission_denied (it takes no requests),
     /// too_large, timed_out, and those of connecting.
     void ask_to_join(const std::string& address, key_hash inviter, shared_bytes request,
-                     unique_function<void(result<shared_bytes>)> answered) requires secure_streams<ByteStreams> {
+                     unique_function<void(result<shared_bytes>)> answered)
+        requires secure_streams<ByteStreams>
+    {
         if (hub_->stopped) return;
         std::erase_if(joins_, [](const auto& j) { return j->finished(); });
         joins_.push_back(std::make_shared<join_call>(hub_->runtime, inviter, std::move(request), std::move(answered)));
@@ -113,7 +115,11 @@ public:
     void limit_upload(std::uint64_t bytes_per_second) { hub_->pacer.set_rate(bytes_per_second); }
 
     /// Precondition: not started. By then, use_certificates() of the streams must have succeeded.
-    void require_certificates() requires certified_streams<ByteStreams> { hub_->is_certified = true; }
+    void require_certificates()
+        requires certified_streams<ByteStreams>
+    {
+        hub_->is_certified = true;
+    }
 
     void set_resting(node_id peer, bool rests) {
         if (hub_->stopped || !links_.contains({peer, channel::control}) || hub_->resting.contains(peer) == rests)

@@ -58,7 +58,7 @@ struct served_site : sync_test::world {
     }
 
     ::ino_t inode(const std::string& name) {
-        struct ::stat found {};
+        struct ::stat found{};
         REQUIRE(::lstat(path(2, name).c_str(), &found) == 0);
         return found.st_ino;
     }

@@ -48,8 +48,7 @@ struct large_world : disk_world {
         return last;
     }
     /// Builds `wanted` as the next version of the file, and returns the number of writes. Cloning counts as one.
-    int rebuild(
-        const std::string& wanted, const std::function<void()>& before_call = [] {}) {
+    int rebuild(const std::string& wanted, const std::function<void()>& before_call = [] {}) {
         int writes = 0;
         box().set_before_call([&](sim::fs_call call) {
             writes += sim::is_write(call);

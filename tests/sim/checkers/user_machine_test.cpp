@@ -234,8 +234,7 @@ TEST_CASE("a change of members that is reported as done must be committed") {
     links cables(*w, {});
     sim_network network(*w, cables, {});
     fault_plan plan(*w, cables, network, nullptr, {&site.at(n1), &site.at(n2), &site.at(n3)}, read.what.faults);
-    machine_operator second(
-        *w, site, members, plan, [](const fault&, node_id) { return false; }, [] { return false; });
+    machine_operator second(*w, site, members, plan, [](const fault&, node_id) { return false; }, [] { return false; });
     plan.start(w->now() + read.what.faulty);
     CHECK(nodes.run().outcome.checker == "machine_operator");
 }

@@ -62,11 +62,8 @@ TEST_CASE("a session that is used before its number is durable is detected") {
 TEST_CASE("a queue that outgrows its bound is named") {
     world w(1);
     std::uint64_t size = 8;
-    bounds checker(
-        [&](std::vector<bounded_size>& sizes) {
-            sizes.push_back({node_id(2), "proposals_max", size, 8});
-        },
-        1);
+    bounds checker([&](std::vector<bounded_size>& sizes) { sizes.push_back({node_id(2), "proposals_max", size, 8}); },
+                   1);
     checker.after_event(w);
     CHECK_FALSE(w.failed());
     size = 9;
@@ -100,8 +97,7 @@ TEST_CASE("a node may request more chunks after an answer, a reconnection or a t
     options.queries_per_peer = 1;
     options.query_chunks_max = 2;
     options.query_bytes_max = 10;
-    pull_window checker(
-        w, [&](node_id) { return connects; }, options);
+    pull_window checker(w, [&](node_id) { return connects; }, options);
     const content::chunk_ref chunk{sha256(as_bytes("a")), 6};
     std::uint64_t last = 0;
     const auto ask = [&](std::size_t chunks) { checker.asked(n1, n2, {++last, std::vector(chunks, chunk)}); };
@@ -131,8 +127,7 @@ TEST_CASE("a node may request more chunks after an answer, a reconnection or a t
     }
     SECTION("a query for too many chunks fails") {
         options.query_bytes_max = 100;
-        pull_window roomy(
-            w, [&](node_id) { return connects; }, options);
+        pull_window roomy(w, [&](node_id) { return connects; }, options);
         roomy.asked(n1, n2, {++last, std::vector(2, chunk)});
         CHECK(verdict().empty());
         roomy.asked(n1, n2, {++last, std::vector(3, chunk)});
@@ -151,9 +146,8 @@ TEST_CASE("an idle cluster may only send heartbeats") {
         return b.verdict();
     };
     CHECK(verdict_on([](auto&) {}).empty());
-    CHECK(verdict_on([](auto& b) {
-              b.say(n1, n2, 1, raft::append_request{{}, {}, {}, {entry_at(2, 1)}});
-          }) == "node 1 appends while the cluster is idle, at index 2");
+    CHECK(verdict_on([](auto& b) { b.say(n1, n2, 1, raft::append_request{{}, {}, {}, {entry_at(2, 1)}}); }) ==
+          "node 1 appends while the cluster is idle, at index 2");
     CHECK(verdict_on([](auto& b) { b.say(n2, n1, 0, raft::forwarded_proposal{}); }) ==
           "node 2 proposes while the cluster is idle");
     CHECK(verdict_on([](auto& b) { b.say(n2, n1, 2, raft::vote_request{}); }) ==

@@ -88,9 +88,15 @@ private:
 // ---- numbers
 
 template <std::unsigned_integral T>
-requires(!std::is_same_v<T, bool>) void save(output_archive& ar, const T& value) { ar.number(value); }
+    requires(!std::is_same_v<T, bool>)
+void save(output_archive& ar, const T& value) {
+    ar.number(value);
+}
 template <std::unsigned_integral T>
-requires(!std::is_same_v<T, bool>) void load(input_archive& ar, T& value) { value = ar.number<T>(); }
+    requires(!std::is_same_v<T, bool>)
+void load(input_archive& ar, T& value) {
+    value = ar.number<T>();
+}
 
 inline void save(output_archive& ar, const bool& value) { ar.number(static_cast<std::uint8_t>(value)); }
 inline void load(input_archive& ar, bool& value) {

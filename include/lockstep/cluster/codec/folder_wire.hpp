@@ -96,9 +96,7 @@ using folder_table = wire_table<
 }  // namespace codec
 
 template <class Message>
-concept folder_message = requires(const Message& m) {
-    codec::folder_table::write(m);
-};
+concept folder_message = requires(const Message& m) { codec::folder_table::write(m); };
 
 /// Returns the synced_query or synced_report to send.
 auto to_wire(const folder_message auto& m) { return codec::folder_table::write(m); }

@@ -18,8 +18,8 @@ concept is_callback =
 template <class Token, class Signature>
 inline constexpr bool is_wrong_callback = false;
 template <class Token, class... Arguments>
-requires is_callback < std::decay_t<Token>,
-void(Arguments...) > inline constexpr bool is_wrong_callback<Token, void(Arguments...)> =
+    requires is_callback<std::decay_t<Token>, void(Arguments...)>
+inline constexpr bool is_wrong_callback<Token, void(Arguments...)> =
     !std::is_invocable_v<std::decay_t<Token>, Arguments...>;
 
 /// The compiler prints `Signature` next to the message.

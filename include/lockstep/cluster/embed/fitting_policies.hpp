@@ -14,7 +14,8 @@ namespace lockstep {
 
 /// The node creates all policy objects itself. Runtime and observer are those of standard_policies.
 template <class P>
-concept cluster_policies = member_policies<P> && std::same_as<typename P::runtime, asio_runtime> &&
+concept cluster_policies =
+    member_policies<P> && std::same_as<typename P::runtime, asio_runtime> &&
     std::same_as<typename P::observer, handler_observer> && std::default_initializable<typename P::file_system> &&
     std::constructible_from<typename P::byte_streams, asio_runtime&>;
 

@@ -109,8 +109,7 @@ public:
         stop();
         rt_.await_jobs([this, done = std::move(ended)]() mutable {
             node_.fail_calls();
-            host_.system.run(
-                rt_.group(), lane::scan, [this] { node_.close_machine(); }, alive_.guard(std::move(done)));
+            host_.system.run(rt_.group(), lane::scan, [this] { node_.close_machine(); }, alive_.guard(std::move(done)));
         });
     }
 

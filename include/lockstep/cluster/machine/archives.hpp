@@ -188,7 +188,7 @@ void load(reader& ar, cereal::BinaryData<T>& block) {
 }
 
 template <class T>
-requires requires { typename T::hasher; }
+    requires requires { typename T::hasher; }
 void prologue(answer_writer&, const T&) {
     static_assert(sizeof(T) == 0, "an answer must not hold an unordered container: its order differs between nodes");
 }
@@ -212,7 +212,10 @@ void load_sequence(reader& ar, Sequence& items) {
 }
 
 template <class T, class Allocator>
-requires(!std::same_as<T, bool>) void load(reader& ar, std::vector<T, Allocator>& items) { load_sequence(ar, items); }
+    requires(!std::same_as<T, bool>)
+void load(reader& ar, std::vector<T, Allocator>& items) {
+    load_sequence(ar, items);
+}
 template <class T, class Allocator>
 void load(reader& ar, std::deque<T, Allocator>& items) {
     load_sequence(ar, items);

@@ -78,7 +78,9 @@ public:
         ar(events_max_, cursor_, events_);
         if (constructed && constructed != events_max_) detail::feed_notes::note_other_count(*constructed, events_max_);
     }
-    bool operator==(const feed& other) const requires std::equality_comparable<Event> {
+    bool operator==(const feed& other) const
+        requires std::equality_comparable<Event>
+    {
         return events_max_ == other.events_max_ && cursor_ == other.cursor_ && events_ == other.events_;
     }
 

@@ -18,7 +18,7 @@ concept names_commands = requires {
 template <names_commands M>
 constexpr bool reject_machine() {
     constexpr bool fits = replicable<M>;
-    constexpr bool is_for_disk = commits_bookmarks<M> || makes_checkpoints<M> || requires(M & m) { m.bookmark(); };
+    constexpr bool is_for_disk = commits_bookmarks<M> || makes_checkpoints<M> || requires(M& m) { m.bookmark(); };
     if constexpr (!serializable<typename M::command> || !serializable<typename M::answer>)
         static_assert(fits, "a machine's command and answer need a default constructor and serialize(), or the header "
                             "of their type from cereal/types/: see docs/concepts/replicable.md");

@@ -177,8 +177,7 @@ private:
                saved_handler done) {
         auto written = [this, from, path, &into, then = std::move(done)](std::optional<shared_bytes> manifest) {
             const error_code error = from->error() || manifest ? from->error() : errc::too_large;
-            rt_.offload(
-                serializing_lane, [from] { from->remove(); }, [] {});
+            rt_.offload(serializing_lane, [from] { from->remove(); }, [] {});
             if (error) return give_up(error, path + ": " + error.message(), then);
             into.manifest = std::move(*manifest);
             then({});

@@ -20,7 +20,8 @@ struct judged_part {
     using type = T;
 };
 template <class Event>
-requires(!std::is_empty_v<Event>) struct judged_part<feed<Event>> {
+    requires(!std::is_empty_v<Event>)
+struct judged_part<feed<Event>> {
     using type = Event;
 };
 template <class T>

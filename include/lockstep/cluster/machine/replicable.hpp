@@ -30,14 +30,14 @@ concept applies_with_index = requires(M& m, const typename M::command& command, 
 };
 template <class M>
 concept applies_with_context =
-    !applies_with_index<M> && requires(M & m, const typename M::command& command, const apply_context& at) {
-    { m.apply(command, at) } -> std::convertible_to<typename M::answer>;
-};
+    !applies_with_index<M> && requires(M& m, const typename M::command& command, const apply_context& at) {
+        { m.apply(command, at) } -> std::convertible_to<typename M::answer>;
+    };
 template <class M>
-concept applies_commands = applies_with_index<M> || applies_with_context<M> ||
-    requires(M& m, const typename M::command& command) {
-    { m.apply(command) } -> std::convertible_to<typename M::answer>;
-};
+concept applies_commands =
+    applies_with_index<M> || applies_with_context<M> || requires(M& m, const typename M::command& command) {
+        { m.apply(command) } -> std::convertible_to<typename M::answer>;
+    };
 
 /// Every node calls on_time() at the first time entry that has reached next_due().
 template <class M>
@@ -57,7 +57,7 @@ concept has_half_of_timers = !has_timers<M> && (
 
 template <class M>
 concept machine_of_commands = serializable<typename M::command> && serializable<typename M::answer> &&
-    applies_commands<M> && !has_half_of_timers<M>;
+                              applies_commands<M> && !has_half_of_timers<M>;
 
 /// snapshot() returns a cheap object that is saved in place of a copy. It must write the same fields as the machine.
 template <class M>
@@ -68,9 +68,7 @@ concept takes_snapshots = requires(const M& m) {
 template <class M>
 concept opens_directory = std::constructible_from<M, const std::filesystem::path&>;
 template <class M>
-concept commits_bookmarks = requires(M& m, const shared_bytes& bookmark, bool durable) {
-    m.commit(bookmark, durable);
-};
+concept commits_bookmarks = requires(M& m, const shared_bytes& bookmark, bool durable) { m.commit(bookmark, durable); };
 template <class M>
 concept tells_bookmark = requires(const M& m) {
     { m.bookmark() } -> std::convertible_to<shared_bytes>;
@@ -92,7 +90,7 @@ concept stored_machine =
 /// Optional: `std::uint64_t digest() const`, `static version`, `static version_of(const command&)`, and timers.
 template <class M>
 concept replicable = stored_machine<M> ||
-    (machine_of_commands<M>&& serializable<M> && (takes_snapshots<M> || std::copy_constructible<M>));
+                     (machine_of_commands<M> && serializable<M> && (takes_snapshots<M> || std::copy_constructible<M>));
 
 template <replicable M>
 constexpr std::uint32_t version_of_machine() {
@@ -106,9 +104,7 @@ constexpr std::uint32_t version_of_machine() {
 
 /// False also if the version is not a constant.
 template <class M>
-concept has_one_version = requires {
-    typename std::enable_if_t<version_of_machine<M>() == 1>;
-};
+concept has_one_version = requires { typename std::enable_if_t<version_of_machine<M>() == 1>; };
 
 /// The version in which a command is sent.
 template <replicable M>

@@ -25,7 +25,8 @@ concept container = std::ranges::range<const T> && requires {
 };
 
 template <class T>
-concept loads_apart = std::is_class_v<T> && std::default_initializable<T> &&
+concept loads_apart =
+    std::is_class_v<T> && std::default_initializable<T> &&
     (cereal::traits::has_member_load<T, reader>::value || cereal::traits::has_non_member_load<T, reader>::value ||
      cereal::traits::has_minimal_input_serialization<T, reader>::value);
 

@@ -39,8 +39,8 @@ namespace detail {
 /// in this node's turn. follow_catch_up() learns whether the node still needs that turn, and how many bytes it has got.
 template <class R>
 concept limits_catch_ups = requires(R& r, task fetch, bool is_under_way, std::uint64_t bytes_received) {
-    {r.await_catch_up(std::move(fetch))};
-    {r.follow_catch_up(is_under_way, bytes_received)};
+    { r.await_catch_up(std::move(fetch)) };
+    { r.follow_catch_up(is_under_way, bytes_received) };
 };
 
 }  // namespace detail

@@ -98,8 +98,7 @@ public:
     }
     /// Like store(), for the chunks of a snapshot. They draw on the store's reserve while it is open.
     void store_for_snapshot(std::vector<content::named_chunk> chunks, unique_function<void()> done) {
-        writer_.store(
-            std::move(chunks), std::move(done), [] { return true; }, [this] { return is_reserve_open_; });
+        writer_.store(std::move(chunks), std::move(done), [] { return true; }, [this] { return is_reserve_open_; });
     }
     /// Open the reserve only for a snapshot that releases chunks. Others would use it up.
     void open_reserve(bool is_open) noexcept { is_reserve_open_ = is_open; }

@@ -33,9 +33,9 @@ struct history_source {
         if (why == refusal::not_yet)
             return admin_answer::failure(http_status::not_found,
                                          "the newest index of this node is " + std::to_string(range.newest.value));
-        const std::string text = why == refusal::too_old ? "the history of this node begins at index " +
-                                                               std::to_string(range.oldest.value) + ", " +
-                                                               rfc3339_text(range.oldest_time_ms)
+        const std::string text = why == refusal::too_old  ? "the history of this node begins at index " +
+                                                                std::to_string(range.oldest.value) + ", " +
+                                                                rfc3339_text(range.oldest_time_ms)
                                  : why == refusal::in_gap ? "the history of this node has a gap there: ask another node"
                                                           : "this node no longer keeps that content";
         boost::json::object body{{"error", text}, {"oldest", range.oldest.value}};

@@ -124,8 +124,7 @@ private:
             rt_.post([then] { (*then)(false); });
             return false;
         };
-        keeper_.exchange().store(
-            std::move(chunks), [then] { (*then)(true); }, give_up);
+        keeper_.exchange().store(std::move(chunks), [then] { (*then)(true); }, give_up);
     }
     std::uint64_t gather(spares::chunk_list chunks, node_id source,
                          unique_function<void(std::optional<std::vector<shared_bytes>>)> done) override {

@@ -52,10 +52,13 @@ public:
     }
     /// Whether a repair may need another node.
     bool may_need_peer() const {
-        return note_ < note_state::idle || std::ranges::any_of(files_, [this](const auto& file) {
-                   const known_content* const c = context_.known.find_by_hash(file.second.hash);
-                   return c && !c->is_packed;
-               });
+        return note_ < note_state::idle || std::ranges::any_of(
+                                               files_,
+                                               [this](const auto& file) {
+                                                   const known_content* const c =
+                                                       context_.known.find_by_hash(file.second.hash);
+                                                   return c && !c->is_packed;
+                                               });
     }
 
     void turn() {

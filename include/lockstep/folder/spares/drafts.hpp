@@ -299,9 +299,7 @@ private:
 
     void remove(draft& d) {
         stop_gathering(d);
-        if (d.file)
-            context_.node.offload(
-                lane::large, [file = d.file] { file->remove(); }, [] {});
+        if (d.file) context_.node.offload(lane::large, [file = d.file] { file->remove(); }, [] {});
         else if (d.resumes) strays_.emplace(d.at, d.wanted_at);
         names_.erase(d.at);
         by_manifest_.erase(d.manifest);

@@ -30,11 +30,10 @@ namespace lockstep::folder {
 /// Precondition: the content of every local file that is not busy is committed or stored elsewhere. The plan may
 /// overwrite or remove such files.
 template <disk_view View, class Busy>
-requires std::predicate<Busy&, entry_id> plan make_plan(const tree& committed, const View& local,
-                                                        const std::vector<entry_id>& entries, Busy is_busy,
-                                                        plan_limits limits = {}, metadata_scope scope = {},
-                                                        std::function<bool(entry_id)> stays = {},
-                                                        std::function<bool(entry_id)> shields = {}) {
+    requires std::predicate<Busy&, entry_id>
+plan make_plan(const tree& committed, const View& local, const std::vector<entry_id>& entries, Busy is_busy,
+               plan_limits limits = {}, metadata_scope scope = {}, std::function<bool(entry_id)> stays = {},
+               std::function<bool(entry_id)> shields = {}) {
     return detail::planner<View, Busy>(committed, local, std::move(is_busy), limits, scope, std::move(stays),
                                        std::move(shields))
         .run(entries);

@@ -144,7 +144,7 @@ LOCKSTEP_DECL result<watch_id> linux_kernel_events::add_file(const os::posix_fil
     const os::descriptor file(::openat(dir.native_handle(), text.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
     if (!file) return detail::watch_error(errno);
     // Watch only regular files. If the name is now a directory, this watch would replace the directory's own.
-    struct stat found {};
+    struct stat found{};
     if (::fstat(file.get(), &found) != 0 || !S_ISREG(found.st_mode)) return make_error_code(errc::not_found);
     const std::string path = "/proc/self/fd/" + std::to_string(file.get());
     const int watch = ::inotify_add_watch(descriptor_->native_handle(), path.c_str(), mask);

@@ -22,7 +22,7 @@ namespace lockstep::os::detail {
 
 /// Empty if there is no such path.
 inline std::string inode_number_of(const std::string& path) {
-    struct stat found {};
+    struct stat found{};
     return ::stat(path.c_str(), &found) == 0 ? std::to_string(found.st_ino) : std::string();
 }
 
@@ -38,8 +38,8 @@ inline std::string btrfs_uuid_of(int directory) {
 
 /// Empty for a file system without a block device, or if /sys is not mounted.
 inline std::string mount_id_of(int directory) {
-    struct statfs kind {};
-    struct stat status {};
+    struct statfs kind{};
+    struct stat status{};
     if (::fstatfs(directory, &kind) != 0 || ::fstat(directory, &status) != 0) return {};
     if (static_cast<std::uint32_t>(kind.f_type) == btrfs_type)
         return inode_number_of("/sys/fs/btrfs/" + btrfs_uuid_of(directory));

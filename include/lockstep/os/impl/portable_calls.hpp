@@ -116,7 +116,7 @@ inline file_times times_of(const struct stat& found) noexcept {
 
 /// What stat() reports of `name` in `dir`, without following symlinks. If `name` is empty, of `dir` itself.
 inline result<file_status> plain_status_of(int dir, const char* name) {
-    struct stat found {};
+    struct stat found{};
     const auto read = [&] { return *name ? ::fstatat(dir, name, &found, AT_SYMLINK_NOFOLLOW) : ::fstat(dir, &found); };
     if (retry_interrupted(read) != 0) return file_error(errno);
     const file_times times = times_of(found);
@@ -178,7 +178,7 @@ result<> set_modified(std::int64_t ns, Set set, Status status) {
     if (set(times.data()) != 0) return file_error(errno);
     // File systems that use libfuse 2 ignore a modification time that comes without an access time.
     // That looks like rounding, so a file system with coarse times gets the second call too.
-    struct stat found {};
+    struct stat found{};
     if (status(found) != 0 || nanoseconds(times_of(found).modified) == ns) return {};
     times[0] = times_of(found).accessed;
     return done(set(times.data()));

@@ -178,11 +178,11 @@ LOCKSTEP_DECL result<> portable_file_system::set_symlink_mtime(const directory& 
 
 LOCKSTEP_DECL result<std::uint64_t> portable_file_system::available_bytes(const directory& dir) {
 #ifdef __APPLE__
-    struct statfs space {};  // statvfs counts blocks in 32 bits there
+    struct statfs space{};  // statvfs counts blocks in 32 bits there
     const int status = detail::retry_interrupted([&] { return ::fstatfs(dir.native_handle(), &space); });
     const std::uint64_t block_bytes = space.f_bsize;
 #else
-    struct statvfs space {};
+    struct statvfs space{};
     const int status = detail::retry_interrupted([&] { return ::fstatvfs(dir.native_handle(), &space); });
     const std::uint64_t block_bytes = space.f_frsize;
 #endif

@@ -58,7 +58,7 @@ portable_file_system::open_file(const directory& dir, std::string_view name, ope
         ::unlinkat(at, n.get(), 0);
         return set.error();
     }
-    struct stat found {};
+    struct stat found{};
     if (::fstat(fd.get(), &found) != 0) return file_error(errno);
     if (S_ISDIR(found.st_mode)) return make_error_code(errc::is_a_directory);
     if (!S_ISREG(found.st_mode)) return make_error_code(errc::unsupported);

@@ -28,7 +28,7 @@ inline constexpr std::uint32_t xfs_type = 0x58465342;
 /// The kernel does not report btrfs subvolumes as mount points, but files cannot be renamed into them.
 inline bool is_btrfs_subvolume(int dir, const struct statx& found) noexcept {
     constexpr std::uint64_t top_inode = 256;
-    struct statfs place {};
+    struct statfs place{};
     return found.stx_ino == top_inode && S_ISDIR(found.stx_mode) && ::fstatfs(dir, &place) == 0 &&
            static_cast<std::uint32_t>(place.f_type) == btrfs_type;
 }
@@ -44,7 +44,7 @@ inline std::string_view sharing_of(int fd) {
                  {0x01161970, "GFS2"},   {0x7461636f, "OCFS2"}, {0x786f4256, "VirtualBox"}, {0xbacbacbc, "VMware"},
                  {0x5346414f, "AFS"},    {0x6b414653, "AFS"},   {0x73757245, "Coda"},       {0x47504653, "GPFS"},
                  {0x19830326, "BeeGFS"}, {0xaad7aaea, "PanFS"}, {0x20030528, "OrangeFS"},   {0x013111a8, "IBRIX"}};
-    struct statfs found {};
+    struct statfs found{};
     if (retry_interrupted([&] { return ::fstatfs(fd, &found); }) != 0) return {};
     for (const auto& kind : kinds)
         if (static_cast<std::uint32_t>(found.f_type) == kind.type) return kind.name;
@@ -63,7 +63,7 @@ inline result<bool> writers_after_refusal(int refusal, std::string_view sharing)
 /// The status of `name` in `dir`, without following symlinks. If `name` is empty, the status of `dir` itself.
 /// `known` is an earlier status of the file. If the ctime is unchanged, its mode is reused without reading the ACL.
 inline result<file_status> status_of(int dir, const char* name, const file_status* known = nullptr) {
-    struct statx found {};
+    struct statx found{};
     // Without AT_STATX_FORCE_SYNC, a network file system answers from its cache and hides edits of other clients.
     const int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_FORCE_SYNC | (*name == '\0' ? AT_EMPTY_PATH : 0);
     if (retry_interrupted([&] { return ::statx(dir, name, flags, STATX_BASIC_STATS | STATX_BTIME, &found); }) != 0) {

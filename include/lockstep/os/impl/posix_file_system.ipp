@@ -38,7 +38,7 @@ LOCKSTEP_DECL result<posix_file_system::directory> posix_file_system::open_direc
 
 LOCKSTEP_DECL result<descriptor> posix_file_system::open_beneath(int dir, const std::string& path) {
     if (!use_openat2_.load(std::memory_order_relaxed)) return detail::open_components(dir, path);
-    struct open_how how {};
+    struct open_how how{};
     how.flags = static_cast<std::uint64_t>(detail::directory_flags);
     how.resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS;
     descriptor fd(detail::retry_interrupted(
@@ -105,7 +105,7 @@ LOCKSTEP_DECL result<std::uint64_t> posix_file_system::allocated_bytes_at(const 
     constexpr std::uint64_t block_bytes = 512;  // st_blocks always counts in units of 512 bytes
     const detail::c_name n(name);
     if (!n) return n.error();
-    struct stat status {};
+    struct stat status{};
     if (::fstatat(dir.native_handle(), n.get(), &status, AT_SYMLINK_NOFOLLOW) != 0) return file_error(errno);
     return static_cast<std::uint64_t>(status.st_blocks) * block_bytes;
 }
@@ -120,7 +120,7 @@ LOCKSTEP_DECL std::string posix_file_system::mount_id(const directory& dir) cons
 
 LOCKSTEP_DECL bool posix_file_system::may_lack_modes(const directory& dir) const {
     constexpr std::uint32_t fat_type = 0x4d44, exfat_type = 0x2011bab0, ntfs_type = 0x5346544e, ntfs3_type = 0x7366746e;
-    struct statfs found {};
+    struct statfs found{};
     if (::fstatfs(dir.native_handle(), &found) != 0) return true;
     const auto type = static_cast<std::uint32_t>(found.f_type);
     return type == fat_type || type == exfat_type || type == ntfs_type || type == ntfs3_type ||
@@ -130,7 +130,7 @@ LOCKSTEP_DECL bool posix_file_system::may_lack_modes(const directory& dir) const
 LOCKSTEP_DECL mapped_writes posix_file_system::mapped_writes_in(const directory& dir) const {
     constexpr std::uint32_t tmpfs_type = 0x01021994;
     constexpr std::uint32_t ramfs_type = 0x858458f6;
-    struct statfs found {};
+    struct statfs found{};
     if (::fstatfs(dir.native_handle(), &found) != 0) return mapped_writes::unknown;
     switch (static_cast<std::uint32_t>(found.f_type)) {
         case detail::ext4_type:
@@ -150,7 +150,7 @@ LOCKSTEP_DECL bool posix_file_system::is_own_name(const directory& dir, std::str
     };
     if (is_numbered(".fuse_hidden", 16) || is_numbered(".nfs", 24)) return !sharing(dir).empty();
     if (name != "lost+found") return false;
-    struct stat found {};
+    struct stat found{};
     if (::fstatat(dir.native_handle(), "lost+found", &found, AT_SYMLINK_NOFOLLOW) != 0) return false;
     if (!S_ISDIR(found.st_mode) || found.st_uid != 0) return false;
     const auto top = detail::status_of(dir.native_handle(), "");
@@ -164,8 +164,7 @@ LOCKSTEP_DECL bool posix_file_system::ignores_case(const directory& dir, std::st
     const auto letter = std::find_if(last_name, other.end(), is_letter);
     if (letter == other.end()) return false;
     *letter = static_cast<char>(*letter ^ ('a' ^ 'A'));
-    struct stat by_other {
-    }, by_name{};
+    struct stat by_other{}, by_name{};
     return ::fstatat(dir.native_handle(), other.c_str(), &by_other, AT_SYMLINK_NOFOLLOW) == 0 &&
            ::fstatat(dir.native_handle(), std::string(name).c_str(), &by_name, AT_SYMLINK_NOFOLLOW) == 0 &&
            by_other.st_ino == by_name.st_ino && by_other.st_dev == by_name.st_dev;
@@ -173,7 +172,7 @@ LOCKSTEP_DECL bool posix_file_system::ignores_case(const directory& dir, std::st
 
 LOCKSTEP_DECL bool posix_file_system::is_subvolume(const directory& dir) const {
     const int fd = dir.native_handle();
-    struct statx found {};
+    struct statx found{};
     if (detail::retry_interrupted([&] { return ::statx(fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS, &found); }) != 0)
         return false;
     const bool tells_mounts = (found.stx_attributes_mask & detail::attribute_mount_root) != 0;
@@ -182,7 +181,7 @@ LOCKSTEP_DECL bool posix_file_system::is_subvolume(const directory& dir) const {
 }
 
 LOCKSTEP_DECL std::uint64_t posix_file_system::subvolume_number(const directory& dir) const {
-    struct statfs found {};
+    struct statfs found{};
     if (detail::retry_interrupted([&] { return ::fstatfs(dir.native_handle(), &found); }) != 0) return 0;
     // Use f_fsid only on btrfs. On other file systems it may change after a reboot.
     if (static_cast<std::uint32_t>(found.f_type) != detail::btrfs_type) return 0;

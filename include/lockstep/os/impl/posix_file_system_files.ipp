@@ -15,17 +15,17 @@ namespace lockstep::os {
 
 namespace detail {
 
-inline constexpr struct ::flock whole_file { F_WRLCK, SEEK_SET, 0, 0, 0 };
+inline constexpr struct ::flock whole_file{F_WRLCK, SEEK_SET, 0, 0, 0};
 
 /// Reads only the inode number, or sets errno. Once a file's times were read, Linux 6.13 and later give its next write
 /// a new timestamp. That dirties the inode, and slows down a log that is checked after each write.
 inline bool read_inode(int dir, const char* name, int flags, std::uint64_t& inode) noexcept {
-    struct ::statx brief {};
+    struct ::statx brief{};
     if (::statx(dir, name, flags, STATX_INO, &brief) == 0 && (brief.stx_mask & STATX_INO) != 0) {
         inode = brief.stx_ino;
         return true;
     }
-    struct ::stat whole {};  // a sandbox may forbid statx
+    struct ::stat whole{};  // a sandbox may forbid statx
     if (::fstatat(dir, name, &whole, flags) != 0) return false;
     inode = whole.st_ino;
     return true;
@@ -45,7 +45,7 @@ LOCKSTEP_DECL result<std::uint64_t> posix_file_system::next_data(const file& f, 
     if (next == static_cast<off_t>(at)) return at;
     // ZFS before 2.2.2 may report a hole where data was just written.
     constexpr std::uint32_t zfs = 0x2fc12fc1;
-    struct statfs found {};
+    struct statfs found{};
     if (::fstatfs(f.native_handle(), &found) != 0 || static_cast<std::uint32_t>(found.f_type) == zfs) return at;
     return next < 0 ? detail::offset_max : static_cast<std::uint64_t>(next);
 }

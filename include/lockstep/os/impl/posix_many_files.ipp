@@ -26,7 +26,7 @@ inline bool is_syncfs_reliable(int fd) {
         std::ifstream("/proc/sys/kernel/osrelease") >> version.first >> dot >> version.second;
         return version >= std::pair(5, 17);
     }();
-    struct statfs found {};
+    struct statfs found{};
     if (!reports_errors || ::fstatfs(fd, &found) != 0) return false;
     const auto type = static_cast<std::uint32_t>(found.f_type);
     return type == ext4_type || type == xfs_type || type == btrfs_type;

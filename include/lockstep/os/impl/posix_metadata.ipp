@@ -113,7 +113,7 @@ LOCKSTEP_DECL result<posix_file_system::file> posix_file_system::open_entry(cons
 
 LOCKSTEP_DECL result<file_metadata> posix_file_system::read_metadata(const file& f, metadata_parts parts) {
     const int fd = f.native_handle();
-    struct stat found {};
+    struct stat found{};
     if (::fstat(fd, &found) != 0) return file_error(errno);
     file_metadata value;
     if ((parts & owner_part) != 0) value.owner = file_owner{{found.st_uid}, {found.st_gid}};

@@ -40,7 +40,7 @@ result<> for_each_number_in(const std::string& path, Visit visit) {
 inline result<> add_descriptors(const std::string& process, std::vector<open_inode>& files) {
     return for_each_number_in(process + "/fd", [&](int dir, const char* number) {
         // AT_STATX_DONT_SYNC: another program's file on a server that does not answer must not block this call.
-        struct statx found {};
+        struct statx found{};
         const bool is_known = ::statx(dir, number, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO, &found) == 0;
         if (is_known && S_ISREG(found.stx_mode))
             files.push_back({makedev(found.stx_dev_major, found.stx_dev_minor), found.stx_ino});

@@ -11,7 +11,7 @@ namespace detail {
 /// Asks for no times: see read_inode().
 inline result<struct statx> owner_and_mode(int dir, const char* name) {
     constexpr int flags = AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH;
-    struct statx found {};
+    struct statx found{};
     if (retry_interrupted([&] { return ::statx(dir, name, flags, STATX_TYPE | STATX_MODE | STATX_UID, &found); }) != 0)
         return file_error(errno);
     return found;

@@ -17,9 +17,9 @@ inline bool is_below(int dir, const std::string& top) {
     const auto is_same = [](const struct stat& a, const struct stat& b) {
         return a.st_ino == b.st_ino && a.st_dev == b.st_dev;
     };
-    struct stat wanted {};
-    struct stat here {};
-    struct stat below {};
+    struct stat wanted{};
+    struct stat here{};
+    struct stat below{};
     if (top.empty() || ::stat(top.c_str(), &wanted) != 0) return false;
     for (descriptor at = open_place(dir, "."); at && ::fstat(at.get(), &here) == 0; at = open_place(at.get(), "..")) {
         if (is_same(here, wanted)) return true;
@@ -39,8 +39,8 @@ inline bool may_others_rename_in(const struct stat& dir) noexcept {
 /// Owner and target come from one descriptor, so they are those of the same link.
 inline result<std::string> read_trusted_link(int dir, const char* name, const std::string& replicated) {
     const descriptor link = open_place(dir, name, 0);
-    struct stat found {};
-    struct stat parent {};
+    struct stat found{};
+    struct stat parent{};
     if (!link || ::fstat(link.get(), &found) != 0 || ::fstat(dir, &parent) != 0) return file_error(errno);
     if (!S_ISLNK(found.st_mode)) return make_error_code(errc::not_a_directory);
     if (!is_self_or_root(found.st_uid) || may_others_rename_in(parent) || is_below(dir, replicated))

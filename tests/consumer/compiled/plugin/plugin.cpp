@@ -9,9 +9,7 @@
 
 // The headers must not have defined the policies, since that would bring the nodes with them.
 template <class T>
-constexpr bool is_defined = requires {
-    sizeof(T);
-};
+constexpr bool is_defined = requires { sizeof(T); };
 static_assert(!is_defined<lockstep::standard_policies>);
 
 void pass_barrier(const std::string& directory) {

@@ -69,12 +69,12 @@ private:
                  start_option::directory});
         keeper_.open(snapshot_, write_, [this] {
             if (machine_.has_state()) return finish();
-            machine_.create(
-                [](machine_state& state) { return state.create(); },
-                [this](const storage_error& error) {
-                    if (!error.code) return finish();
-                    member_.life().refuse_start({error.code, "the machine cannot be constructed: " + error.detail});
-                });
+            machine_.create([](machine_state& state) { return state.create(); },
+                            [this](const storage_error& error) {
+                                if (!error.code) return finish();
+                                member_.life().refuse_start(
+                                    {error.code, "the machine cannot be constructed: " + error.detail});
+                            });
         });
     }
 

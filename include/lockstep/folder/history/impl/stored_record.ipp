@@ -40,8 +40,8 @@ inline std::string winner_of(const placed_entry& copy, const folder::command& co
 }
 
 /// Takes out all entries of one side before it puts in those of the other, since a record may swap names.
-inline void exchange_sides(const stored_record& r, std::optional<placed_entry> edit::*out,
-                           std::optional<placed_entry> edit::*in, folder::tree& tree) {
+inline void exchange_sides(const stored_record& r, std::optional<placed_entry> edit::* out,
+                           std::optional<placed_entry> edit::* in, folder::tree& tree) {
     for (const edit& e : r.edits)
         if (const auto& side = e.*out) tree.erase(side->entry.id);
     for (const edit& e : r.edits)

@@ -36,9 +36,8 @@ public:
             entry_id id;
         };
         std::vector<placed> all;
-        state.synced.for_each([&](const local_record& r) {
-            all.push_back({state.synced.path_of(r.id).value_or(""), r.id});
-        });
+        state.synced.for_each(
+            [&](const local_record& r) { all.push_back({state.synced.path_of(r.id).value_or(""), r.id}); });
         std::ranges::sort(all, {}, &placed::path);  // so that names of one directory are together
         state.synced.set_root({});
         std::vector<std::string> absent;  // volumes whose files are not in the copy; their records stay unchanged

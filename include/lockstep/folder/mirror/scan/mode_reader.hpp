@@ -100,8 +100,9 @@ private:
         }
     }
 
-    result<file_metadata> accounts_of(directory& parent, const std::string& name,
-                                      const file_status& disk) requires stores_metadata<FileSystem> {
+    result<file_metadata> accounts_of(directory& parent, const std::string& name, const file_status& disk)
+        requires stores_metadata<FileSystem>
+    {
         if (!disk.accounts.has_acl()) return file_metadata{file_owner{{}, {disk.accounts.group}}, file_acls()};
         auto file = fs_.open_entry(parent, name);
         if (!file) return file.error() == errc::not_found ? make_error_code(errc::would_block) : file.error();
@@ -113,7 +114,9 @@ private:
         return value;
     }
 
-    result<> read_usual(directory& parent, const std::string& path) requires stores_metadata<FileSystem> {
+    result<> read_usual(directory& parent, const std::string& path)
+        requires stores_metadata<FileSystem>
+    {
         if (usual_ && usual_->first == path) return {};
         auto opened = fs_.open_entry(parent, "");
         if (!opened) return opened.error();
@@ -148,7 +151,9 @@ private:
     }
 
     /// Probes the volume that holds the directory `path`. The local tree may not know that volume yet.
-    result<bool> probe(std::string path) requires tells_modeless<FileSystem> {
+    result<bool> probe(std::string path)
+        requires tells_modeless<FileSystem>
+    {
         const auto failed = [](error_code why) { return result<bool>(boost::system::in_place_error, why); };
         for (; !path.empty(); path = split_path(path).parent) {
             const auto opened = handles_.open(path);

@@ -374,7 +374,9 @@ private:
 
     /// Adds the metadata to the finding with the number `told`. If there is none, other metadata makes `unread` one.
     void scan_metadata(directory& parent, finding unread, const known_record& known, const scan_target& how,
-                       std::size_t told) requires stores_metadata<FileSystem> {
+                       std::size_t told)
+        requires stores_metadata<FileSystem>
+    {
         using kind = finding::kind;
         const bool is_told = out_.findings.size() > told;
         if (!is_told && (!known || !metadata_.may_differ(*known, how))) return;

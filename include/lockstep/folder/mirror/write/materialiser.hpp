@@ -43,9 +43,8 @@ public:
     using directory = typename FileSystem::directory;
 
     materialiser(FileSystem& fs, Journal& journal, disk_request request)
-        : fs_(fs), journal_(journal), request_(std::move(request)), batch_{fs, request_, out_,
-                                                                           temporary_permissions<FileSystem, Journal>(
-                                                                               fs, journal, request_.nonce)} {}
+        : fs_(fs), journal_(journal), request_(std::move(request)),
+          batch_{fs, request_, out_, temporary_permissions<FileSystem, Journal>(fs, journal, request_.nonce)} {}
     materialiser(const materialiser&) = delete;
     materialiser& operator=(const materialiser&) = delete;
 

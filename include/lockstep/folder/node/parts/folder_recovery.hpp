@@ -191,8 +191,7 @@ private:
         past_ = {};
         own_log_ = {};
         changes_ = {};
-        rt_.offload(
-            lane::reads, [large = std::exchange(recorded_, {})]() mutable { large = {}; }, [] {});
+        rt_.offload(lane::reads, [large = std::exchange(recorded_, {})]() mutable { large = {}; }, [] {});
         is_done_ = true;
         recovered_(std::move(recovered));
     }

@@ -116,7 +116,7 @@ private:
         return one.kind == transfer_kind::reading || one.kind == transfer_kind::sending;
     }
     /// Without an edit, a large file is read only to confirm that it has not changed.
-    static std::uint64_t large_bytes(const mirror_status& s, std::uint64_t transfer_status::*field) {
+    static std::uint64_t large_bytes(const mirror_status& s, std::uint64_t transfer_status::* field) {
         std::uint64_t sum = 0;
         for (const transfer_status& one : s.transfers)
             if (s.large_edits != 0 && is_outgoing(one)) sum += one.*field;

@@ -60,7 +60,7 @@ inline std::optional<top_record> decode_top_record(const byte_buffer& bytes) {
 
 /// Lifetime: `fs` must outlive this object and its copies.
 template <file_system FileSystem>
-requires stores_metadata<FileSystem> && tells_modeless<FileSystem>
+    requires stores_metadata<FileSystem> && tells_modeless<FileSystem>
 class top_directory {
 public:
     top_directory(FileSystem& fs, sync::root_location root) : fs_(&fs), root_(std::move(root)) {}
