@@ -92,7 +92,7 @@ int main(int argc, char** argv) try {
     lockstep::cluster_options options;
     std::vector<queue::command> wanted;
     for (const std::string argument : std::span(argv + std::min(argc, 2), argv + argc)) {
-        if (argument.find('=') != std::string::npos) wanted.emplace_back(job_of(argument));
+        if (argument.contains('=')) wanted.emplace_back(job_of(argument));
         else options.founders.push_back({lockstep::node_id(options.founders.size() + 1), argument});
     }
     for (const lockstep::peer_address& founder : options.founders) {

@@ -512,7 +512,7 @@ divided divide(const CLI::App& app, const std::vector<std::string>& arguments) {
             options_ended = true;
         } else if (const auto* option = command->get_option_no_throw(text.substr(0, text.find('=')))) {
             line.words.push_back(text);
-            const bool has_value = text.find('=') != std::string::npos;
+            const bool has_value = text.contains('=');
             if (!has_value && has_next && option->get_expected_max() > 0) line.words.push_back(arguments[++i]);
         } else {
             line.unknown = text.substr(0, text.find('='));

@@ -15,7 +15,7 @@ namespace program {
 struct address {
     std::string host;
     std::string port;
-    std::string text() const { return (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" + port; }
+    std::string text() const { return (!host.contains(':') ? host : "[" + host + "]") + ":" + port; }
 };
 
 /// Parses a node id: a positive number of at most 18 digits, so that it fits into a signed 64-bit integer.

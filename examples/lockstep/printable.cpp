@@ -15,7 +15,7 @@ std::string escaped_word(std::string_view text, std::string_view plain) {
         const auto digit = [c](int shift) {
             return static_cast<char>('0' + ((static_cast<unsigned char>(c) >> shift) & 7));
         };
-        if (plain.find(c) != std::string_view::npos) word += c;
+        if (plain.contains(c)) word += c;
         else word += {'\\', digit(6), digit(3), digit(0)};
     }
     return word + "'";

@@ -57,7 +57,7 @@ public:
         std::filesystem::remove_all(directory);
         std::filesystem::create_directories(directory / "d");
         lockstep::watcher_callbacks callbacks;
-        callbacks.hints = [this](const auto& more) { hints_.insert(hints_.end(), more.begin(), more.end()); };
+        callbacks.hints = [this](const auto& more) { hints_.append_range(more); };
         watcher_.start(root(), std::move(callbacks)).value();
         watcher_.add("", root());
         watcher_.add("d", disk_.open_directory(directory_ + "/d").value());

@@ -126,7 +126,7 @@ private:
         if (c.anew) to = {c.batch.term, c.batch.voted_for, *c.anew, {}};
         if (!c.batch.records.empty())
             to.records.resize(static_cast<std::size_t>(c.batch.records.front().index - to.base.index - 1));
-        to.records.insert(to.records.end(), c.batch.records.begin(), c.batch.records.end());
+        to.records.append_range(c.batch.records);
     }
     static void drop(contents& from, lockstep::log_position to) {
         if (to.index <= from.base.index || to.index - from.base.index > from.records.size()) return;

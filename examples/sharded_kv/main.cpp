@@ -62,7 +62,7 @@ asio::awaitable<response> show_metrics(lockstep::group_host<>& host, const reque
 asio::awaitable<bool> is_member(shard_node* node) {
     if (node == nullptr) co_return false;
     const auto [error, status] = co_await node->async_status(with_error);
-    co_return !error && std::ranges::count(status.members, status.id, &lockstep::member_info::id) > 0;
+    co_return !error && std::ranges::contains(status.members, status.id, &lockstep::member_info::id);
 }
 
 struct server {

@@ -96,7 +96,7 @@ value cursor::at(int column) const {
 
 /// Compiles the first statement of `text`, and removes it from there. Returns null if there is none.
 cursor::owner cursor::take_statement(std::string_view& text) const {
-    if (text.find('\0') != std::string_view::npos) throw refusal("SQL text must not contain a zero byte");
+    if (text.contains('\0')) throw refusal("SQL text must not contain a zero byte");
     sqlite3_stmt* compiled = nullptr;
     if (!text.empty()) {
         const char* rest = nullptr;

@@ -22,9 +22,7 @@ constexpr std::string_view newer_functions =
     " json_array_insert json_error_position json_pretty jsonb jsonb_array jsonb_array_insert jsonb_extract"
     " jsonb_group_array jsonb_group_object jsonb_insert jsonb_object jsonb_patch jsonb_remove jsonb_replace jsonb_set ";
 
-bool is_listed(std::string_view list, const std::string& name) {
-    return list.find(' ' + name + ' ') != std::string_view::npos;
-}
+bool is_listed(std::string_view list, const std::string& name) { return list.contains(' ' + name + ' '); }
 
 struct replaced_function {
     std::string name;

@@ -21,7 +21,7 @@ namespace json = boost::json;
 
 void check_fields(const json::object& given, std::initializer_list<std::string_view> known) {
     for (const auto& field : given)
-        if (std::ranges::find(known, std::string_view(field.key())) == known.end())
+        if (!std::ranges::contains(known, std::string_view(field.key())))
             throw std::invalid_argument("unknown field \"" + std::string(field.key()) + '"');
 }
 

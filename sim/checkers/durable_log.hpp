@@ -86,7 +86,7 @@ public:
                 begin_ = w.first;  // earlier entries were in segments that have been removed
             gone = take_from(w.first);
             LOCKSTEP_ASSERT(w.first == last() + 1);
-            marks_.insert(marks_.end(), w.entries.begin(), w.entries.end());
+            marks_.append_range(w.entries);
         }
         gone.before = before;
         return gone;

@@ -44,8 +44,7 @@ std::string read_file(const std::string& path, std::string& text) {
 bool names_scenario(const std::string& word) {
     std::error_code ignored;
     if (word.find_first_not_of("0123456789") == std::string::npos) return false;
-    return word.ends_with(".scenario") || word.find('/') != std::string::npos ||
-           std::filesystem::is_regular_file(word, ignored);
+    return word.ends_with(".scenario") || word.contains('/') || std::filesystem::is_regular_file(word, ignored);
 }
 
 bool can_be_written(const std::string& path) {

@@ -89,7 +89,7 @@ public:
         consensus_.seen().add(cued_.emplace(w_, what_.faults, *faults_, probes_));
         w_.add_checker(*cued_);
         if (what_.keys) network_.watch_writes([this](const link_write& write) { admitted_.wrote(write); });
-        else if (std::ranges::count(what_.faults, fault_kind::secure, &fault::kind) != 0)
+        else if (std::ranges::contains(what_.faults, fault_kind::secure, &fault::kind))
             network_.watch_writes([this](const link_write& write) { admitted_.wrote_if_keyed(write); });
         else if (what_.workload == workload_kind::machine && has_certificates(what_.tuned))
             network_.watch_writes([this](const link_write& write) { admitted_.wrote_with_certificates(write); });

@@ -77,7 +77,7 @@ inline error_code no_memory() noexcept { return make_error_code(boost::system::e
 /// Whether `text` names an error that faults give to single calls. A full disk is counted apart.
 inline bool names_call_error(std::string_view text) {
     const std::initializer_list<error_code> errors{errc::io_error, errc::too_many_open_files, no_memory()};
-    return std::ranges::any_of(errors, [&](const error_code& e) { return text.find(e.message()) != text.npos; });
+    return std::ranges::any_of(errors, [&](const error_code& e) { return text.contains(e.message()); });
 }
 
 }  // namespace lockstep::sim

@@ -77,7 +77,7 @@ inline void add_log(std::vector<kept_place>& places, const disk_inode& directory
     }
     for (const found_batch& batch : batches)
         if (batch.number <= vouched) segments[batch.segment].to = std::max(segments[batch.segment].to, batch.end);
-    places.insert(places.end(), segments.begin(), segments.end());
+    places.append_range(segments);
 }
 
 inline void add_journal(std::vector<kept_place>& places, const inode_ptr& file) {

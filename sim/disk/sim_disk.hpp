@@ -331,7 +331,7 @@ inline constexpr std::size_t unsynced_names_max = 4096;
 
 /// ok, invalid_argument or name_too_long.
 inline error_code check_name(std::string_view name) {
-    if (name.empty() || name == "." || name == ".." || name.find('/') != name.npos || name.find('\0') != name.npos)
+    if (name.empty() || name == "." || name == ".." || name.contains('/') || name.contains('\0'))
         return make_error_code(errc::invalid_argument);
     return name.size() > name_bytes_max ? make_error_code(errc::name_too_long) : error_code{};
 }

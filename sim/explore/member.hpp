@@ -69,7 +69,7 @@ struct faithful_driver {
         disk.hard = r.hard;
         if (r.entries.empty()) return;
         disk.entries.resize(static_cast<std::size_t>(r.entries.front().index.value - 1));
-        disk.entries.insert(disk.entries.end(), r.entries.begin(), r.entries.end());
+        disk.entries.append_range(r.entries);
     }
 };
 
@@ -229,7 +229,7 @@ private:
                 if (done.wrong.empty()) done.wrong = check_applied(disk_, e);
                 done.applied.push_back(e);
             }
-            done.reads.insert(done.reads.end(), out.reads.begin(), out.reads.end());
+            done.reads.append_range(out.reads);
             if (!out.commit.empty()) {
                 input(raft::input::applied{out.commit.back().index});
                 stepped = true;

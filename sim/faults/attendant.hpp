@@ -65,7 +65,7 @@ private:
     static constexpr std::uint64_t refusals_max = 2;
 
     bool see_to(machine& m, const std::string& why, bool at_start) {
-        const auto says = [&](errc e) { return why.find(error_code(e).message()) != why.npos; };
+        const auto says = [&](errc e) { return why.contains(error_code(e).message()); };
         std::uint64_t& explained = failed_calls_[m.id()];
         const bool damaged = plan_.atlas().is_damaged(m.id()) && !(is_intact && is_intact(m.id()));
         bool wipes = false;
@@ -80,7 +80,7 @@ private:
             wipes = at_start && ++refusals_[m.id()] >= refusals_max && !m.damage().rots_reads();
         } else if (damaged && says(errc::no_content)) {
             ++counts_.stops_for_damage;
-        } else if (plan_.was_rolled_back(m.id()) && why.find("was rolled back") != why.npos) {
+        } else if (plan_.was_rolled_back(m.id()) && why.contains("was rolled back")) {
             ++counts_.stops_for_damage;
         } else {
             return false;

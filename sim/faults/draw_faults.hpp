@@ -180,7 +180,7 @@ private:
             restart.who = f.who;
             restart.lasts = milliseconds(10);
         }
-        faults_.insert(faults_.end(), restarts.begin(), restarts.end());
+        faults_.append_range(restarts);
     }
 
     /// Picks a few disks to receive most of the damage. The fault_atlas would refuse most evenly spread damage.

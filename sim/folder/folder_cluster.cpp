@@ -484,7 +484,7 @@ private:
     }
 
     bool is_meant_to_stop(machine& m, const std::string& why) override {
-        const bool lacks_content = why.find(error_code(errc::no_content).message()) != why.npos;
+        const bool lacks_content = why.contains(error_code(errc::no_content).message());
         if (!lacks_content || !contents_.proposes_destroyed(m.id(), liveness_->data_nodes()))
             return admin_.is_told_of_removal(m.id(), why);
         begin_anew(m);

@@ -221,7 +221,7 @@ private:
         replaced_at_ = w_.now();
         const node_status s = node.status();
         for (const std::string& path : of_.contents.destroyed_versions(data_nodes())) {
-            if (std::ranges::count(s.unwritable.first, path, &skipped_path::path) == 0) continue;
+            if (!std::ranges::contains(s.unwritable.first, path, &skipped_path::path)) continue;
             of_.origins.replaces_destroyed(path);
             of_.users[s.id.value - 1]->user.start({{{}, s.id, --last_edit_, 0, {edit_verb::write, path, {}, 100}}});
         }

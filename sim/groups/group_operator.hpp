@@ -161,7 +161,7 @@ private:
         if (r.severity != report::level::fatal) return m.watch.failures.warned(r.text);
         group_plan& plan = planner_.of(place.group);
         m.watch.stopped(r.text, plan.is_leaving(place.host));
-        if (r.text.find(removal_words) != std::string::npos) plan.vacate(place.host);
+        if (r.text.contains(removal_words)) plan.vacate(place.host);
         if (plan.seats.contains(place.host))
             plan.seats.at(place.host).starts_at = world_.now() + (random_.one_in(2) ? restart_pause : duration());
         end(p, m);

@@ -73,9 +73,9 @@ struct group_plan {
     node_id member_on(node_id host) const { return seats.contains(host) ? seats.at(host).member : no_node; }
     bool is_leaving(node_id host) const {
         return !seats.contains(host) || seats.at(host).is_replaced ||
-               std::ranges::count(moves, member_on(host), &member_move::old) != 0;
+               std::ranges::contains(moves, member_on(host), &member_move::old);
     }
-    bool is_arriving(node_id host) const { return std::ranges::count(moves, host, &member_move::to) != 0; }
+    bool is_arriving(node_id host) const { return std::ranges::contains(moves, host, &member_move::to); }
     bool is_changing() const noexcept { return !moves.empty() || !to_erase.empty() || seats.empty(); }
 
     std::vector<peer_address> founders;

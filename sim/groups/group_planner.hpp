@@ -158,7 +158,7 @@ private:
     bool has_recovered() const {
         return std::ranges::all_of(groups_, [this](const auto& group) {
             const planned_group& plan = group.second;
-            return plan.has_all_votes() && std::ranges::count(plan.moves, harmed_, &group_plan::member_move::from) == 0;
+            return plan.has_all_votes() && !std::ranges::contains(plan.moves, harmed_, &group_plan::member_move::from);
         });
     }
 

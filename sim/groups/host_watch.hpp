@@ -65,7 +65,7 @@ public:
     /// The stops that the attendant cannot explain. A log that sees too little free space tries no write. A start may
     /// fail if a bit flips while it reads the log.
     bool explains_stop(const std::string& why) const {
-        const auto says = [&](const std::string& words) { return why.find(words) != std::string::npos; };
+        const auto says = [&](const std::string& words) { return why.contains(words); };
         if (says("cannot be opened") && says(error_code(errc::corrupt).message()))
             return damaged_at_ > process_began_at_;
         return was_full_since(process_began_at_) && says("cannot free enough room");

@@ -34,7 +34,7 @@ struct member_watch {
     void stopped(const std::string& why, bool is_leaving) {
         disk_refusals now = host.refusals();
         // A member does not begin to unpack a checkpoint that cannot fit.
-        if (why.find("/store/") != std::string::npos && host.was_full_since(began_at)) ++now.for_room;
+        if (why.contains("/store/") && host.was_full_since(began_at)) ++now.for_room;
         failures.stopped(why, now, is_leaving, stored().bytes.is_damaged());
     }
 };

@@ -177,7 +177,7 @@ private:
         auto arrived = [this, log, tell = std::move(done)](const std::vector<log_record>& got,
                                                            const storage_error& error) mutable {
             if (got.empty()) return tell(log, error);
-            found_.insert(found_.end(), got.begin(), got.end());
+            found_.append_range(got);
             read_rest(log, std::move(tell));
         };
         read(from, log.last_index, bytes_at_once, std::move(arrived));

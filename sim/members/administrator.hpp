@@ -82,7 +82,7 @@ public:
 
     /// Call when a node stops itself. Returns true if it has learnt of its removal, and switches it off.
     bool is_told_of_removal(node_id id, const std::string& why) {
-        if (why.find("was removed from the cluster") == why.npos) return false;
+        if (!why.contains("was removed from the cluster")) return false;
         if (!members_.is_removed(id)) fail(id, "says that it was removed, but is a member");
         site_.switch_off(id);
         return true;

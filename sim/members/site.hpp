@@ -48,7 +48,7 @@ public:
     /// Whether the machine runs a node that knows of `member`.
     bool lists(node_id id, node_id member) const {
         const node_type* const node = node_(id);
-        return node && std::ranges::count(node->status().members.list, member, &member_status::id) != 0;
+        return node && std::ranges::contains(node->status().members.list, member, &member_status::id);
     }
 
     /// Returns `wanted` if that member takes commands, else any member that does, else no_node.

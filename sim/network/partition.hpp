@@ -60,7 +60,7 @@ inline cut_links total(std::span<const node_id> nodes) { return one_way(nodes, n
 inline std::vector<node_id> others(std::span<const node_id> nodes, std::span<const node_id> side) {
     std::vector<node_id> rest;
     for (node_id n : nodes)
-        if (std::find(side.begin(), side.end(), n) == side.end()) rest.push_back(n);
+        if (!std::ranges::contains(side, n)) rest.push_back(n);
     return rest;
 }
 
@@ -124,8 +124,7 @@ inline std::optional<partition_kind> shape_of(const cut_links& cut, std::span<co
         std::vector<node_id> side{first};
         for (std::size_t i = 0; i < side.size(); ++i)
             for (const node_id n : among)
-                if (std::find(side.begin(), side.end(), n) == side.end() && (open(side[i], n) || open(n, side[i])))
-                    side.push_back(n);
+                if (!std::ranges::contains(side, n) && (open(side[i], n) || open(n, side[i]))) side.push_back(n);
         return side;
     };
     /// If the cut splits `among` into two fully connected sides, returns the smaller. Otherwise the result is empty.

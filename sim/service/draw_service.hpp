@@ -32,7 +32,7 @@ inline std::vector<fault> draw_process_faults(const world& w, const service_draw
     random_generator random = w.fork("kept faults");
     const std::uint64_t kept_one_in = random.between(1, 3);
     std::erase_if(faults, [&](const fault& f) {
-        return std::ranges::count(service_fault_kinds, f.kind) == 0 || !random.one_in(kept_one_in);
+        return !std::ranges::contains(service_fault_kinds, f.kind) || !random.one_in(kept_one_in);
     });
     return faults;
 }

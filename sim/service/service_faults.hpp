@@ -29,7 +29,7 @@ inline std::string list_of_names(const std::vector<std::string>& names) {
 /// Empty if each name is that of a fault. A fault that is never drawn for a service may still be in a scenario.
 inline std::string misfit_of_fault_names(const std::vector<std::string>& names) {
     const auto unknown = std::ranges::find_if(names, [](std::string_view name) {
-        return name != lost_answers_name && std::ranges::count(fault_grammars, name, &fault_grammar::name) == 0;
+        return name != lost_answers_name && !std::ranges::contains(fault_grammars, name, &fault_grammar::name);
     });
     if (unknown == names.end()) return {};
     std::vector<std::string> drawn;
@@ -40,7 +40,7 @@ inline std::string misfit_of_fault_names(const std::vector<std::string>& names) 
 
 /// The other faults stay as they are, so a seed keeps the rest of its schedule.
 inline scenario without_faults(scenario what, const std::vector<std::string>& names) {
-    const auto is_named = [&names](std::string_view name) { return std::ranges::count(names, name) != 0; };
+    const auto is_named = [&names](std::string_view name) { return std::ranges::contains(names, name); };
     std::erase_if(what.faults, [&](const fault& f) {
         return is_named(name_of_fault(f.kind)) ||
                (f.kind == fault_kind::crash_loop && is_named(name_of_fault(fault_kind::crash)));

@@ -130,7 +130,7 @@ private:
 
     /// Skips a parent that already causally precedes one of the event's parents.
     void add_parent(trace_event& e, lane_end* here, std::uint64_t id) {
-        if (id == 0 || std::find(e.parents.begin(), e.parents.end(), id) != e.parents.end()) return;
+        if (id == 0 || std::ranges::contains(e.parents, id)) return;
         const kept* parent = kept_of(id);
         if (!parent) return e.parents.push_back(id);
         if (parent->lane == no_lane) {

@@ -20,8 +20,7 @@ inline constexpr std::size_t fields_max = LOCKSTEP_SIM_FIELDS_END - 1;
 template <class T>
 consteval bool is_unnamed() {
     const std::string_view function = __PRETTY_FUNCTION__;
-    return function.find("(anonymous struct") != std::string_view::npos ||
-           function.find("<unnamed struct") != std::string_view::npos;
+    return function.contains("(anonymous struct") || function.contains("<unnamed struct");
 }
 
 // Each of these converts to a kind of element. They are never called, but constexpr constructors need a definition.

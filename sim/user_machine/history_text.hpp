@@ -25,7 +25,7 @@ inline std::string step_name(const machine_subject& subject, const history_step&
     const std::string time = subject.kind.has_time ? " " + time_text(step.at.now) : "";
     if (step.is_timer) return "on_time()" + time;
     const std::string fields = step.command.text();
-    const bool has_braces = fields.find('{') != std::string::npos;
+    const bool has_braces = fields.contains('{');
     return "command " + std::to_string(step.commands) + " " + (has_braces ? fields : "{" + fields + "}") + time;
 }
 

@@ -69,7 +69,7 @@ private:
         reads_.starts(m, same_.history().size());
         const auto tell = [this, &m, who = s.who](const report& r) {
             if (who->alive && r.severity == report::level::fatal) stop_soon(m.id(), who);
-            if (who->alive && r.text.find("has lost the entries") != std::string::npos) stores_.misses_commit(m.id());
+            if (who->alive && r.text.contains("has lost the entries")) stores_.misses_commit(m.id());
             reported(m, who, r);
         };
         machine_kind kind = watched_kind(id);
@@ -135,7 +135,7 @@ private:
     }
 
     bool is_meant_to_stop(machine& m, const std::string& why) override {
-        const auto says = [&](std::string_view words) { return why.find(words) != std::string::npos; };
+        const auto says = [&](std::string_view words) { return why.contains(words); };
         const bool is_outdated = program_of(m.id())->version < subject_.kind.version && says("has a newer format");
         const bool is_removed = members().is_removed(m.id()) && (is_outdated || says("was removed from the cluster"));
         if (is_removed || (m.id() == operator_.empty_founder() && says("founds no cluster"))) {

@@ -52,7 +52,7 @@ public:
         const auto may_know = [this, has_certificates](node_id id, node_id other) {
             const machine_program* const p = site_.serving(id);
             if (p && !p->core()) return !has_certificates || other <= last_founder_;
-            return !p || std::ranges::count(p->node.status().members, other, &member_info::id) != 0;
+            return !p || std::ranges::contains(p->node.status().members, other, &member_info::id);
         };
         const std::set<node_id> stranded = stranded_members(members_, may_know);
         if (stranded == members_.present()) return;

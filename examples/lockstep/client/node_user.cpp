@@ -30,7 +30,7 @@ bool may_write_all_files(const socket_peer& peer) {
     const std::string process = std::to_string(peer.process), user = std::to_string(peer.user) + "\t";
     const std::string status = process_file(process, "status");
     const auto at = status.find(effective);
-    if (at == status.npos || status.find("\nUid:\t" + user + user + user) == status.npos) return false;
+    if (at == status.npos || !status.contains("\nUid:\t" + user + user + user)) return false;
     const auto capabilities = std::strtoull(status.c_str() + at + effective.size(), nullptr, 16);
     return (capabilities >> CAP_DAC_OVERRIDE & 1) != 0 &&
            process_file(process, "uid_map") == process_file("self", "uid_map");

@@ -11,7 +11,7 @@ namespace program {
 constexpr std::uint64_t merged_bytes_max = 64 << 20;
 
 /// As for git and diff, a text has no NUL byte.
-inline bool is_text(std::string_view bytes) { return bytes.find('\0') == std::string_view::npos; }
+inline bool is_text(std::string_view bytes) { return !bytes.contains('\0'); }
 /// Whether a merge might take the file, judging by its size and its first bytes.
 bool looks_like_text(const std::string& file);
 

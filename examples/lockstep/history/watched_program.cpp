@@ -74,7 +74,7 @@ std::optional<std::string> find_program(const std::string& name, const std::stri
     const char* const searched = std::getenv("PATH");
     std::vector<std::filesystem::path> candidates;
     std::istringstream places(searched ? searched : "/usr/local/bin:/usr/bin:/bin");
-    if (name.find('/') != name.npos) candidates.push_back(std::filesystem::path(here) / name);
+    if (name.contains('/')) candidates.push_back(std::filesystem::path(here) / name);
     else
         for (std::string place; std::getline(places, place, ':');)
             candidates.push_back(std::filesystem::path(here) / place / name);

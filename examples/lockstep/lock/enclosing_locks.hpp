@@ -24,7 +24,7 @@ public:
 
     /// A daemon keeps the variable after its lock has ended, but the keeper is not its ancestor any more.
     bool has_same_lock() const {
-        const auto holds = [this](::pid_t process) { return marks_.find(mark_of(process)) != marks_.npos; };
+        const auto holds = [this](::pid_t process) { return marks_.contains(mark_of(process)); };
         return !marks_.empty() && std::ranges::any_of(own_ancestors(), holds);
     }
 

@@ -23,7 +23,7 @@ std::string path_of_descriptor(int descriptor) {
     return std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(descriptor), ignored);
 }
 
-bool is_in_staging(const std::string& path) { return path.find("/.lockstep/staging/") != path.npos; }
+bool is_in_staging(const std::string& path) { return path.contains("/.lockstep/staging/"); }
 
 bool is_one_inode(const struct ::stat& a, const struct ::stat& b) {
     return a.st_dev == b.st_dev && a.st_ino == b.st_ino;
@@ -35,7 +35,7 @@ bool is_replaced(int descriptor, const std::string& path) {
     struct ::stat named{};
     ::fstat(descriptor, &held);
     if (::lstat(path.c_str(), &named) == 0) return !is_one_inode(held, named);
-    return held.st_nlink == 0 || path_of_descriptor(descriptor).find("/.lockstep/") != path.npos;
+    return held.st_nlink == 0 || path_of_descriptor(descriptor).contains("/.lockstep/");
 }
 
 /// Follows no link, since a user of another node may have placed it. Sets errno if it fails.

@@ -48,7 +48,7 @@ std::vector<::pid_t> own_descendants(const std::vector<::pid_t>& spared) {
     for (std::filesystem::directory_iterator at("/proc", error), end; at != end; at.increment(error)) {
         const auto number = lockstep::parse_number<std::uint64_t>(at->path().filename().native());
         const auto process = static_cast<::pid_t>(number.value_or(0));
-        if (number && std::ranges::count(spared, process) == 0) children.emplace(parent_process(process), process);
+        if (number && !std::ranges::contains(spared, process)) children.emplace(parent_process(process), process);
     }
     std::vector<::pid_t> found{::getpid()};
     for (std::size_t i = 0; i < found.size(); ++i)

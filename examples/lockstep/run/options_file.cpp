@@ -112,7 +112,7 @@ file_refusal read_options_text(const std::string& path, std::string& text) {
     text.resize(static_cast<std::size_t>(file.gcount()));
     if (text.size() > options_file::bytes_max)
         return {"a file of options has at most " + std::to_string(options_file::bytes_max) + " bytes"};
-    if (text.find('\0') != std::string::npos) return {"the file is not UTF-8 text: save it as UTF-8, not as UTF-16"};
+    if (text.contains('\0')) return {"the file is not UTF-8 text: save it as UTF-8, not as UTF-16"};
     constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
     if (text.starts_with(byte_order_mark)) text.erase(0, byte_order_mark.size());
     return {};

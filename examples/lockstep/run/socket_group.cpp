@@ -112,7 +112,7 @@ void close_to_users(const std::string& directory) {
 
 bool is_from_group(int connection, ::gid_t group) {
     const auto peer = peer_of(connection);
-    return peer && (peer->group == group || std::ranges::find(peer->groups, group) != peer->groups.end());
+    return peer && (peer->group == group || std::ranges::contains(peer->groups, group));
 }
 
 }  // namespace program

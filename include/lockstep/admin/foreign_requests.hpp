@@ -21,7 +21,7 @@ inline bool is_foreign_origin(const std::string& origin, const std::string& host
 inline bool is_foreign_host(const std::string& host, const std::vector<std::string>& own_names) {
     const bool has_brackets = host.starts_with('[');
     const std::string name = has_brackets ? host.substr(1, host.find(']') - 1) : host.substr(0, host.rfind(':'));
-    if (name.find('.') == std::string::npos) return false;
+    if (!name.contains('.')) return false;
     boost::system::error_code not_an_address;
     boost::asio::ip::make_address(name, not_an_address);
     const auto is_name = [&](const std::string& own) { return boost::beast::iequals(own, name); };

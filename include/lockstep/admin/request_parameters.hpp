@@ -96,7 +96,7 @@ private:
     }
 
     bool set(std::string_view name, std::string_view value, names allowed) {
-        if (std::ranges::find(allowed, name) == allowed.end()) return false;
+        if (!std::ranges::contains(allowed, name)) return false;
         if (std::string* const text = text_named(name)) {
             *text = value;
             return true;

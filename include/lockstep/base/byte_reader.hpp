@@ -55,7 +55,7 @@ private:
     bool failed_ = false;
 };
 
-inline void append_bytes(byte_buffer& to, byte_view bytes) { to.insert(to.end(), bytes.begin(), bytes.end()); }
+inline void append_bytes(byte_buffer& to, byte_view bytes) { to.append_range(bytes); }
 
 inline void append_text(byte_buffer& to, std::string_view text) {
     append_le(to, static_cast<std::uint32_t>(text.size()));

@@ -69,7 +69,7 @@ constexpr std::size_t xattr_bytes(std::string_view name, std::size_t value_bytes
 /// Other attributes grant privileges, or describe an inode.
 constexpr bool is_replicated_xattr(std::string_view name) noexcept {
     return name.starts_with("user.") && name != "user." && !name.starts_with("user.overlay.") && name.size() <= 255 &&
-           name.find('\0') == name.npos;
+           !name.contains('\0');
 }
 
 /// A set of the three parts of file_metadata.

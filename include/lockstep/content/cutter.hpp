@@ -54,7 +54,7 @@ public:
         // Only the chunks that begin in the held bytes need a copy of the piece's start.
         const std::size_t before = held_.size();
         const byte_view start = piece.first(std::min<std::size_t>(piece.size(), sizes_.max));
-        held_.insert(held_.end(), start.begin(), start.end());
+        held_.append_range(start);
         std::vector<found_chunk> found;
         std::size_t from = 0;
         while (from < before && held_.size() - from >= sizes_.max) from += cut(byte_view(held_).subspan(from), found);

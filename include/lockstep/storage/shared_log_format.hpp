@@ -8,6 +8,7 @@
 #include <limits>
 #include <span>
 #include <string>
+#include <utility>
 
 namespace lockstep::storage::detail {
 
@@ -98,9 +99,9 @@ inline byte_buffer encode_group_record(group_record_kind kind, group_id group, c
     byte_buffer bytes;
     bytes.reserve(size);
     append_bytes(bytes,
-                 bytes_le(shared_log_version, static_cast<std::uint8_t>(kind), no_serial_yet, group.value,
-                          head.term.value, head.voted_for.value, head.base.index.value, head.base.term.value,
-                          head.last.value, head.stamp, static_cast<std::uint32_t>(entries.size()), previous.value));
+                 bytes_le(shared_log_version, std::to_underlying(kind), no_serial_yet, group.value, head.term.value,
+                          head.voted_for.value, head.base.index.value, head.base.term.value, head.last.value,
+                          head.stamp, static_cast<std::uint32_t>(entries.size()), previous.value));
     for (const log_record& entry : entries) {
         append_bytes(bytes, bytes_le(entry.term.value, entry.kind, static_cast<std::uint32_t>(entry.data.size())));
         append_bytes(bytes, entry.data.view());

@@ -37,7 +37,7 @@ public:
             tail_.clear();
             bytes = bytes.last(in_last_block);
         }
-        tail_.insert(tail_.end(), bytes.begin(), bytes.end());
+        tail_.append_range(bytes);
     }
 
 private:

@@ -154,7 +154,7 @@ private:
         byte_buffer whole;
         for (unsigned i = 0; i < 300; ++i) {
             buffers.push_back(pattern(i * 7 % 900, i));
-            whole.insert(whole.end(), buffers.back().view().begin(), buffers.back().view().end());
+            whole.append_range(buffers.back().view());
         }
         const auto r = read_until(accepted_, whole.size());
         const auto w = write(dialled_, std::move(buffers));

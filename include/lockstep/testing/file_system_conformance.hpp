@@ -276,7 +276,7 @@ private:
             const auto is_listed = [&] {
                 const auto files = fs().open_files();
                 const open_inode wanted{status->device, status->inode};
-                return works(files, "open_files") && std::ranges::find(*files, wanted) != files->end();
+                return works(files, "open_files") && std::ranges::contains(*files, wanted);
             };
             expect(!is_listed(), "listed a file that is closed");
             auto writer = fs().open_file(root(), "f", open_mode::read_write, 0);

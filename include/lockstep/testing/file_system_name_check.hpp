@@ -143,7 +143,7 @@ private:
               "create_new with the name of a symlink");
         for (const std::string_view path : {"to_d", "up", "to_d/x", "up/x", "d/../to_d"}) {
             const auto opened = fs().open_directory_at(root(), path);
-            const errc why = path.find("..") == path.npos ? errc::symlink_in_path : errc::invalid_argument;
+            const errc why = !path.contains("..") ? errc::symlink_in_path : errc::invalid_argument;
             fails(opened, why, "the path " + std::string(path));
         }
         works(fs().open_directory(fixture_->root() + "/to_d"), "open_directory of a symlink");

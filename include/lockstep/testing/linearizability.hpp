@@ -112,7 +112,7 @@ public:
         slot& s = slots_[place_of(k)];
         if (s.first == 0) s.name = k, ++used_;
         entries_.push_back({s.first, chain, words_.size(), done.words().size()});
-        words_.insert(words_.end(), done.words().begin(), done.words().end());
+        words_.append_range(done.words());
         s.first = entries_.size();
     }
     /// The memory in use, plus the memory for the next insert(): while a vector grows, its old and new buffers exist at

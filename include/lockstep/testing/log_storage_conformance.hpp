@@ -79,7 +79,7 @@ private:
             voted_for = batch.voted_for;
             if (batch.records.empty()) return;
             records.resize(static_cast<std::size_t>(batch.records.front().index - base.index - 1));
-            records.insert(records.end(), batch.records.begin(), batch.records.end());
+            records.append_range(batch.records);
         }
         std::vector<log_run> runs() const {
             std::vector<log_run> all;
@@ -176,7 +176,7 @@ private:
             if (!expect(!part.error.code, "read failed: " + part.error.code.message() + ", " + part.error.detail))
                 return;
             if (!expect(!part.records.empty(), "read() returned no records")) return;
-            all.insert(all.end(), part.records.begin(), part.records.end());
+            all.append_range(part.records);
         }
         expect(all == model_.records, "the log differs from the appended records");
     }
@@ -188,8 +188,7 @@ private:
         expect(found->term == model_.term && found->voted_for == model_.voted_for,
                "wrong term or vote after reopening");
         expect(found->last_index == model_.last(), "wrong last index after reopening");
-        const bool known = found->base == model_.base ||
-                           std::find(model_.past.begin(), model_.past.end(), found->base) != model_.past.end();
+        const bool known = found->base == model_.base || std::ranges::contains(model_.past, found->base);
         expect(known, "the log starts at a position that was never its base");
         auto runs = found->runs;
         expect(runs.empty() || runs.front().first == found->base.index + 1,

@@ -24,7 +24,7 @@ struct watched_transport {
     transport_callbacks callbacks() {
         transport_callbacks c;
         c.frame = [this](node_id from, channel on, shared_bytes frame) {
-            frame_from_stranger |= std::ranges::find(hellos, from, &hello::node) == hellos.end();
+            frame_from_stranger |= !std::ranges::contains(hellos, from, &hello::node);
             note(on == channel::bulk ? bulk : frames, std::pair(from, std::move(frame)));
         };
         c.drained = [this](node_id to) {
@@ -48,9 +48,7 @@ struct watched_transport {
     /// The number of frames that arrived on both channels.
     std::size_t received() const { return frames.size() + bulk.size(); }
     /// Whether there is exactly one problem, and it contains `text`.
-    bool reported_only(const char* text) const {
-        return problems.size() == 1 && problems[0].find(text) != std::string::npos;
-    }
+    bool reported_only(const char* text) const { return problems.size() == 1 && problems[0].contains(text); }
 
     std::unique_ptr<Transport> link;
     std::vector<std::pair<node_id, shared_bytes>> frames;  ///< received on the control channel

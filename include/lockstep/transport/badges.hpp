@@ -22,7 +22,7 @@ inline hello with_badges(hello self, node_id peer, const known_badges& known) {
 }
 
 inline bool remembers_another_host(const hello& peer, const known_badges& known) {
-    return peer.remembered != host_badge{} && std::ranges::count(known.own, peer.remembered) == 0;
+    return peer.remembered != host_badge{} && !std::ranges::contains(known.own, peer.remembered);
 }
 
 /// An emptied host also refuses its real peers, until it has dialled one. It never dials a host of another service.
@@ -39,7 +39,7 @@ inline bool learn_badges(peer_list& list, const hello& peer) {
         known.own.push_back(peer.remembered);
     known.peers[peer.node] = peer.badge;
     std::erase_if(known.peers,
-                  [&](const auto& met) { return std::ranges::count(list.peers, met.first, &peer_address::node) == 0; });
+                  [&](const auto& met) { return !std::ranges::contains(list.peers, met.first, &peer_address::node); });
     return true;
 }
 

@@ -45,7 +45,7 @@ private:
     shared_bytes next_bundle(std::size_t room, bundle_stamp& last, outcome& done) {
         if (!refused_.empty()) return std::exchange(refused_, {});
         bundle_queue::load load = waiting_.take(room);
-        done.drained.insert(done.drained.end(), load.drained.begin(), load.drained.end());
+        done.drained.append_range(load.drained);
         ++last.serial;
         return encode_bundle({last, std::move(load.items)});
     }

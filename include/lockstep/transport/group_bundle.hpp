@@ -7,6 +7,7 @@
 #include <lockstep/transport/handshake.hpp>
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 namespace lockstep::detail {
@@ -91,7 +92,7 @@ inline shared_bytes encode_bundle(const group_bundle& bundle) {
     out.reserve(size);
     append_bytes(out, bytes_le(bundle_magic, bundle_version, bundle.stamp.run, bundle.stamp.serial));
     for (const bundle_item& item : bundle.items) {
-        append_bytes(out, bytes_le(static_cast<std::uint8_t>(item.kind), item.group.value, item.number.value,
+        append_bytes(out, bytes_le(std::to_underlying(item.kind), item.group.value, item.number.value,
                                    static_cast<std::uint32_t>(item.payload.size())));
         append_bytes(out, item.payload.view());
     }

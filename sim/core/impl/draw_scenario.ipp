@@ -317,7 +317,7 @@ inline void add_machine_changes(const world& w, const drawing& how, scenario& s)
     const std::vector<fault> changes = draw_machine_changes(w, s.nodes, s.faulty);
     // A newcomer is told of the members once on each connection, so it needs connections that lose no frame.
     if (s.nodes != s.founders) s.tuned.messages = false;
-    s.faults.insert(s.faults.end(), changes.begin(), changes.end());
+    s.faults.append_range(changes);
     for (const fault& f : draw_machine_restarts(w, s.nodes, s.faulty)) {
         if (needs_connections(f.kind)) s.tuned.messages = false;
         s.faults.push_back(f);
@@ -361,13 +361,13 @@ inline void draw_workload(const world& w, scenario& s) {
     if (s.workload != workload_kind::folder) {
         for (std::uint64_t c = 0; c < s.tuned.clients.clients; ++c) {
             const auto asked = draw_operations(w, c, s.tuned.clients, s.nodes, s.faulty);
-            s.operations.insert(s.operations.end(), asked.begin(), asked.end());
+            s.operations.append_range(asked);
         }
         return order_by_time(s.operations);
     }
     for (std::uint64_t id = 1; id <= s.nodes; ++id) {
         const auto edits = draw_edits(w, node_id(id), s.tuned.user, s.faulty);
-        s.edits.insert(s.edits.end(), edits.begin(), edits.end());
+        s.edits.append_range(edits);
     }
     if (has_budgets(s.tuned))
         std::ranges::copy(draw_large_edits(w, s.nodes, s.tuned, s.faulty), std::back_inserter(s.edits));
@@ -399,7 +399,7 @@ inline void draw_hosts(const world& w, const drawing& how, scenario& s) {
     add_group_interruptions(w, s.nodes, s.faulty, s.faults);
     add_host_faults(w, s.nodes, s.faulty, s.faults);
     // On a network file system, a member does not recognise a restored state.
-    if (std::ranges::count(s.faults, fault_kind::restore_host, &fault::kind) != 0) s.tuned.shared_disks = 0;
+    if (std::ranges::contains(s.faults, fault_kind::restore_host, &fault::kind)) s.tuned.shared_disks = 0;
     order_by_time(s.faults);
     keep_to_claimed_drift(s);
 }
@@ -480,7 +480,7 @@ inline std::optional<drawn_changes> draw_members(const world& w, const drawing& 
 
 /// Adds the changes to a scenario. A newcomer's user begins shortly before its invitation, or in some runs at once.
 inline void add_changes(const world& w, const drawn_changes& changes, scenario& s) {
-    s.faults.insert(s.faults.end(), changes.faults.begin(), changes.faults.end());
+    s.faults.append_range(changes.faults);
     order_by_time(s.faults);
     for (fault& f : s.faults)
         if (f.kind == fault_kind::wipe && s.tuned.state_apart) f.kind = fault_kind::crash;  // see draw_state_apart()

@@ -11,7 +11,7 @@ namespace lockstep::sim {
 namespace detail {
 
 inline std::uint8_t rwx_at(std::uint32_t mode, unsigned shift) { return static_cast<std::uint8_t>(mode >> shift & 7); }
-inline bool has_mask(const acl_entries& list) { return std::ranges::count(list, acl_tag::mask, &acl_entry::tag) != 0; }
+inline bool has_mask(const acl_entries& list) { return std::ranges::contains(list, acl_tag::mask, &acl_entry::tag); }
 inline std::uint8_t& rights_of(acl_entries& list, acl_tag tag) {
     return std::ranges::find(list, tag, &acl_entry::tag)->rights;
 }

@@ -102,7 +102,7 @@ LOCKSTEP_DECL result<> sim_disk::remove_file(fd dir, std::string_view name) {
 
 LOCKSTEP_DECL result<> sim_disk::make_symlink(fd dir, std::string_view name, std::string_view target) {
     if (const error_code bad = check_name(name)) return bad;
-    if (target.empty() || target.find('\0') != target.npos) return make_error_code(errc::invalid_argument);
+    if (target.empty() || target.contains('\0')) return make_error_code(errc::invalid_argument);
     if (target.size() > link_bytes_max) return make_error_code(errc::name_too_long);
     auto found = lookup(dir, name);
     if (found) return make_error_code(errc::already_exists);

@@ -58,14 +58,14 @@ inline bool is_everyday(std::string_view file) {
                                             "/identity.new", "/boot.new", "/snapshot.new", "/staging", "/new--",
                                             "/new-large--",  "/synced",   "/wal-.log",     "/chunks",  "/pack-",
                                             ".index",        "/history",  "/history/"};
-    if (file.find("/store/") != file.npos) return false;  // a machine on disk may use any name
+    if (file.contains("/store/")) return false;  // a machine on disk may use any name
     return file.empty() || std::ranges::any_of(endings, [file](std::string_view end) { return file.ends_with(end); });
 }
 
 }  // namespace detail
 
 LOCKSTEP_DECL std::string class_of_file(std::string_view path, std::string_view state) {
-    if (!path.starts_with(state) && path.find("/.lockstep") == path.npos) return {};
+    if (!path.starts_with(state) && !path.contains("/.lockstep")) return {};
     std::string words;
     while (!path.empty() && !words.ends_with("aside")) {  // users' names follow that word
         const std::string_view word = path.substr(0, path.find_first_of("/.-", 1));

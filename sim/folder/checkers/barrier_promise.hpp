@@ -99,7 +99,7 @@ public:
         if (q.path.empty() || (result.why != unreadable && result.why != disk_absent && result.why != removal_held))
             return;
         const std::string named = result.missing.substr(0, result.missing.find(": "));
-        const bool is_in_staging = named.find(folder::reserved_name) != std::string::npos;
+        const bool is_in_staging = named.contains(folder::reserved_name);
         if (named == "the directory" || is_in_staging || folder::overlaps(named, q.path)) return;
         world_.fail(exit_class::correctness,
                     "a barrier for " + q.path + " failed on node " + std::to_string(node.value) + " for " + named,

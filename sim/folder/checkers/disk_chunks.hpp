@@ -43,7 +43,7 @@ public:
     disk_chunks(const disk_chunks&) = delete;
     disk_chunks& operator=(const disk_chunks&) = delete;
 
-    static bool is_twin(std::string_view staged_name) { return staged_name.find("twin-") != std::string_view::npos; }
+    static bool is_twin(std::string_view staged_name) { return staged_name.contains("twin-"); }
 
     bool has(const content_hash& chunk, reach within = reach::everything) { return count(chunk, within) != 0; }
     /// How many files have the chunk.
@@ -123,7 +123,7 @@ private:
     bool is_only_in_builds(const content_hash& chunk) {
         return std::ranges::all_of(files(), [&](const auto& file) {
             return builds_.contains(file.first) || file.second.in == reach::twins ||
-                   std::ranges::count(file.second.chunks, chunk) == 0;
+                   !std::ranges::contains(file.second.chunks, chunk);
         });
     }
 

@@ -30,7 +30,7 @@ private:
         if (kind == event_kind::modified) written_.insert(file.serial);
         if (kind != event_kind::moved_to && kind != event_kind::created) return;
         const std::string path = path_on(disk_, directory).value_or("") + "/" + std::string(name);
-        if (!is_below(path, root_) || path.find("/.lockstep/") != path.npos || written_.erase(file.serial) == 0) return;
+        if (!is_below(path, root_) || path.contains("/.lockstep/") || written_.erase(file.serial) == 0) return;
         world_.judged(checker_id::durable_arrivals);
         if (!std::ranges::equal(file.synced_bytes(), file.content))
             world_.fail(exit_class::correctness,

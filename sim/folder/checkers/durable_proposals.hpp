@@ -100,7 +100,7 @@ private:
         follow_power();
         for (const name_edit& e : edits) {
             // The disk is newer than a removed file's bytes and mode once that removal is durable.
-            if (e.before && std::ranges::find(edits, e.before, &name_edit::after) == edits.end()) {
+            if (e.before && !std::ranges::contains(edits, e.before, &name_edit::after)) {
                 contents_.share(e.before->serial, removals_in(e.directory->serial));
                 modes_.share(e.before->serial, removals_in(e.directory->serial));
                 directories_[e.directory->serial] = e.directory;

@@ -78,7 +78,7 @@ private:
     static bool holds_data(std::string_view file) {
         constexpr std::array parts{"/staging", "/contents", "/aside", "/pack-"};
         return file.empty() || file.ends_with("/synced") ||
-               std::ranges::any_of(parts, [file](const char* part) { return file.find(part) != file.npos; });
+               std::ranges::any_of(parts, [file](const char* part) { return file.contains(part); });
     }
     /// A node may do without a new `.lockstep`, a twin, or the removal or retirement of an old file.
     static bool is_data_at_stake(machine& m, const std::string& path, const disk_inode& inode) {

@@ -66,7 +66,7 @@ private:
 
     void look_in(const disk_inode& directory, const std::string& name, const disk_inode& inode) {
         const std::string path = path_on(disk_, directory).value_or("") + "/" + name;
-        if (!path.starts_with(of_.root_ + "/") || path.find("/.lockstep/") != path.npos) return;
+        if (!path.starts_with(of_.root_ + "/") || path.contains("/.lockstep/")) return;
         way above{.judges = disk_.actor() != sim_disk::user};
         const inode_ptr top = disk_.find(of_.root_);
         for (const disk_inode* at = &directory; at && at != top.get(); at = at->parent.lock().get())

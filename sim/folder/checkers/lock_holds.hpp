@@ -60,9 +60,7 @@ public:
 
 private:
     void require(std::uint64_t fence) {
-        const auto lacks = [mark = tally_mark(fence)](const std::string& counter) {
-            return counter.find(mark) == counter.npos;
-        };
+        const auto lacks = [mark = tally_mark(fence)](const std::string& counter) { return !counter.contains(mark); };
         if (std::any_of(stale_.lower_bound(fence), stale_.end(), [&](const auto& old) { return lacks(old.second); }))
             return;
         world_.judged(checker_id::lock_holds_updates);

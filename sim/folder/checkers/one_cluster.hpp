@@ -23,7 +23,7 @@ struct volume_view {
 };
 
 inline bool holds_key(const std::vector<volume_view>& volumes, const public_key& key) {
-    return std::ranges::count(volumes, key, &volume_view::key) != 0;
+    return std::ranges::contains(volumes, key, &volume_view::key);
 }
 
 /// Whether the volumes hold the keys of a majority of each set of voters.

@@ -107,7 +107,7 @@ void past_states::read_on(const shared_reading& r) {
     r->next([this, r](const std::optional<shared_bytes>& piece) {
         if (!piece && is_owed(*r)) wrong(*r, "breaks off the content of " + r->file.where.name);
         if (!piece) return;
-        r->bytes.insert(r->bytes.end(), piece->view().begin(), piece->view().end());
+        r->bytes.append_range(piece->view());
         if (!piece->empty()) return read_on(r);
         ++contents_checked_;
         if (sha256(byte_view(r->bytes)) != r->file.hash) wrong(*r, "has other bytes for " + r->file.where.name);

@@ -228,7 +228,7 @@ private:
             return !credits_.stores(piece) || credits_.may_be_merged(aspect_of(piece)) ||
                    credits_.had(command_.path, piece, value);
         }
-        const bool is_named = std::ranges::count(changes.xattrs, piece.name) != 0;
+        const bool is_named = std::ranges::contains(changes.xattrs, piece.name);
         if (!is_named && (changes.sets & piece.part) == 0) return true;
         if (only_adds_names(piece, value)) return true;
         if (credits_.stores(piece)) return claim(aspect_of(piece), value);

@@ -14,7 +14,7 @@ using files_by_path = std::multimap<std::string, std::string_view>;
 /// Shorter contents may occur by chance. Longer samples may be cut into two chunks.
 constexpr std::size_t sample_bytes_min = 14, sample_bytes_max = 32;
 
-bool has_text(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
+bool has_text(std::string_view text, std::string_view part) { return text.contains(part); }
 
 void list_files(const disk_inode& inode, const std::string& path, files_by_path& files) {
     if (inode.type == file_type::regular) files.emplace(path, as_text(inode.content));
@@ -41,7 +41,7 @@ std::function<void(const history::purge_result&, const std::set<node_id>&)> purg
         if (purge == purges.end()) return world_.fail(exit_class::correctness, "a purge ends without a commit");
         for (const node_id node : members) {
             // A restarted node may have got older files back since its answer. It then purges again.
-            if (std::ranges::count(answer.absent, node) != 0 || faults_.troubles(node, began, {fault_kind::crash}))
+            if (std::ranges::contains(answer.absent, node) || faults_.troubles(node, began, {fault_kind::crash}))
                 continue;
             const bool is_named = answer.left.contains(node);
             const exemptions exempt{.hidden_disks = is_named,
@@ -124,7 +124,7 @@ std::vector<purged_files::remnant> purged_files::search(node_id node, const fold
     for (const content_hash& hash : secrets_of(node, purge)) {
         remnant found{node, purge, std::string(as_text(edits_.bytes_of(hash)).substr(0, sample_bytes_max)), {}};
         // A power failure can leave zeros in a user's file.
-        if (found.bytes.size() < sample_bytes_min || found.bytes.find('\0') != std::string::npos) continue;
+        if (found.bytes.size() < sample_bytes_min || found.bytes.contains('\0')) continue;
         if (is_used_elsewhere(found)) continue;
         world_.judged(checker_id::purged_files);
         const auto holder = std::ranges::find_if(files, [&](auto& file) { return has_text(file.second, found.bytes); });

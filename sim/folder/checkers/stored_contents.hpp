@@ -217,7 +217,7 @@ private:
         const auto is_excused = [&](node_id id) { return chunks_on(id).is_excused(chunk); };
         if (!has_budgets(tuned_) || std::ranges::any_of(nodes, [&](node_id id) { return chunks_on(id).has(chunk); }))
             return false;
-        const bool has_author = sound_member(author) && std::ranges::count(nodes, author) != 0;
+        const bool has_author = sound_member(author) && std::ranges::contains(nodes, author);
         return has_author ? is_excused(author) : std::ranges::any_of(nodes, is_excused);
     }
     bool is_destroyed(const folder::command& command, const std::vector<node_id>& nodes) {

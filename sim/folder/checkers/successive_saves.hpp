@@ -37,7 +37,7 @@ public:
             const std::string own = ".conflict-n" + std::to_string(s->node().value) + "-";
             std::map<std::string, byte_view> copies;
             for (const auto& [other, inode] : top->entries)
-                if (other.starts_with(name + ".") && other.find(own) != other.npos) copies[other] = inode->content;
+                if (other.starts_with(name + ".") && other.contains(own)) copies[other] = inode->content;
             bool is_last_a_copy = false;
             for (const auto& copy : copies) {
                 const byte_view content = copy.second;

@@ -22,7 +22,7 @@ inline bool is_of_rendezvous(fault_kind kind) noexcept {
     using enum fault_kind;
     constexpr fault_kind all[] = {crash, cut,       reset,      cut_frame, stall,     crash_loop, pause,
                                   slow,  slow_disk, stall_disk, wipe,      readdress, intrude};
-    return std::ranges::count(all, kind) != 0;
+    return std::ranges::contains(all, kind);
 }
 
 /// Half of the wipes and moves follow the previous one closely, so that they meet each step of a founding or a join.

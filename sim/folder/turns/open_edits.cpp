@@ -139,7 +139,7 @@ plain_tree open_edits::last_tree() const {
 
 std::vector<item> open_edits::all_states() const {
     std::vector<item> all;
-    for (const past& of : paths_ | ranges::views::values) all.insert(all.end(), of.states.begin(), of.states.end());
+    for (const past& of : paths_ | ranges::views::values) all.append_range(of.states);
     return all;
 }
 

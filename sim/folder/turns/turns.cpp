@@ -197,7 +197,7 @@ private:
         nodes_[asker].lacks_journal = false;
         listings reached;
         for (const auto& [id, node] : nodes_)
-            if (id == asker || (is_present(id) && std::ranges::count(ended.not_waited_for, id) == 0))
+            if (id == asker || (is_present(id) && !std::ranges::contains(ended.not_waited_for, id)))
                 reached[id] = disk(id).tree();
         return reached;
     }

@@ -12,7 +12,7 @@ inline constexpr std::string_view private_prefix = "private-";
 /// The first line of `.lockstepignore` while the rule is on.
 inline constexpr std::string_view private_rule = "private-*\n";
 
-inline bool is_private(std::string_view path) { return path.find(private_prefix) != path.npos; }
+inline bool is_private(std::string_view path) { return path.contains(private_prefix); }
 inline bool is_of_private_user(std::string_view path) {
     return is_private(path) || path.starts_with(folder::ignore_file_name);
 }

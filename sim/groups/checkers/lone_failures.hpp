@@ -31,7 +31,7 @@ public:
     std::runtime_error planted() const { return std::runtime_error("planted in " + place_.name()); }
 
     void stopped(const std::string& why, disk_refusals now, bool is_leaving, bool is_damaged = false) {
-        const auto says = [&](const std::string& words) { return why.find(words) != std::string::npos; };
+        const auto says = [&](const std::string& words) { return why.contains(words); };
         world_.judged(checker_id::lone_failures);
         if (says(planted().what())) return;
         if (is_leaving && says(removal_words)) return;
@@ -43,7 +43,7 @@ public:
 
     /// No fault of a host takes a durable commit from a machine on disk.
     void warned(const std::string& what) {
-        if (what.find("has lost the entries after") != std::string::npos)
+        if (what.contains("has lost the entries after"))
             world_.fail(exit_class::correctness, place_.name() + ": " + what);
     }
 

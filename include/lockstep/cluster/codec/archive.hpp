@@ -43,7 +43,7 @@ public:
     void number(T value) {
         append_le(to_, value);
     }
-    void raw(byte_view bytes) { to_.insert(to_.end(), bytes.begin(), bytes.end()); }
+    void raw(byte_view bytes) { to_.append_range(bytes); }
 
 private:
     byte_buffer& to_;

@@ -39,7 +39,7 @@ public:
             else hosts_.see_unreachable(name_of(host), host.address, links.why_unconnected(host.node), now);
         }
         hosts_.forget_removed_peers(
-            [&links](const std::string& name) { return std::ranges::count(links.listed_hosts(), name, name_of) != 0; });
+            [&links](const std::string& name) { return std::ranges::contains(links.listed_hosts(), name, name_of); });
         std::vector<report> reports;
         for (problem_news& news : hosts_.take_news(now)) reports.push_back(std::move(news.what));
         // In their order, so that the end of a problem follows its beginning.

@@ -72,7 +72,7 @@ public:
     void set_unifies_nans(bool unifies) noexcept { unifies_nans_ = unifies; }
 
 private:
-    void append(byte_view bytes) { held_.insert(held_.end(), bytes.begin(), bytes.end()); }
+    void append(byte_view bytes) { held_.append_range(bytes); }
 
     std::size_t piece_bytes_ = std::numeric_limits<std::size_t>::max();
     unique_function<void(byte_view)> spill_;

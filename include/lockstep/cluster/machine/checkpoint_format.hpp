@@ -56,7 +56,7 @@ public:
 private:
     result<> begin_item(byte_buffer& to) {
         const store_item& item = items_[begun_++];
-        append_bytes(to, bytes_le(static_cast<std::uint8_t>(item.type), item.size));
+        append_bytes(to, bytes_le(std::to_underlying(item.type), item.size));
         append_text(to, item.path);
         left_ = item.size;
         if (left_ == 0) return {};

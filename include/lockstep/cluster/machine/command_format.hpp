@@ -16,7 +16,7 @@ inline constexpr std::uint8_t machine_commands_version = 2;
 /// The result is never empty, since an empty payload withdraws a command.
 inline shared_bytes encode_machine_command(const machine_command& c, byte_arena& in) {
     const auto with = [&](auto... fields) {
-        return in.copy_of(bytes_le(static_cast<std::uint8_t>(c.kind), c.version, fields...), c.bytes.view());
+        return in.copy_of(bytes_le(std::to_underlying(c.kind), c.version, fields...), c.bytes.view());
     };
     if (c.kind == machine_command::what::open_session) return with(c.sessions_max);
     if (c.kind == machine_command::what::request) return with(c.request.client.value, c.request.number);

@@ -76,7 +76,7 @@ private:
     void act_on(const digest_finding& found) {
         if (found.verdict == digest_verdict::upheld || member_.divergence().is_condemned()) return;
         if (found.verdict == digest_verdict::disputed) {
-            if (!machine_.is_stored() && std::ranges::count(confirmed_, found.mine.index) == 0) return begin_trial();
+            if (!machine_.is_stored() && !std::ranges::contains(confirmed_, found.mine.index)) return begin_trial();
             const std::string loss = machine_.is_stored() ? "checkpoint() leaves out a part of the state"
                                                           : "serialize() leaves out a field that few commands use";
             member_.observe(report::level::error, "the majority has loaded newer snapshots. If " + loss +

@@ -86,7 +86,7 @@ private:
         : OutputArchive(this), version_(version), known_(known) {}
 
     bool enter(const void* what) {
-        if (std::ranges::count(entered_, what) != 0) return false;
+        if (std::ranges::contains(entered_, what)) return false;
         entered_.push_back(what);
         return true;
     }
@@ -196,7 +196,7 @@ private:
             if (known_ && !known_->contains(place)) unknown_.push_back({variant, index});
             else add_part<T>(place);
         } else if (held) {
-            uses_unknown_ |= std::ranges::count(unknown_, std::pair(variant, index)) != 0;
+            uses_unknown_ |= std::ranges::contains(unknown_, std::pair(variant, index));
             visit(*held);
         }
     }

@@ -27,7 +27,7 @@ public:
     explicit hanging_disk(const std::vector<lane>& lanes) {
         for (const lane which : lanes) lanes_.push_back({which});
         for (const side_lane side : {side_lane::peers, side_lane::syncs})
-            if (std::ranges::count(lanes, main_lane_of(side)) != 0) lanes_.push_back({main_lane_of(side), side});
+            if (std::ranges::contains(lanes, main_lane_of(side))) lanes_.push_back({main_lane_of(side), side});
     }
 
     /// Call a few times a second.

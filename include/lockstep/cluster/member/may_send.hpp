@@ -56,7 +56,7 @@ inline bool witness_may_send(node_id witness, const envelope_body& body) {
 inline bool witness_may_get(const envelope_body& body) {
     if (const auto* m = std::get_if<raft::message>(&body)) {
         if (const auto* append = std::get_if<raft::append_request>(&m->body))
-            return std::ranges::count(append->entries, raft::entry_kind::command, &raft::entry::kind) == 0;
+            return !std::ranges::contains(append->entries, raft::entry_kind::command, &raft::entry::kind);
         return is_one_of<raft::vote_request, raft::heartbeat, raft::read_reply, raft::snapshot_offer>(m->body);
     }
     if (const auto* m = std::get_if<member_message>(&body))

@@ -57,7 +57,7 @@ inline int tolerated_failures(const std::vector<const member_status*>& working, 
     std::vector<unsigned> reached(working.size());  // sets of positions in `working`, as bits
     for (std::size_t a = 0; a < working.size(); ++a)
         for (std::size_t b = 0; b < working.size(); ++b)
-            if (std::ranges::count(working[a]->unlinked, working[b]->id) == 0) reached[a] |= 1u << b;
+            if (!std::ranges::contains(working[a]->unlinked, working[b]->id)) reached[a] |= 1u << b;
     int tolerated = static_cast<int>(working.size()) - majority;
     for (unsigned failed = 0; failed < 1u << working.size(); ++failed) {
         bool has_leader = false;

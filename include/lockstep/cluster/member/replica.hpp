@@ -50,9 +50,7 @@ struct replica_callbacks {
     unique_function<void(const log_promise&)> stored{};
 };
 
-inline log_record to_record(raft::entry e) {
-    return {e.index, e.term, static_cast<std::uint8_t>(e.kind), std::move(e.data)};
-}
+inline log_record to_record(raft::entry e) { return {e.index, e.term, std::to_underlying(e.kind), std::move(e.data)}; }
 inline raft::entry to_entry(log_record r) {
     return {r.index, r.term, static_cast<raft::entry_kind>(r.kind), std::move(r.data)};
 }

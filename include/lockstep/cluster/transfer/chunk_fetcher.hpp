@@ -193,8 +193,7 @@ public:
         std::vector<fetch_progress> all;
         for (const auto& [ticket, w] : wishes_) {
             if (all.size() == count_max) break;
-            if (!w.manifest || !w.list || std::ranges::count(all, *w.manifest, &fetch_progress::manifest) != 0)
-                continue;
+            if (!w.manifest || !w.list || std::ranges::contains(all, *w.manifest, &fetch_progress::manifest)) continue;
             const bool is_listed = w.now == stage::chunks && !w.awaited.empty();
             const std::uint64_t missing = is_listed ? std::min(w.awaited_bytes, w.list->bytes) : w.list->bytes;
             const auto drafted = reader_.files() ? reader_.files()->drafted(ticket) : std::nullopt;

@@ -52,7 +52,7 @@ public:
 
     void add_roots(std::vector<content_hash>& chunks, time_point now) {
         forget_old(now);
-        for (const auto& [key, kept] : files_) chunks.insert(chunks.end(), kept.chunks.begin(), kept.chunks.end());
+        for (const auto& [key, kept] : files_) chunks.append_range(kept.chunks);
     }
 
 private:

@@ -255,7 +255,7 @@ private:
         std::vector<content_hash> names;
         for (const auto& piece : pieces) names.push_back(piece.ref.hash);
         sometimes(probe::collection_kept_list_in_pieces, !pieces.empty());
-        roots_.chunks.insert(roots_.chunks.end(), names.begin(), names.end());
+        roots_.chunks.append_range(names);
         exchange_.read_chunks(
             names, alive_.guard([this, names, pieces, next_manifest](std::vector<std::optional<shared_bytes>> read) {
                 if (!are_read(names, read)) return give_up();
@@ -368,8 +368,8 @@ private:
         lost_ = {};
         if (!knows_all && !lacks_room()) return give_up();
         auto live = std::move(roots_.chunks);
-        live.insert(live.end(), roots_.manifests.begin(), roots_.manifests.end());
-        live.insert(live.end(), old.begin(), old.end());
+        live.append_range(roots_.manifests);
+        live.append_range(old);
         content_roots::tidy(live);
         roots_ = {};
         auto ended = alive_.guard([this, kept = files() && files()->collects() ? std::optional(live) : std::nullopt](

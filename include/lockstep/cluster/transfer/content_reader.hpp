@@ -99,7 +99,7 @@ public:
                 byte_buffer whole;
                 for (const auto& part : parts) {
                     if (!part) return done(std::nullopt);
-                    whole.insert(whole.end(), part->view().begin(), part->view().end());
+                    whole.append_range(part->view());
                 }
                 done(shared_bytes(std::move(whole)));
             });
@@ -116,7 +116,7 @@ public:
                 const auto refs = bytes ? content::decode_piece(bytes->view())
                                         : result<std::vector<content::chunk_ref>>(make_error_code(errc::not_found));
                 if (!refs) return done(make_error_code(bytes ? errc::corrupt : errc::not_found));
-                all.insert(all.end(), refs->begin(), refs->end());
+                all.append_range(*refs);
             }
             done(std::move(all));
         });

@@ -66,7 +66,7 @@ struct content_roots {
     /// Like subtract(), and then adds the rest of `past` to `all`.
     static void merge(std::vector<content_hash>& past, std::vector<content_hash>& all) {
         subtract(past, all);
-        all.insert(all.end(), past.begin(), past.end());
+        all.append_range(past);
         tidy(all);
     }
 };

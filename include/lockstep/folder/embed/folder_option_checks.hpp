@@ -14,7 +14,7 @@ namespace lockstep::embed {
 inline std::string check_peers(const node_options& o, policy_traits traits) {
     if (o.peers.empty()) return {};
     if (!o.founders.empty()) return "founders: give either founders or peers, not both";
-    if (o.id != no_node && std::ranges::count(o.peers, o.id, &peer_address::node) != 0)
+    if (o.id != no_node && std::ranges::contains(o.peers, o.id, &peer_address::node))
         return "peers: " + node_text(o.id) + " is this node; list only the others, or use founders";
     return check_members("peers", o.peers, raft::voters_max - 1, traits);
 }

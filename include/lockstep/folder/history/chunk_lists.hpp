@@ -40,7 +40,7 @@ inline void list_chunks(host& node, const content_hash& manifest, unique_functio
                 if (!part) return last(part.error());
                 const auto refs = content::decode_piece(part->view());
                 if (!refs) return last(refs.error());
-                list.data.insert(list.data.end(), refs->begin(), refs->end());
+                list.data.append_range(*refs);
             }
             last(std::move(list));
         });

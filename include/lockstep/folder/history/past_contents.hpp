@@ -69,7 +69,7 @@ private:
             byte_buffer piece;
             for (const auto& chunk : read) {
                 if (!chunk) return then(std::nullopt);
-                piece.insert(piece.end(), chunk->view().begin(), chunk->view().end());
+                piece.append_range(chunk->view());
             }
             then(shared_bytes(std::move(piece)));
         }));

@@ -85,7 +85,7 @@ private:
         own.chunks.erase(std::unique(own.chunks.begin(), own.chunks.end()), own.chunks.end());
         host_.find_holdings(own, alive_.guard([this, r, asked = own.chunks](const holdings_answer& here) {
             for (const content_hash& chunk : asked)
-                if (std::ranges::count(here.held, chunk) == 0) r->lacking.push_back(chunk);
+                if (!std::ranges::contains(here.held, chunk)) r->lacking.push_back(chunk);
             locate(r);
         }));
     }
@@ -126,7 +126,7 @@ private:
         for (const shared_bytes& piece : lists) {
             const auto refs = content::decode_piece(piece.view());
             if (!refs) return refs.error();
-            r.chunks.insert(r.chunks.end(), refs->begin(), refs->end());
+            r.chunks.append_range(*refs);
         }
         return {};
     }

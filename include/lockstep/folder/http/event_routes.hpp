@@ -118,7 +118,7 @@ inline admin_reaction get_events(const shared_history& source, const query& give
         resumed.empty() ? given.number("after", range.newest.value) : parse_number<std::uint64_t>(resumed);
     if (!after) return admin_answer::failure(http_status::bad_request, "after and Last-Event-ID must be an index");
     if (*after < range.oldest.value) return source->refusal(history::refusal::too_old);
-    const bool tells_position = std::string_view(asked["Accept"]).find("text/event-stream") != std::string_view::npos;
+    const bool tells_position = std::string_view(asked["Accept"]).contains("text/event-stream");
     if (*after <= range.newest.value) return events_answer(source, log_index(*after), given.path(), tells_position);
     return plain_wait([source, index = log_index(*after), path = given.path(), tells_position](answer_taker answer) {
         check_foreign(source, index, [source, index, path, tells_position, send = std::move(answer)](bool is_foreign) {

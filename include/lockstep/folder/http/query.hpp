@@ -28,7 +28,7 @@ public:
             text.remove_prefix(std::min(parameter.size() + 1, text.size()));
             if (parameter.empty()) continue;
             const std::string name(parameter.substr(0, parameter.find('=')));
-            if (std::ranges::find(allowed, name) == allowed.end()) return "this request has no parameter " + name;
+            if (!std::ranges::contains(allowed, name)) return "this request has no parameter " + name;
             auto value = percent_decoded(parameter.substr(std::min(name.size() + 1, parameter.size())));
             if (!value) return name + " has a % without two hexadecimal digits";
             if (!values_.emplace(name, std::move(*value)).second) return name + " is given twice";

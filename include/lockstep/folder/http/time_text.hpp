@@ -28,7 +28,7 @@ struct time_fields {
     std::string_view rest;
 
     bool skip(std::string_view one_of) {
-        if (rest.empty() || one_of.find(rest.front()) == std::string_view::npos) return false;
+        if (rest.empty() || !one_of.contains(rest.front())) return false;
         rest.remove_prefix(1);
         return true;
     }

@@ -79,7 +79,7 @@ inline std::string read_name(byte_reader& in) {
 
 inline shared_bytes encode(const probe_query& query) {
     byte_buffer bytes = detail::head_with(query.proof);
-    append_le(bytes, static_cast<std::uint8_t>(query.role));
+    append_le(bytes, std::to_underlying(query.role));
     append_le(bytes, static_cast<std::uint8_t>(query.joins));
     append_text(bytes, query.address);
     append_le(bytes, query.highest.value);
@@ -88,7 +88,7 @@ inline shared_bytes encode(const probe_query& query) {
 
 inline shared_bytes encode(const probe_answer& answer) {
     byte_buffer bytes = detail::head_with(answer.proof);
-    append_le(bytes, static_cast<std::uint8_t>(answer.is));
+    append_le(bytes, std::to_underlying(answer.is));
     append_le(bytes, static_cast<std::uint8_t>(answer.names.size()));
     for (const std::string& name : answer.names) append_text(bytes, name);
     append_le(bytes, answer.highest.value);

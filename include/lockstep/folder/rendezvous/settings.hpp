@@ -28,7 +28,7 @@ inline std::string full_name(std::string name, const std::string& listen) {
     // The zone of an IPv6 address is the name of an interface, whose case matters.
     for (auto c = name.begin(); c != name.end() && *c != '%'; ++c)
         if (*c >= 'A' && *c <= 'Z') *c = static_cast<char>(*c - 'A' + 'a');
-    const bool lacks_port = name.ends_with(']') || name.find(':') == std::string::npos;
+    const bool lacks_port = name.ends_with(']') || !name.contains(':');
     const std::size_t port = listen.rfind(':');
     return lacks_port && !name.empty() && port != std::string::npos ? name + listen.substr(port) : name;
 }

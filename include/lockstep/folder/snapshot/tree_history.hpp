@@ -180,7 +180,7 @@ private:
     /// An obstacle that has ended is still named, since the purge has not reached the files behind it.
     std::vector<std::string> with_present_obstacles(std::vector<std::string> all) const {
         for (std::string& present : callbacks_.purge_obstacles(service_.purged()))
-            if (std::ranges::count(all, present) == 0) all.push_back(std::move(present));
+            if (!std::ranges::contains(all, present)) all.push_back(std::move(present));
         return all;
     }
 

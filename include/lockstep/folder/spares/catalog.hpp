@@ -223,7 +223,7 @@ public:
 
     // --- where a content is ---
 
-    static bool has_failed(const known_content& c, const place& at) { return std::ranges::count(c.failed, at) != 0; }
+    static bool has_failed(const known_content& c, const place& at) { return std::ranges::contains(c.failed, at); }
     bool is_in_directory(const known_content& c) const {
         if (c.failed.empty()) return has_record(c.hash);
         return std::ranges::any_of(user_files(c.hash), [&](const user_file& f) { return !has_failed(c, f.at); });

@@ -77,7 +77,7 @@ struct context {
     /// Call when a place of the content did not give the right bytes.
     void failed(const content_hash& manifest, const place& at) {
         known_content* const c = known.find(manifest);
-        if (!c || catalog::has_failed(*c, at) || std::ranges::count(known.places_of(*c), at) == 0) return;
+        if (!c || catalog::has_failed(*c, at) || !std::ranges::contains(known.places_of(*c), at)) return;
         sometimes(probe::source_file_failed);
         c->failed.push_back(at);
         if (!c->entries.empty()) ++failed_reads;

@@ -32,7 +32,7 @@ public:
         const bool has_room = drafts_.size() - by_manifest_.size() < announced_max;
         if (first == 0 && has_room && !names_.contains(part_of(file, volume))) d = &begin(peer, file, volume);
         if (!d || d->chunks.size() != first || first > announced_chunks_max) return;
-        d->chunks.insert(d->chunks.end(), chunks.begin(), chunks.end());
+        d->chunks.append_range(chunks);
         d->wanted_at = context_.now();
         d->is_withdrawn = false;
     }
@@ -242,7 +242,7 @@ private:
         if (d.resumes) return resume(d);
         std::vector<shared_bytes> piece;
         for (; !d.requests.empty() && d.requests.front().bytes; d.requests.pop_front(), --requests_)
-            piece.insert(piece.end(), d.requests.front().bytes->begin(), d.requests.front().bytes->end());
+            piece.append_range(*d.requests.front().bytes);
         if (piece.empty()) return;
         std::optional<std::uint64_t> room;
         if (!std::exchange(d.has_room, true)) {

@@ -139,7 +139,7 @@ private:
         totals_ = s.sums;
         offered_ = s.choice.offered();
         work_ = std::move(s.releases);
-        work_.insert(work_.end(), s.copies.begin(), s.copies.end());
+        work_.append_range(s.copies);
         survey_at_ = context_.now() + std::max(survey_pause_min, 10 * (context_.now() - s.began));
         survey_.reset();
     }
@@ -194,7 +194,7 @@ private:
 
     std::optional<catalog::user_file> file_of(const known_content& c) const {
         for (catalog::user_file& file : known_.user_files(c.hash))
-            if (!catalog::has_failed(c, file.at) && std::ranges::count(c.entries, file.record.id) != 0)
+            if (!catalog::has_failed(c, file.at) && std::ranges::contains(c.entries, file.record.id))
                 return std::move(file);
         return std::nullopt;
     }

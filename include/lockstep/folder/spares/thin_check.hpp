@@ -32,7 +32,7 @@ private:
             known_content* const c = known_.find(manifest);
             if (!c) continue;
             const std::vector<place> present = known_.places_of(*c);
-            std::erase_if(c->failed, [&](const place& at) { return std::ranges::count(present, at) == 0; });
+            std::erase_if(c->failed, [&](const place& at) { return !std::ranges::contains(present, at); });
             for (const place& at : c->failed)
                 if (known_.find_extra(at)) queue_.emplace_back(manifest, at);
             for (const catalog::user_file& file : known_.user_files(c->hash))

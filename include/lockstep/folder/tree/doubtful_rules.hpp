@@ -35,7 +35,7 @@ inline std::string_view doubt_of_encoding(std::string_view line) {
 inline bool has_needless_backslash(std::string_view pattern) {
     constexpr std::string_view special = "\\*?[]#!^- ";
     for (auto at = pattern.find('\\'); at != pattern.npos; at = pattern.find('\\', at + 2))
-        if (at + 1 == pattern.size() || special.find(pattern[at + 1]) == special.npos) return true;
+        if (at + 1 == pattern.size() || !special.contains(pattern[at + 1])) return true;
     return false;
 }
 
@@ -57,8 +57,7 @@ inline std::string_view doubt_of_pattern(std::string_view line) {
     for (const std::string_view blank : {" ", "\t", "\xC2\xA0"})
         if (pattern.starts_with(blank) || pattern.ends_with(blank))
             return "a blank at its beginning or end counts as a part of the name";
-    if (pattern.find(" #") != pattern.npos || pattern.find("\t#") != pattern.npos)
-        return "a comment needs a line of its own";
+    if (pattern.contains(" #") || pattern.contains("\t#")) return "a comment needs a line of its own";
     if (pattern.starts_with("./") || pattern.starts_with("../") || pattern.starts_with("~/"))
         return "a path from the top of the directory begins with / alone";
     if (pattern.find_first_of("\"'") == 0) return "quotes count as a part of the name";

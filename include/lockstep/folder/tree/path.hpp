@@ -19,8 +19,8 @@ inline constexpr std::size_t path_bytes_max = 3072;
 inline constexpr std::string_view reserved_name = ".lockstep";
 
 inline bool valid_name(std::string_view name) noexcept {
-    return !name.empty() && name.size() <= name_bytes_max && name != "." && name != ".." &&
-           name.find('/') == std::string_view::npos && name.find('\0') == std::string_view::npos;
+    return !name.empty() && name.size() <= name_bytes_max && name != "." && name != ".." && !name.contains('/') &&
+           !name.contains('\0');
 }
 
 /// Splits a path into the directory ("" if none) and the last name.

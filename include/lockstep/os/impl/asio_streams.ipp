@@ -55,7 +55,7 @@ LOCKSTEP_DECL result<host_and_port> split_address(std::string_view address) {
     if (host.front() == '[') {
         if (host.size() < 3 || host.back() != ']') return error_code(errc::address_invalid);
         host = host.substr(1, host.size() - 2);
-    } else if (host.find(':') != std::string_view::npos) {
+    } else if (host.contains(':')) {
         return error_code(errc::address_invalid);
     }
     const auto port = parse_number<std::uint16_t>(digits);

@@ -43,7 +43,7 @@ inline result<> done(int value) {
 
 inline error_code check_name(std::string_view name) noexcept {
     if (name.empty() || name == "." || name == "..") return errc::invalid_argument;
-    if (name.find('/') != name.npos || name.find('\0') != name.npos) return errc::invalid_argument;
+    if (name.contains('/') || name.contains('\0')) return errc::invalid_argument;
     if (name.size() > name_max) return errc::name_too_long;
     return {};
 }
@@ -68,7 +68,7 @@ private:
 /// Whether the path consists of names joined by single slashes, without `.` and `..`. The kernel checks
 /// the length of names.
 inline bool is_relative_path(std::string_view path) noexcept {
-    if (path.find('\0') != path.npos) return false;
+    if (path.contains('\0')) return false;
     for (;;) {
         const std::size_t length = std::min(path.find('/'), path.size());
         const std::string_view name = path.substr(0, length);

@@ -19,7 +19,7 @@ namespace lockstep::os {
 
 LOCKSTEP_DECL result<portable_file_system::directory>
 portable_file_system::open_directory(const std::string& native_path) {
-    if (native_path.find('\0') != std::string::npos) return make_error_code(errc::invalid_argument);
+    if (native_path.contains('\0')) return make_error_code(errc::invalid_argument);
     descriptor fd(detail::retry_interrupted([&] { return ::open(native_path.c_str(), detail::directory_flags); }));
     if (!fd) return file_error(errno);
     return directory(std::move(fd));
@@ -108,7 +108,7 @@ LOCKSTEP_DECL result<> portable_file_system::make_symlink(const directory& dir, 
                                                           std::string_view target) {
     const detail::c_name n(name);
     if (!n) return n.error();
-    if (target.empty() || target.find('\0') != std::string_view::npos) return make_error_code(errc::invalid_argument);
+    if (target.empty() || target.contains('\0')) return make_error_code(errc::invalid_argument);
     return detail::done(::symlinkat(std::string(target).c_str(), dir.native_handle(), n.get()));
 }
 

@@ -120,7 +120,7 @@ private:
         joined_.clear();
         while (joined_.size() < size) {
             const byte_view part = plain.front().view().first(std::min(plain.front().size(), size - joined_.size()));
-            joined_.insert(joined_.end(), part.begin(), part.end());
+            joined_.append_range(part);
             consume(plain, part.size());
         }
         return joined_;
@@ -166,7 +166,7 @@ private:
     static int write_output(BIO* bio, const char* from, std::size_t size, std::size_t* count) noexcept {
         byte_buffer& output = static_cast<tls_session*>(BIO_get_data(bio))->output_;
         const byte_view bytes = as_bytes({from, size});
-        output.insert(output.end(), bytes.begin(), bytes.end());
+        output.append_range(bytes);
         *count = size;
         return 1;
     }

@@ -64,7 +64,7 @@ inline std::string take_first_name(std::string& path) {
 LOCKSTEP_DECL result<descriptor> open_trusted_path(const std::string& path, const trusted_path_options& options) {
     constexpr int links_max = 40;  // as in the kernel
     if (path.empty()) return make_error_code(errc::not_found);
-    if (path.find('\0') != std::string::npos) return make_error_code(errc::invalid_argument);
+    if (path.contains('\0')) return make_error_code(errc::invalid_argument);
     descriptor reached = detail::open_place(AT_FDCWD, path.starts_with('/') ? "/" : ".");
     if (!reached) return file_error(errno);
     std::string rest = path;

@@ -29,7 +29,7 @@ inline void append_member(byte_buffer& to, const member_record& m) {
     append_bytes(to, std::as_bytes(std::span(m.key.bytes)));
     append_le(to, static_cast<std::uint8_t>(m.joining));
     append_le(to, m.replaces.value);
-    append_le(to, static_cast<std::uint8_t>(m.goal));
+    append_le(to, std::to_underlying(m.goal));
 }
 
 inline bool read_flag(byte_reader& from) {
@@ -112,7 +112,7 @@ LOCKSTEP_DECL shared_bytes encode_configuration(const configuration& c) {
     for (const auto& [id, member] : c.members) {
         append_le(bytes, id.value);
         detail::append_member(bytes, member);
-        if (version > 1) append_le(bytes, static_cast<std::uint8_t>(member.kind));
+        if (version > 1) append_le(bytes, std::to_underlying(member.kind));
     }
     return shared_bytes(std::move(bytes));
 }

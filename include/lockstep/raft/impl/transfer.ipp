@@ -34,7 +34,7 @@ LOCKSTEP_DECL void core::hold_proposals(leadership_transfer& transfer, const std
     for (const shared_bytes& command : commands) bytes += command.size() + entry_overhead_bytes;
     if (bytes > options_.uncommitted_bytes_max) return drop_proposals(commands.size(), "too many uncommitted commands");
     transfer.held_bytes = bytes;
-    transfer.held.insert(transfer.held.end(), commands.begin(), commands.end());
+    transfer.held.append_range(commands);
 }
 
 /// A node that still leads appends the held commands. Otherwise their senders must repeat them, as after any election.

@@ -92,7 +92,7 @@ LOCKSTEP_DECL void append_record(byte_buffer& to, std::uint64_t offset, std::uin
     store_le(head + 48, checksum(data, seed + offset));
     store_le(head + 56, durable);
     store_le(head, checksum(byte_view(to).subspan(at + 8, record_header_size - 8), seed + offset));
-    to.insert(to.end(), data.begin(), data.end());
+    to.append_range(data);
     to.resize(at + static_cast<std::size_t>(record_size(data.size())));
 }
 

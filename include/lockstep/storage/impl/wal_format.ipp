@@ -73,8 +73,8 @@ inline void append_record(byte_buffer& to, std::uint64_t offset, std::uint64_t s
     constexpr std::uint64_t no_checksum_yet = 0;
     const auto length = static_cast<std::uint32_t>(data.size());
     const auto head = bytes_le(no_checksum_yet, length, kind, position.index.value, position.term.value);
-    to.insert(to.end(), head.begin(), head.end());
-    to.insert(to.end(), data.begin(), data.end());
+    to.append_range(head);
+    to.append_range(data);
     to.resize(at + static_cast<std::size_t>(record_size(data.size())));
     store_le(to.data() + at, checksum(byte_view(to).subspan(at + 8), seed + offset));
 }

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 namespace lockstep::framing {
 
@@ -39,11 +40,11 @@ LOCKSTEP_DECL header make_header(frame_type type, byte_view payload) {
 
 LOCKSTEP_DECL void batch::add(frame_type type, const shared_bytes& payload) {
     const header h = make_header(type, payload.view());
-    small_.insert(small_.end(), h.begin(), h.end());
+    small_.append_range(h);
     bytes_ += h.size() + payload.size();
     if (payload.size() <= copied_max) {
         const byte_view bytes = payload.view();
-        small_.insert(small_.end(), bytes.begin(), bytes.end());
+        small_.append_range(bytes);
     } else {
         flush();
         buffers_.push_back(payload);
@@ -93,8 +94,7 @@ LOCKSTEP_DECL result<> frame_reader::parse_header() {
     if (load_le<std::uint16_t>(header_.data() + 6) != detail::header_check(header_)) return error_code(errc::corrupt);
     if (std::to_integer<std::uint8_t>(header_[4]) != format_version) return error_code(errc::newer_format);
     const auto type = std::to_integer<std::uint8_t>(header_[5]);
-    if (type < static_cast<std::uint8_t>(frame_type::hello) ||
-        type > static_cast<std::uint8_t>(frame_type::join_answer))
+    if (type < std::to_underlying(frame_type::hello) || type > std::to_underlying(frame_type::join_answer))
         return error_code(errc::corrupt);
     length_ = load_le<std::uint32_t>(header_.data());
     if (length_ > payload_max_) return error_code(errc::too_large);

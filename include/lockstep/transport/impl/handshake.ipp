@@ -4,6 +4,8 @@
 
 #include <lockstep/base/endian.hpp>
 
+#include <utility>
+
 namespace lockstep::framing {
 namespace detail {
 
@@ -79,7 +81,7 @@ LOCKSTEP_DECL shared_bytes encode(const hello_message& m) {
     byte_buffer to = detail::begin_message(m.version);
     detail::append_hello(to, m.from);
     append_le(to, m.expected.value);
-    append_le(to, static_cast<std::uint8_t>(m.on));
+    append_le(to, std::to_underlying(m.on));
     detail::append_optional_fields(to, m.from);
     return shared_bytes(std::move(to));
 }
@@ -94,7 +96,7 @@ LOCKSTEP_DECL shared_bytes encode(const welcome_message& m) {
 LOCKSTEP_DECL shared_bytes encode(const refusal_message& m) {
     byte_buffer to = detail::begin_message(m.version);
     detail::append_hello(to, m.from);
-    append_le(to, static_cast<std::uint8_t>(m.reason));
+    append_le(to, std::to_underlying(m.reason));
     return shared_bytes(std::move(to));
 }
 

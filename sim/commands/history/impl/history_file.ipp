@@ -42,7 +42,7 @@ inline std::string with_single_spaces(std::string_view text) {
     for (std::size_t at = 0; at < text.size(); ++at) {
         const char c = text[at];
         if (c == '"' && (at == 0 || text[at - 1] != '\\')) quoted = !quoted;
-        const bool is_blank = !quoted && blanks.find(c) != blanks.npos;
+        const bool is_blank = !quoted && blanks.contains(c);
         if (!is_blank) out += c;
         else if (!out.ends_with(' ')) out += ' ';
     }
@@ -113,8 +113,7 @@ public:
     }
     /// Whether a line is certainly complete. A line that ends with a number is not, since digits may be missing.
     static bool is_whole(std::string_view line) {
-        return line.find(mark) != line.npos &&
-               (line.ends_with(']') || line.ends_with("nil") || line.ends_with(":timed-out"));
+        return line.contains(mark) && (line.ends_with(']') || line.ends_with("nil") || line.ends_with(":timed-out"));
     }
     register_history take() {
         calls_.finish();
@@ -215,7 +214,7 @@ private:
         using kind = testing::text_map_model::action;
         return what == kind::get ? ":get" : what == kind::put ? ":put" : ":append";
     }
-    static bool is_nil(std::string_view text) { return text.find(":value nil") != text.npos; }
+    static bool is_nil(std::string_view text) { return text.contains(":value nil"); }
 
     /// Returns a field's value, without its quotes but with escapes intact. Returns nullopt if it is
     /// missing, truncated or nil.
@@ -271,8 +270,8 @@ inline std::string text_of(const text_map_history::value_type& op) {
 }  // namespace detail
 
 LOCKSTEP_DECL parsed_history parse_history(std::string_view text) {
-    if (text.find(detail::jepsen_parser::mark) != text.npos) return detail::parse_as<detail::jepsen_parser>(text);
-    if (text.find("{:process") != text.npos) return detail::parse_as<detail::text_map_parser>(text);
+    if (text.contains(detail::jepsen_parser::mark)) return detail::parse_as<detail::jepsen_parser>(text);
+    if (text.contains("{:process")) return detail::parse_as<detail::text_map_parser>(text);
     parsed_history out;
     out.wrong = "neither a Jepsen log nor a list of operations";
     return out;

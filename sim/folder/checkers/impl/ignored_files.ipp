@@ -20,7 +20,7 @@ LOCKSTEP_DECL void ignored_files::applied(const raft::entry& e) {
     if (!command) return;
     world_.judged(checker_id::ignored_files);
     for (const auto& [name, file] : kept_)
-        if (command->hash == file.hash || command->path.find(name) != std::string::npos)
+        if (command->hash == file.hash || command->path.contains(name))
             world_.fail(exit_class::correctness,
                         "node " + std::to_string(node_.value) + " must ignore " + name + ", but index " +
                             std::to_string(e.index.value) + " replicates it as " + command->path,
@@ -31,7 +31,7 @@ LOCKSTEP_DECL void ignored_files::explained(const std::string& path, time_point 
     // The last three describe a node that is starting, or a directory above the path that it cannot reach.
     const bool is_right = state == path_state::ignored || state == path_state::unknown ||
                           state == path_state::skipped || state == path_state::held;
-    const auto is_in_path = [&](const auto& file) { return path.find(file.first) != path.npos; };
+    const auto is_in_path = [&](const auto& file) { return path.contains(file.first); };
     if (is_right || (ruled_since_ > asked && !is_withheld_) || std::ranges::none_of(kept_, is_in_path)) return;
     world_.fail(exit_class::correctness,
                 "node " + std::to_string(node_.value) + " must ignore " + path + ", but `why` calls it replicated",
@@ -82,7 +82,7 @@ LOCKSTEP_DECL bool ignored_files::is_stored() const {
     const inode_ptr stored = disk_.find(state_ + "/" + std::string(ignore_rules_file_name));
     return stored && !damaged_() && arrivals_.count(version_) == 1 &&
            disk_.is_durable_name(*disk_.find(state_), ignore_rules_file_name) &&
-           as_text(stored->synced_bytes()).find(version_ + '\0') != std::string_view::npos;
+           as_text(stored->synced_bytes()).contains(version_ + '\0');
 }
 
 /// A slow user may make a file only after the rule has gone. It then gets no directory.

@@ -42,7 +42,7 @@ LOCKSTEP_DECL bool private_user::remove_rules() {
 LOCKSTEP_DECL void private_user::release_withheld(const mirror_status& status) {
     if (!user_.idle()) return;
     const auto lists = [&](sync::skip_reason why) {
-        return std::ranges::count(status.skipped.first, explain(why), &skipped_path::why) != 0;
+        return std::ranges::contains(status.skipped.first, explain(why), &skipped_path::why);
     };
     const bool is_in_the_way = lists(sync::skip_reason::ignored_in_the_way);
     if (!status.ignore_error.empty() || is_in_the_way) remove_rules();

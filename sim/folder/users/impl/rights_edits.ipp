@@ -27,9 +27,9 @@ inline std::optional<inode_rights> after_chown(inode_rights rights, std::string_
 }
 
 inline std::optional<inode_rights> after_setfattr(inode_rights rights, std::string_view text) {
-    const bool has_value = text.find('=') != text.npos;
+    const bool has_value = text.contains('=');
     const std::string name(take_field(text, '='));
-    if (std::ranges::count(xattr_names, name) == 0) return std::nullopt;
+    if (!std::ranges::contains(xattr_names, name)) return std::nullopt;
     if (has_value) rights.metadata.xattrs[name] = text;
     else rights.metadata.xattrs.erase(name);
     return rights;

@@ -19,8 +19,8 @@ void serialize(Archive& ar, entry& e) {
 }
 /// The same bytes with fewer calls, since a leader encodes each entry for each follower.
 inline void serialize(codec::output_archive& ar, entry& e) {
-    ar.raw(bytes_le(e.index.value, e.term.value, static_cast<std::uint8_t>(e.kind),
-                    static_cast<std::uint32_t>(e.data.size())));
+    ar.raw(
+        bytes_le(e.index.value, e.term.value, std::to_underlying(e.kind), static_cast<std::uint32_t>(e.data.size())));
     ar.raw(e.data.view());
 }
 template <class Archive>

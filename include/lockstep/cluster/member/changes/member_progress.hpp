@@ -28,7 +28,7 @@ using progress_map = std::map<node_id, member_progress>;
 
 /// Whether a member with this standing is connected to `peer`. That is assumed of one that sends no reports.
 inline bool reaches(const std::optional<member_standing>& standing, node_id peer) {
-    return !standing || std::ranges::find(standing->linked, peer) != standing->linked.end();
+    return !standing || std::ranges::contains(standing->linked, peer);
 }
 
 }  // namespace lockstep

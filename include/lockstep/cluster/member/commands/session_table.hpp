@@ -33,7 +33,7 @@ inline constexpr std::uint8_t numbered_command_version = 1;
 inline constexpr std::size_t numbered_command_header = 26;
 
 inline shared_bytes encode_numbered(const numbered_command& c) {
-    const auto kind = static_cast<std::uint8_t>(c.kind);
+    const auto kind = std::to_underlying(c.kind);
     return shared_bytes::joined(bytes_le(c.version, kind, c.origin.value, c.session.value, c.number), c.payload.view());
 }
 

@@ -50,9 +50,9 @@ private:
                                                           error.code.message() + ")"),
                              {});
             for (const log_record& record : records) {
-                if (see_command_ && record.kind == static_cast<std::uint8_t>(raft::entry_kind::command))
+                if (see_command_ && record.kind == std::to_underlying(raft::entry_kind::command))
                     see_command_(record.index, record.data);
-                if (record.kind != static_cast<std::uint8_t>(raft::entry_kind::configuration)) continue;
+                if (record.kind != std::to_underlying(raft::entry_kind::configuration)) continue;
                 auto value = raft::decode_configuration(record.data.view());
                 if (!value) return done_({value.error(), unreadable_entry_text(record.index, value.error())}, {});
                 found_.push_back({record.index, std::move(*value)});

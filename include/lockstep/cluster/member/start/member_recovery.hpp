@@ -248,7 +248,7 @@ private:
         const log_index index = ++recovered_.last_index;
         recovered_.runs.push_back({index, recovered_.term});
         logged_.push_back({index, sole});
-        const auto kind = static_cast<std::uint8_t>(raft::entry_kind::configuration);
+        const auto kind = std::to_underlying(raft::entry_kind::configuration);
         log_.append({recovered_.term, no_node, {{index, recovered_.term, kind, raft::encode_configuration(sole)}}},
                     alive_.guard([this](const storage_error& error) { forced(error); }));
     }

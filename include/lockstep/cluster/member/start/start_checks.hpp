@@ -80,7 +80,7 @@ inline bool may_have_vote(const node_identity& identity) {
     if (!identity.founding) return false;
     if (identity.configured) return true;  // a node that joined later may have become a voter
     const auto& listed = identity.founding->members;
-    return std::ranges::find(listed, std::pair(identity.node, identity.disk)) != listed.end();
+    return std::ranges::contains(listed, std::pair(identity.node, identity.disk));
 }
 
 inline start_result removed_failure(node_id self) {

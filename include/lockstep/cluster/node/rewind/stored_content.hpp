@@ -82,7 +82,7 @@ private:
             if (!piece) return piece.error();
             const auto refs = content::decode_piece(piece->view());
             if (!refs) return refs.error();
-            all.insert(all.end(), refs->begin(), refs->end());
+            all.append_range(*refs);
         }
         chunks_ = locate(all);
         return {};

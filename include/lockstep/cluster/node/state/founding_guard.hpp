@@ -31,7 +31,7 @@ struct founding_rules {
 /// `Options` are cluster_options or node_options. `has_peers`: another option than `founders` names further founders.
 template <class Options>
 founding_rules founding_rules_of(const Options& o, std::string state_directory, bool has_peers = false) {
-    const bool is_listed = o.founders.empty() || std::ranges::count(o.founders, o.id, &peer_address::node) != 0;
+    const bool is_listed = o.founders.empty() || std::ranges::contains(o.founders, o.id, &peer_address::node);
     if (!is_listed || !o.join.empty() || !o.found_anew.empty()) return {};
     const bool listens_alone = o.founders.size() <= 1 && !has_peers && !o.listen.empty();
     return {.directory = std::move(state_directory),

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 namespace lockstep {
 
@@ -123,7 +124,7 @@ LOCKSTEP_DECL byte_buffer tree_encoder::next(std::size_t bytes_about) {
     tree_.for_each_after(last_, [&](const folder::entry& e) {
         if (e.metadata != metadata_) switch_metadata(bytes, e.metadata);
         const auto kind = codec::kind_of(e);
-        ar.number(static_cast<std::uint8_t>(kind));
+        ar.number(std::to_underlying(kind));
         folder::entry copy = e;  // archives need a mutable reference
         ar(codec::entry_fields{copy, kind});
         last_ = e.id;
@@ -141,8 +142,7 @@ LOCKSTEP_DECL void tree_encoder::switch_metadata(byte_buffer& to, const folder::
     metadata_ = next;
     const byte_buffer value = folder::encode_metadata(*next);
     const auto [hash, is_new] = written_metadata_.insert(sha256(value));
-    append_le(
-        to, static_cast<std::uint8_t>(is_new ? codec::record_kind::new_metadata : codec::record_kind::known_metadata));
+    append_le(to, std::to_underlying(is_new ? codec::record_kind::new_metadata : codec::record_kind::known_metadata));
     if (is_new) append_text(to, as_text(byte_view(value)));
     else codec::encode_to(to, *hash);
 }
@@ -150,18 +150,18 @@ LOCKSTEP_DECL void tree_encoder::switch_metadata(byte_buffer& to, const folder::
 LOCKSTEP_DECL void tree_encoder::append_end(byte_buffer& to) const {
     codec::output_archive ar(to);
     tree_.for_each_session([&](node_id node, const folder::session_state& state) {
-        ar.number(static_cast<std::uint8_t>(codec::record_kind::session));
+        ar.number(std::to_underlying(codec::record_kind::session));
         ar(node, state);
     });
     for (folder::purge p : tree_.purges()) {
-        ar.number(static_cast<std::uint8_t>(codec::record_kind::purge));
+        ar.number(std::to_underlying(codec::record_kind::purge));
         ar(p.index, p.request, codec::text_field{p.path});
     }
     for (const folder::lock_request& request : tree_.locks()) {
-        ar.number(static_cast<std::uint8_t>(codec::record_kind::lock));
+        ar.number(std::to_underlying(codec::record_kind::lock));
         ar(request);
     }
-    ar.number(static_cast<std::uint8_t>(codec::record_kind::end));
+    ar.number(std::to_underlying(codec::record_kind::end));
     ar(tree_.digest());
 }
 
@@ -181,7 +181,7 @@ LOCKSTEP_DECL result<> tree_decoder::feed(byte_view piece) {
 }
 
 LOCKSTEP_DECL void tree_decoder::take(byte_view piece) {
-    held_.insert(held_.end(), piece.begin(), piece.end());
+    held_.append_range(piece);
     const shared_bytes all(std::exchange(held_, {}));
     std::size_t at = 0;
     if (stage_ == stage::version) {

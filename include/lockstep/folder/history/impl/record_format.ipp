@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 namespace lockstep::history {
 namespace detail {
@@ -51,7 +52,7 @@ inline void append_placed(byte_buffer& to, const placed_entry& placed, std::uint
     append_entry_id(to, e.id);
     append_entry_id(to, e.where.parent);
     append_text(to, placed.path);
-    append_le(to, static_cast<std::uint8_t>(e.type));
+    append_le(to, std::to_underlying(e.type));
     append_le(to, e.mode);
     for (const std::uint64_t n :
          {static_cast<std::uint64_t>(e.mtime_ns), e.size, e.content_version.value, e.placement_version.value})

@@ -153,7 +153,7 @@ private:
         for (const auto& [node, path] : open.unwritable) {
             said.waited_for.insert(node);
             if (!waits) add(node, std::string(cannot_write) + " " + path);
-            else if (path.find(cannot_write) == std::string::npos) add(node, "lacks " + path);
+            else if (!path.contains(cannot_write)) add(node, "lacks " + path);
         }
         return said;
     }

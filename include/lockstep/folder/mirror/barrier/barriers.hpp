@@ -395,7 +395,7 @@ private:
         if (!left.is_within(disk_.mirror()->edits_left_out())) return flush_again(at);
         const final_answer& last = *at->second.answer;
         // The leader's text may name the same paths. They are then not repeated.
-        const bool said = left.empty() || last.missing.find(left.text()) != std::string::npos;
+        const bool said = left.empty() || last.missing.contains(left.text());
         barrier_result result{true, {}};
         if (last.what == barrier_state::unwritable)
             result = {false, last.missing + (said ? "" : "; " + left.text()), barrier_failure::unwritable};

@@ -35,7 +35,7 @@ inline unsigned widest_rights(const acl_entries& list) noexcept {
 }
 
 inline acl_entries without_tags(acl_entries list, std::initializer_list<acl_tag> tags) {
-    std::erase_if(list, [&](const acl_entry& e) { return std::ranges::count(tags, e.tag) != 0; });
+    std::erase_if(list, [&](const acl_entry& e) { return std::ranges::contains(tags, e.tag); });
     return list;
 }
 

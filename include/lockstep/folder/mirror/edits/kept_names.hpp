@@ -14,7 +14,7 @@ namespace lockstep::sync::detail {
 inline void keep_names(acl_entries& now, const acl_entries& before, const acl_entries& committed) {
     for (acl_entry& e : now) {
         const auto is_nameless = [&](const acl_entry& other) {
-            return other.tag == e.tag && other.rights == e.rights && std::ranges::count(before, other) != 0 &&
+            return other.tag == e.tag && other.rights == e.rights && std::ranges::contains(before, other) &&
                    std::ranges::none_of(committed, [&](const acl_entry& c) { return is_same_subject(c, other); });
         };
         const auto is_lacking = [&](const acl_entry& c) {

@@ -98,7 +98,7 @@ private:
     void hold(const std::vector<byte_buffer>& records, const std::vector<folder::command>& commands) {
         if (commands.empty()) return;
         if (held_commands_.empty()) retry_later();
-        held_commands_.insert(held_commands_.end(), commands.begin(), commands.end());
+        held_commands_.append_range(commands);
         for (const byte_buffer& bytes : records) {
             const sync::journal_record note = *sync::decode_record(bytes);
             const auto* const edit = std::get_if<sync::proposed_edit>(&note);

@@ -251,7 +251,7 @@ private:
         while (!bytes.empty()) {
             const auto room = static_cast<std::size_t>(block_bytes - written_ % block_bytes) - block_.size();
             const byte_view part = bytes.first(std::min(room, bytes.size()));
-            block_.insert(block_.end(), part.begin(), part.end());
+            block_.append_range(part);
             bytes = bytes.subspan(part.size());
             if (part.size() == room) LOCKSTEP_TRY(write_block());
         }

@@ -67,7 +67,7 @@ public:
             if (v.at == from) v.at = to;
     }
 
-    bool has(stage at) const { return std::ranges::find(all_, at, &version::at) != all_.end(); }
+    bool has(stage at) const { return std::ranges::contains(all_, at, &version::at); }
     const std::vector<version>& all() const noexcept { return all_; }
 
 private:

@@ -31,7 +31,7 @@ inline std::uint32_t local_bits_of(std::uint32_t mode, const file_metadata& path
     fitted_rights rights{mode, path};
     const acl_entries listed = listed_accounts(path.acls->access);
     for (const acl_entry& e : listed)
-        if (std::ranges::find(usual.listed, e) == usual.listed.end()) rights.missing.insert({kind_of(e), e.who});
+        if (!std::ranges::contains(usual.listed, e)) rights.missing.insert({kind_of(e), e.who});
     // An inherited entry that was taken away here returns elsewhere, and the group's bits decide whether it counts.
     const bool lacks_entry = !std::includes(listed.begin(), listed.end(), usual.listed.begin(), usual.listed.end());
     if (path.owner->group != usual.group || lacks_entry)

@@ -56,7 +56,7 @@ inline std::uint8_t rights_of(const acl_entries& list, acl_tag tag) noexcept {
 }
 
 inline bool has_mask(const acl_entries& list) noexcept {
-    return std::ranges::count(list, acl_tag::mask, &acl_entry::tag) != 0;
+    return std::ranges::contains(list, acl_tag::mask, &acl_entry::tag);
 }
 
 /// Whether two entries are for the same account. Their numbers may be those of two machines.

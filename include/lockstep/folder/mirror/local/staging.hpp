@@ -63,7 +63,7 @@ inline std::string temporary_name(std::string_view name, entry_id id) {
 /// Whether `name` is a temporary name that was made up for a command, and not for a rename on the disk. The suffix
 /// tells them apart: the first kind has the id of a command, the second kind the id of `entry` itself.
 inline bool is_name_of_command(std::string_view name, entry_id entry) {
-    return name.starts_with('.') && name.find(".lockstep-") != name.npos && !name.ends_with(temporary_name_end(entry));
+    return name.starts_with('.') && name.contains(".lockstep-") && !name.ends_with(temporary_name_end(entry));
 }
 
 /// The original name within a temporary_name(), or nothing for other names.
@@ -73,9 +73,8 @@ inline std::optional<std::string> name_before_temporary(std::string_view name) {
     if (!name.starts_with('.') || end == name.npos || end < 2) return std::nullopt;
     const std::string_view id = name.substr(end + mark.size());
     const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
-    const bool is_id = !id.empty() && std::ranges::count(id, '-') == 2 && id.find("--") == id.npos &&
-                       is_digit(id.front()) && is_digit(id.back()) &&
-                       std::ranges::all_of(id, [&](char c) { return c == '-' || is_digit(c); });
+    const bool is_id = !id.empty() && std::ranges::count(id, '-') == 2 && !id.contains("--") && is_digit(id.front()) &&
+                       is_digit(id.back()) && std::ranges::all_of(id, [&](char c) { return c == '-' || is_digit(c); });
     if (!is_id) return std::nullopt;
     return std::string(name.substr(1, end - 1));
 }

@@ -119,7 +119,7 @@ private:
         constexpr std::size_t prefix_max = 2;
         for (std::size_t begin = 0; begin <= std::min(name.find_first_not_of(marks), prefix_max); ++begin)
             for (std::size_t end = begin + 1; end <= name.size(); ++end) {
-                const bool ends_word = end == name.size() || marks.find(name[end]) != marks.npos;
+                const bool ends_word = end == name.size() || marks.contains(name[end]);
                 if (ends_word && listed.contains(folder::join(directory, name.substr(begin, end - begin)))) return true;
             }
         return false;

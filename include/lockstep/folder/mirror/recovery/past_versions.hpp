@@ -117,8 +117,7 @@ private:
                               const std::vector<const folder::entry*>& versions) {
         const std::uint32_t mode = disk.mode & folder::mode_bits_of(e.type);
         if (e.type == folder::entry_type::symlink || folder::wider_bits(e.mode, mode) == 0) return false;
-        return folder::wider_bits(mode, e.mode) == 0 ||
-               std::ranges::find(versions, mode, &folder::entry::mode) == versions.end();
+        return folder::wider_bits(mode, e.mode) == 0 || !std::ranges::contains(versions, mode, &folder::entry::mode);
     }
 
     /// No timestamp shows that a directory's rights have changed.

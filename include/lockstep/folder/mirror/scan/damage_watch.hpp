@@ -64,7 +64,7 @@ public:
     void found_as_known(const std::vector<sync::scan_target>& targets,
                         const std::vector<sync::scan_target>& unreachable, const std::set<std::string>& told) {
         for (const sync::scan_target& target : targets)
-            if (std::ranges::find(unreachable, target.path, &sync::scan_target::path) == unreachable.end())
+            if (!std::ranges::contains(unreachable, target.path, &sync::scan_target::path))
                 events_.scanned(target, told, events_before_);
     }
 

@@ -197,7 +197,7 @@ public:
     }
     void fill(mirror_status& status) const {
         status.ignore_error = error();
-        status.warnings.insert(status.warnings.end(), rules_.doubts().begin(), rules_.doubts().end());
+        status.warnings.append_range(rules_.doubts());
     }
 
 private:

@@ -37,7 +37,7 @@ public:
         }
         return *paths_;
     }
-    bool contains(const std::string& path) { return std::ranges::find(paths(), path) != paths().end(); }
+    bool contains(const std::string& path) { return std::ranges::contains(paths(), path); }
 
     /// The new mounts that contain `path`. Each is returned only once.
     std::vector<std::string> take_above(const std::string& path) {

@@ -29,7 +29,7 @@ public:
         // Changes of unknown authors may be this author's, so they are not overtaken in their directory.
         if (flow && ready_in({no_node, flow->top}) != 0) flow->author = no_node;
         std::vector<write_flow>& flows = at->second.flows;
-        if (flow && std::ranges::count(flows, *flow) == 0) {
+        if (flow && !std::ranges::contains(flows, *flow)) {
             hide(id);
             flows.push_back(*flow);
         }

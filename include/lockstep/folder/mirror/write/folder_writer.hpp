@@ -413,7 +413,7 @@ private:
             // A read-only directory stays open for the steps left out. Otherwise each batch would open and close it.
             const bool closes = has_left_out && step.what == sync::disk_action::kind::set_attributes &&
                                 is_opened_for_steps(step.entry) &&
-                                std::ranges::find(actions, step.entry, &sync::disk_action::entry) != actions.end();
+                                std::ranges::contains(actions, step.entry, &sync::disk_action::entry);
             const bool fits = !is_crossing && volumes_.volume_of(step) == volume_ && !volumes_.crosses(step) && !closes;
             has_left_out = has_left_out || !fits;
             if (fits) actions.push_back(std::move(step));

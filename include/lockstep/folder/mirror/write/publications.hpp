@@ -164,7 +164,7 @@ private:
         };
         // An unwritable file may stay so for long. Wait for it only if readers can use the old release meanwhile.
         const auto there = local_.child(wanted->where.parent, wanted->where.name);
-        const bool replaces = there && is_still_committed(*there) && std::ranges::count(goals, root_entry) == 0;
+        const bool replaces = there && is_still_committed(*there) && !std::ranges::contains(goals, root_entry);
         p.awaits = arrival::not_awaited;
         if (lacks(arrival::expected)) p.awaits = arrival::expected;
         else if (replaces && lacks(arrival::after_repair)) p.awaits = arrival::after_repair;

@@ -80,7 +80,7 @@ public:
                 left.why = "not in this reader's part, but it holds ignored files here";
         if (s.kind != member_kind::data) return;
         for (const auto& texts : {git_advice(s.conflict_copies), rule_survey_.warnings(committed())})
-            s.warnings.insert(s.warnings.end(), texts.begin(), texts.end());
+            s.warnings.append_range(texts);
     }
 
     // --- events of the node ------------------------------------------------------------------------------------------

@@ -27,7 +27,7 @@ enum class git_file : std::uint8_t { head, index, branch, stash, packed_refs, re
 /// `path` is below the `.git`, and may lead into that of a submodule or a worktree.
 inline git_file git_file_at(std::string_view path) {
     const std::string whole = "/" + std::string(path);
-    const auto has = [&](std::string_view part) { return whole.find(part) != whole.npos; };
+    const auto has = [&](std::string_view part) { return whole.contains(part); };
     if (has("/logs/refs/") || whole.ends_with("/logs/HEAD") || whole.ends_with(".lock")) return git_file::other;
     if (whole.ends_with("/refs/stash") && !has("/refs/heads/")) return git_file::stash;
     if (has("/refs/"))

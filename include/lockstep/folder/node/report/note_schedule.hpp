@@ -17,9 +17,8 @@ namespace lockstep::detail {
 /// Erases the entries of a map by node whose nodes are not among `peers`.
 template <class Map>
 void keep_only(const std::vector<peer_status>& peers, Map& by_node) {
-    std::erase_if(by_node, [&](const auto& of_peer) {
-        return std::ranges::find(peers, of_peer.first, &peer_status::id) == peers.end();
-    });
+    std::erase_if(by_node,
+                  [&](const auto& of_peer) { return !std::ranges::contains(peers, of_peer.first, &peer_status::id); });
 }
 
 class note_schedule {

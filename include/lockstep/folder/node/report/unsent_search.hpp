@@ -83,7 +83,7 @@ private:
 
     /// Hidden paths come last, or the files of one `git commit` would fill the list.
     void name(const std::string& path, unsent_kind kind) {
-        const bool is_hidden = path.starts_with('.') || path.find("/.") != path.npos;
+        const bool is_hidden = path.starts_with('.') || path.contains("/.");
         named_.emplace(std::pair(is_hidden, path), kind);
         if (named_.size() > named_paths::named_max) named_.erase(std::prev(named_.end()));
     }

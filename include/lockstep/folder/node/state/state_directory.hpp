@@ -459,7 +459,7 @@ private:
         if (marker.empty()) return false;
         if (marker == sync::marker_text(identity_.disk)) return true;
         if (!identity_.copied_from.empty() && marker == sync::marker_text(identity_.copied_from)) return true;
-        return former_markers().find(identity_.disk.to_string()) != std::string::npos;
+        return former_markers().contains(identity_.disk.to_string());
     }
     std::string former_markers() {
         const auto former = sync::detail::conclusive(
@@ -470,7 +470,7 @@ private:
     /// Adds a disk id to `.lockstep/former`. A state directory with any listed id accepts this replicated directory.
     result<> remember_marker(std::string_view id) {
         const std::string former = former_markers();
-        if (former.find(id) != std::string::npos) return {};
+        if (former.contains(id)) return {};
         const std::string all = std::string(id) + "\n" + former;
         return sync::write_small_file(fs_, control(), sync::former_markers_name,
                                       std::string_view(all).substr(0, sync::marker_bytes_max));

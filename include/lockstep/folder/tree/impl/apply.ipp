@@ -55,7 +55,7 @@ inline bool well_filled(const command& c) noexcept {
             return c.what != operation::write && c.hash.empty() && c.size == 0 && c.content.empty() && !c.chunked;
         case entry_type::symlink:
             if (c.size == 0 || c.size > link_bytes_max) return false;
-            if (as_text(c.content.view()).find('\0') != std::string_view::npos) return false;
+            if (as_text(c.content.view()).contains('\0')) return false;
             [[fallthrough]];
         case entry_type::file:
             if (c.chunked) {
@@ -155,8 +155,7 @@ private:
 
     outcome_kind add_purge() {
         if (!well_formed(command_)) return outcome_kind::invalid;
-        if (std::ranges::find(tree_.purges(), command_.entry, &purge::request) != tree_.purges().end())
-            return outcome_kind::duplicate;
+        if (std::ranges::contains(tree_.purges(), command_.entry, &purge::request)) return outcome_kind::duplicate;
         tree_.add_purge({index_, command_.entry, command_.path});
         return outcome_kind::applied;
     }

@@ -69,8 +69,7 @@ LOCKSTEP_DECL decoded_rules decode_ignore_file(std::string_view bytes) {
     if (const auto nul = text.find('\0'); nul != text.npos) return refuse(nul, "has a NUL byte");
     // git would read all rules of such a file as one.
     const bool has_inner_cr = text.find('\r') < text.find_last_not_of('\r');
-    if (has_inner_cr && text.find('\n') == text.npos)
-        return {.error = "its lines end with CR. Save it with LF or CRLF"};
+    if (has_inner_cr && !text.contains('\n')) return {.error = "its lines end with CR. Save it with LF or CRLF"};
     return {.text = std::move(text)};
 }
 
@@ -90,7 +89,7 @@ LOCKSTEP_DECL void ignore_rules::add(std::string_view line, std::size_t number) 
     if (is_negated) pattern.remove_prefix(1);
     const bool is_for_directories = pattern.ends_with('/');
     if (is_for_directories) pattern.remove_suffix(1);
-    const bool is_anchored = pattern.find('/') != pattern.npos;
+    const bool is_anchored = pattern.contains('/');
     if (pattern.starts_with('/')) pattern.remove_prefix(1);
     if (pattern.empty()) return;
     if (auto parsed = glob::parse(pattern))

@@ -4,6 +4,7 @@
 #include <lockstep/folder/tree/metadata.hpp>
 
 #include <bit>
+#include <utility>
 
 namespace lockstep::folder {
 namespace detail {
@@ -27,7 +28,7 @@ void read_counted(byte_reader& from, Read read_one) {
 inline void append_acl(byte_buffer& to, const acl_entries& list) {
     append_le(to, static_cast<std::uint32_t>(list.size()));
     for (const acl_entry& e : list) {
-        append_le(to, static_cast<std::uint8_t>(e.tag));
+        append_le(to, std::to_underlying(e.tag));
         append_account(to, e.who);
         append_le(to, e.rights);
     }
@@ -37,7 +38,7 @@ inline acl_entries read_acl(byte_reader& from) {
     acl_entries list;
     read_counted(from, [&] {
         const auto tag = from.number<std::uint8_t>();
-        if (!std::has_single_bit(tag) || tag > static_cast<std::uint8_t>(acl_tag::others)) from.fail();
+        if (!std::has_single_bit(tag) || tag > std::to_underlying(acl_tag::others)) from.fail();
         list.push_back({static_cast<acl_tag>(tag), read_account(from), from.number<std::uint8_t>()});
     });
     return list;

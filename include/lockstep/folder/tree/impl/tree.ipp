@@ -7,6 +7,7 @@
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <set>
+#include <utility>
 
 namespace lockstep::folder {
 namespace detail {
@@ -26,7 +27,7 @@ inline byte_buffer digest_bytes(const entry& e) {
     append_id(bytes, e.where.parent);
     append_le(bytes, static_cast<std::uint64_t>(e.where.name.size()));
     for (char c : e.where.name) bytes.push_back(static_cast<std::byte>(c));
-    append_le(bytes, static_cast<std::uint8_t>(e.type));
+    append_le(bytes, std::to_underlying(e.type));
     append_le(bytes, e.mode);
     append_le(bytes, static_cast<std::uint64_t>(e.mtime_ns));
     for (auto b : e.hash.bytes) bytes.push_back(static_cast<std::byte>(b));
@@ -207,7 +208,7 @@ LOCKSTEP_DECL void tree::put_lock(const lock_request& request) {
 LOCKSTEP_DECL void tree::erase_locks(std::span<const entry_id> ids) {
     std::vector<lock_request> rest;
     for (const lock_request& request : locks()) {
-        if (std::ranges::find(ids, request.id) == ids.end()) rest.push_back(request);
+        if (!std::ranges::contains(ids, request.id)) rest.push_back(request);
         else detail::add_to_sum(sum_, detail::digest_bytes(request), /*in=*/false);
     }
     locks_ = std::make_shared<const std::vector<lock_request>>(std::move(rest));

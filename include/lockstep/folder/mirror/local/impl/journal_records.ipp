@@ -53,7 +53,7 @@ inline entry_id read_entry_id(byte_reader& from) {
 }
 
 inline void write(byte_buffer& to, const file_status& s) {
-    append_le(to, static_cast<std::uint8_t>(s.type));
+    append_le(to, std::to_underlying(s.type));
     append_le(to, s.mode);
     for (std::uint64_t value : {s.size, s.device, s.inode, s.links}) append_le(to, value);
     for (std::int64_t value : {s.mtime_ns, s.ctime_ns, s.birth_ns}) append_le(to, static_cast<std::uint64_t>(value));
@@ -86,7 +86,7 @@ inline void write(byte_buffer& to, const rights_fit& fit) {
     append_le(to, static_cast<std::uint8_t>(fit.closed_bits));
     append_le(to, static_cast<std::uint32_t>(fit.missing.size()));
     for (const auto& [kind, who] : fit.missing) {
-        append_le(to, static_cast<std::uint8_t>(kind));
+        append_le(to, std::to_underlying(kind));
         append_le(to, who.number);
         append_text(to, who.name);
     }
@@ -96,7 +96,7 @@ inline shared_fit read_fit(byte_reader& from) {
     fit.closed_bits = from.number<std::uint8_t>();
     for (auto left = from.number<std::uint32_t>(); left != 0 && !from.failed(); --left) {
         const auto kind = from.number<std::uint8_t>();
-        if (kind > static_cast<std::uint8_t>(account_kind::group)) from.fail();
+        if (kind > std::to_underlying(account_kind::group)) from.fail();
         fit.missing.insert({static_cast<account_kind>(kind), {from.number<std::uint32_t>(), from.text()}});
     }
     if (fit.missing.empty()) from.fail();
@@ -107,7 +107,7 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     write(to, r.id);
     write(to, r.where.parent);
     append_text(to, r.where.name);
-    append_le(to, static_cast<std::uint8_t>(r.type));
+    append_le(to, std::to_underlying(r.type));
     append_le(to, r.mode);
     append_le(to, static_cast<std::uint64_t>(r.mtime_ns));
     append_bytes(to, std::as_bytes(std::span(r.hash.bytes)));
@@ -122,8 +122,8 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
                                             (version >= 4 && is_subvolume(r) ? 8 : 0) | metadata_flags | fit_flags));
     write(to, r.disk);
     if (version < 2) return;
-    append_le(to, static_cast<std::uint8_t>(r.disk.mount));
-    append_le(to, static_cast<std::uint8_t>(r.held));
+    append_le(to, std::to_underlying(r.disk.mount));
+    append_le(to, std::to_underlying(r.held));
     append_le(to, static_cast<std::uint64_t>(r.listed_ns));
     if (version >= 3) append_le(to, r.volume);
     if (version >= 7) append_le(to, static_cast<std::uint8_t>((r.suspect ? 1 : 0) | (has_accounts(r) ? 2 : 0)));
@@ -161,7 +161,7 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     if (version < 2) return r;
     r.disk.mount = read_mount(from);
     const auto held = from.number<std::uint8_t>();
-    if (held > static_cast<std::uint8_t>(hold::stranded)) from.fail();
+    if (held > std::to_underlying(hold::stranded)) from.fail();
     r.held = static_cast<hold>(held);
     r.listed_ns = from.signed_number();
     if (version >= 3) r.volume = from.number<std::uint64_t>();
@@ -242,7 +242,7 @@ inline proposed_edit read_proposal(byte_reader& from) {
     edit.session = command.session;
     edit.sequence = command.sequence;
     const auto what = from.number<std::uint8_t>();
-    if (what > static_cast<std::uint8_t>(folder::operation::replace)) from.fail();
+    if (what > std::to_underlying(folder::operation::replace)) from.fail();
     edit.what = static_cast<folder::operation>(what);
     edit.entry = read_entry_id(from);
     edit.content_base = log_index(from.number<std::uint64_t>());
@@ -297,7 +297,7 @@ struct record_writer {
     void operator()(const root_status& r) const {
         head(tag::root, version_of(r));
         write(to, r.disk);
-        append_le(to, static_cast<std::uint8_t>(r.disk.mount));
+        append_le(to, std::to_underlying(r.disk.mount));
         append_le(to, static_cast<std::uint64_t>(r.listed_ns));
     }
     void operator()(const taken_record& r) const {
@@ -307,7 +307,7 @@ struct record_writer {
     void operator()(const proposed_edit& r) const {
         head(tag::proposal, version_of(r));
         write(to, entry_id{r.session, r.sequence});
-        append_le(to, static_cast<std::uint8_t>(r.what));
+        append_le(to, std::to_underlying(r.what));
         write(to, r.entry);
         append_le(to, r.content_base.value);
         append_le(to, r.placement_base.value);
@@ -331,7 +331,7 @@ struct record_writer {
     }
     void head(tag t, std::uint8_t version = 1) const {
         append_le(to, version);
-        append_le(to, static_cast<std::uint8_t>(t));
+        append_le(to, std::to_underlying(t));
     }
 };
 

@@ -130,7 +130,7 @@ private:
 
     role note(role its_role, subject kind, entry_id id, std::string_view name = {}) {
         scratch_.clear();
-        append_le(scratch_, static_cast<std::uint8_t>(kind));
+        append_le(scratch_, std::to_underlying(kind));
         write(scratch_, id);
         append_bytes(scratch_, as_bytes(name));
         mention m{{}, static_cast<std::uint32_t>(roles_.size())};
