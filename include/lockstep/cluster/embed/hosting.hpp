@@ -65,8 +65,7 @@ public:
     invite_result invite(node_id replaces, newcomer_role role) override { return node().invite(replaces, role); }
 
 protected:
-    Parts& parts() noexcept { return parts_; }
-    const Parts& parts() const noexcept { return parts_; }
+    auto& parts(this auto& self) noexcept { return self.parts_; }
     auto& node() noexcept { return parts_.node; }
     void end_start(const start_result& r, const unique_function<void(error_code, std::string)>& tell) const {
         tell_start(r, members_option_, tell);

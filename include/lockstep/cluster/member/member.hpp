@@ -88,8 +88,7 @@ public:
 
     // --- the parts ---------------------------------------------------------------------------------------------------
 
-    life_type& life() noexcept { return life_; }
-    const life_type& life() const noexcept { return life_; }
+    auto& life(this auto& self) noexcept { return self.life_; }
     detail::member_log<runtime_type, typename P::log_storage> log() const noexcept {
         return {log_, recovery_.log(), replica_.get()};
     }
@@ -98,8 +97,7 @@ public:
     const member_records<runtime_type>& records() const noexcept { return records_; }
     const peer_standings<member>& standings() const noexcept { return standings_; }
     const member_condition<member>& condition() const noexcept { return condition_; }
-    divergence_checks<member>& divergence() noexcept { return divergence_; }
-    const divergence_checks<member>& divergence() const noexcept { return divergence_; }
+    auto& divergence(this auto& self) noexcept { return self.divergence_; }
     /// While its disk hangs, a member does not lead.
     const hanging_disk& disk() const noexcept { return disk_; }
     /// The node calls its finish() after stop().

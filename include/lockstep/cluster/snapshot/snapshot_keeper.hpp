@@ -174,8 +174,7 @@ public:
 
     auto& collector() noexcept { return collection_; }
     Snapshots& snapshots() noexcept { return snapshots_; }
-    exchange_type& exchange() noexcept { return exchange_; }
-    const exchange_type& exchange() const noexcept { return exchange_; }
+    auto& exchange(this auto& self) noexcept { return self.exchange_; }
     const store_type& chunks() const noexcept { return store_; }
     void check_invariants() const {
         compaction_.check_invariants();

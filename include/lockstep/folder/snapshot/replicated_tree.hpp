@@ -230,11 +230,9 @@ public:
     tree_snapshot coming_snapshot() const { return keeper_.fetching(); }
     auto count() const noexcept { return keeper_.count(); }
 
-    exchange_type& exchange() noexcept { return keeper_.exchange(); }
-    const exchange_type& exchange() const noexcept { return keeper_.exchange(); }
+    auto& exchange(this auto& self) noexcept { return self.keeper_.exchange(); }
     const auto& chunks() const noexcept { return keeper_.chunks(); }
-    lockstep::history::service& history() noexcept { return history_.service(); }
-    const lockstep::history::service& history() const noexcept { return history_.service(); }
+    auto& history(this auto& self) noexcept { return self.history_.service(); }
     lockstep::spares::service& spares() const noexcept { return spares_.service(); }
     const gate_type& gate() const noexcept { return gate_; }
     const content_cache& cache() const noexcept { return contents_.cache(); }

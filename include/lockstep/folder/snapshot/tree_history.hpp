@@ -48,8 +48,7 @@ public:
     tree_history& operator=(const tree_history&) = delete;
     ~tree_history() = default;
 
-    history::service& service() noexcept { return service_; }
-    const history::service& service() const noexcept { return service_; }
+    auto& service(this auto& self) noexcept { return self.service_; }
     void close() {
         alive_.end();
         service_.close();
