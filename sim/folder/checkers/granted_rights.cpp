@@ -125,7 +125,9 @@ private:
     void names_changed(std::span<const name_edit> edits) override {
         for (const name_edit& e : edits) {
             const std::string path = path_on(disk_, *e.directory).value_or("") + "/" + e.name;
-            if (!e.after || !is_below(path, root_) || (path + "/").find("/.lockstep/") != path.npos) continue;
+            if (!is_below(path, root_) || (path + "/").find("/.lockstep/") != path.npos) continue;
+            const std::optional<std::uint64_t> replaced = replaced_by_node(e, path);
+            if (!e.after) continue;
             const auto [known, is_new] = inodes_.try_emplace(e.after->serial);
             known->second.names.emplace(lasting_name(e.name));
             // A temporary name that is taken too gets further dots.
@@ -134,13 +136,23 @@ private:
                 known->second.names.emplace(lasting_name(name));
             }
             // A new version may arrive before the node takes back a move that the cluster has refused.
-            if (is_new && e.before && disk_.actor() != sim_disk::user && inodes_.contains(e.before->serial))
-                known->second.names.merge(std::set(inodes_.at(e.before->serial).names));
+            if (is_new && replaced && inodes_.contains(*replaced))
+                known->second.names.merge(std::set(inodes_.at(*replaced).names));
             known->second.path = path;
             if (path == solo_path_) judge_solo(*e.after);
             if (is_new && disk_.actor() == sim_disk::user) edited(*e.after, known->second);
             else if (is_new) placed(*e.after, known->second);
         }
+    }
+
+    /// The serial of the inode whose name the node takes. Where a disk cannot exchange names, the old file has left in
+    /// the node's previous call.
+    std::optional<std::uint64_t> replaced_by_node(const name_edit& e, const std::string& path) {
+        if (disk_.actor() == sim_disk::user) return std::nullopt;
+        const auto [left_path, left_serial] = std::exchange(just_left_, {});
+        if (!e.before) return left_path == path ? std::optional(left_serial) : std::nullopt;
+        if (!e.after && !e.before->is_directory()) just_left_ = {path, e.before->serial};
+        return e.before->serial;
     }
 
     void inode_changed(const disk_inode& inode, inode_change how) override {
@@ -214,6 +226,8 @@ private:
     metadata_parts parts_;
     log_index applied_;                     ///< the highest of all the node's processes
     std::map<std::uint64_t, past> inodes_;  ///< by serial
+    /// The path and serial of a file that the node's last change of names has taken away.
+    std::pair<std::string, std::uint64_t> just_left_;
 };
 
 granted_rights::granted_rights(world& w, std::string root)
