@@ -135,7 +135,10 @@ public:
             const folder_program* p = program_of(id);
             roots_missed_ += p && p->node.sync() && p->node.sync()->root_missing();
         };
-        faults_->disks().set_wiped([this](machine& m) { admin_.wiped(m.id()); });
+        faults_->disks().set_wiped([this](machine& m) {
+            admin_.wiped(m.id());
+            if (!takes(what_.tuned, m.id())) secrets_.merges(m.id());
+        });
         admin_.on_departure = [this](node_id id) { users_[id.value - 1]->leave(); };
         admin_.on_clean_stop = [this](node_id id) { provenance_.stopped_cleanly(id); };
         provenance_.may_miss_syncs = [this](node_id id) {

@@ -26,6 +26,11 @@ public:
         return published_.contains(content);
     }
 
+    void merges() {
+        if (const inode_ptr top = disk_.find(of_.root_))
+            for_each_file(*top, [this](const disk_inode& file) { merged_.insert(edit_history::key(file.content)); });
+    }
+
     void after_event() {
         if (std::exchange(power_losses_, disk_.power_losses()) != disk_.power_losses()) look_at_all(/*judges=*/true);
     }
@@ -91,7 +96,7 @@ private:
         }
         if (!public_files_.insert(inode.serial).second) return;
         const std::uint64_t content = edit_history::key(inode.content);
-        if (!published_.insert(content).second) return;
+        if (!published_.insert(content).second || merged_.contains(content)) return;
         if (!above.judges || above.is_users || users_.contains(inode.serial) || !of_.committed_.contains(content))
             return;
         of_.world_.judged(checker_id::kept_secrets);
@@ -109,12 +114,17 @@ private:
     std::set<std::uint64_t> files_;  ///< those that have been in the replicated directory
     std::set<std::uint64_t> public_files_;
     std::set<std::uint64_t> published_;  ///< the contents that have been public on this disk
+    std::set<std::uint64_t> merged_;     ///< the contents that the disk had when the node lost its state
 };
 
 kept_secrets::kept_secrets(world& w, std::string root) : world_(w), root_(std::move(root)) {}
 kept_secrets::~kept_secrets() = default;
 
 void kept_secrets::watch(node_id id, sim_disk& disk) { disks_[id] = std::make_unique<watched_disk>(*this, id, disk); }
+
+void kept_secrets::merges(node_id id) {
+    if (disks_.contains(id)) disks_.at(id)->merges();
+}
 
 void kept_secrets::after_event(world&) {
     for (const auto& [id, disk] : disks_) disk->after_event();

@@ -4,6 +4,7 @@
 //   made all edits of the file and of those directories, since concurrent edits may publish what neither user did.
 // - A node makes a committed content public on its disk only if a committed tree has done so: after each call, and
 //   after each power failure. Paths that a user of that disk has made, moved or changed the rights of are that user's.
+//   So are the contents with which a wiped node joins again, since the option `merge` declares them new.
 // Source: docs/operating/security.md.
 #pragma once
 
@@ -34,6 +35,8 @@ public:
     std::function<bool(node_id)> may_lack_own_edits = [](node_id) { return false; };
 
     void watch(node_id id, sim_disk& disk);
+    /// Call when a node has lost its state, and is going to send the files that its disk has now.
+    void merges(node_id id);
     /// Call whenever a node has applied a command.
     void applied(log_index index, const folder::command& command, const folder::tree& after);
     void after_event(world&) override;
