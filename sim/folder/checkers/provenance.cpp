@@ -93,12 +93,22 @@ public:
         if (before_.entries_digest() == after_.entries_digest()) return;
         for (const edit_credits::credit& c : claimed_) {
             credits_.spend(c, command_.path);
-            if (command_.what == folder::operation::move && after_.find(command_.entry))
+            if (command_.what == folder::operation::move && after_.find(command_.entry) && !has_replaced_moved_file(c))
                 credits_.spend_call(c, contents_of_entry);
         }
     }
 
 private:
+    /// After `mv a b; mv c b`, the write that precedes a's move may bring c's content. The move then claims the second
+    /// rename, whose removal of c is still due.
+    bool has_replaced_moved_file(const edit_credits::credit& arrival) const {
+        const folder::entry* const old = before_.find(command_.entry);
+        if (!old || old->type != folder::entry_type::file) return false;
+        const auto left =
+            credits_.find(*before_.path_of(old->id), aspect::departure, type(), edit_history::key(old->hash));
+        return left && left->inode != arrival.inode;
+    }
+
     /// A node's directory may be committed as a conflict copy, while it still has its first name on that node's disk.
     bool has_mode_of_conflict_copy(const folder::entry& made, std::string_view path) const {
         return std::ranges::any_of(before_.children(made.where.parent), [&](entry_id id) {
