@@ -298,6 +298,17 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     const local_record old = *local_.find(found.entry);
     if (old.type != entry_type_of(found.disk.type)) return find_replaced(found, old, generation);
     const bool leaves_parent = delayed_.contains(old.id) && delayed_.place(old.id).parent != old.where.parent;
+    if (leaves_parent && old.type == folder::entry_type::file && found.content_changed &&
+        flaw_of(found, old) == flaw::none) {
+        // As in find_moved(): the write may have come after the move, so it must not show at the old place.
+        if (const auto move = access_by_move(old.id, old.where); move.lets_in && move.shuts_out) {
+            const folder::placement from = delayed_.place(old.id);
+            sync_names_in(from.parent);
+            scan_other_names(old, generation);
+            remove_leaf(old.id, local_.path_of(from).value_or(found.path), generation);
+            return scan_again({.path = found.path}, {}, generation);
+        }
+    }
     if (leaves_parent && same_inode(old.disk, found.disk) && !openings_.contains(old.id) &&
         !folder::detail::changes_before_move(access_by_move(old.id, old.where), access_by_rights(found, old),
                                              found.content_changed))
