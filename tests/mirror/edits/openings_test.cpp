@@ -91,6 +91,23 @@ TEST_CASE("a move out of a closed directory does not publish the version that ha
     CHECK(t.log.at("private/case/report").hash == sha256(shared_bytes::copy_of("another secret").view()));
 }
 
+TEST_CASE("a write after a move between directories that are closed to each other never shows at the old place") {
+    with_secret t;
+    t.tracker.find(tracked::about(kind::appeared, "of_group", on_disk(30, file_type::directory, 0710)), t.generation);
+    t.tracker.find(tracked::about(kind::appeared, "of_others", on_disk(31, file_type::directory, 0701)), t.generation);
+    t.appears("of_group/letter", 32, "for the group");
+    t.decide();
+    for (int scan = 0; scan != 2; ++scan) t.moves("of_group/letter", "of_others/letter");
+    REQUIRE(t.operations().empty());
+
+    t.changes("of_others/letter", 32, "for the others");
+    CHECK(t.operations() == operations_t{operation::remove});
+    t.appears("of_others/letter", 32, "for the others");
+    t.decide();
+    CHECK(!t.log.committed.resolve("of_group/letter"));
+    CHECK(t.log.at("of_others/letter").hash == sha256(shared_bytes::copy_of("for the others").view()));
+}
+
 TEST_CASE("a directory's wider mode waits for a removal below it") {
     with_secret t;
     t.sets_mode("private", 0755);
