@@ -300,8 +300,12 @@ LOCKSTEP_DECL void sim_user::set_directory_mode(const std::string& path, std::ui
     });
     queue_hold();
     queue([=, this] {
+        const std::uint32_t before = disk_.inode_of(file_)->mode;
         (void)disk_.set_mode(file_, mode);
-        history_.gave_mode(disk_.inode_of(file_)->mode);
+        const std::uint32_t after = disk_.inode_of(file_)->mode;
+        history_.gave_mode(after);
+        // The part that shuts people out travels first. A directory that is removed just then may return with it.
+        history_.gave_mode((before & after) | ((before | after) & 01000));
         close_file();
         return true;
     });
