@@ -53,7 +53,7 @@ private:
 
     void accept() {
         acceptor_.async_accept([this](boost::system::error_code error, tcp::socket socket) {
-            std::erase_if(connections_, [](const auto& one) { return one.expired(); });
+            std::erase_if(connections_, [](const auto& one) { return one.expired() || !one.lock()->is_open(); });
             if (!error && connections_.size() < connections_max) {
                 const auto connection = std::make_shared<page_connection>(std::move(socket));
                 connections_.push_back(connection);

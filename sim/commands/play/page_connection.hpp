@@ -41,6 +41,7 @@ public:
             });
     }
     const http::request<http::string_body>& request() const { return parser_.get(); }
+    bool is_open() const { return socket_.is_open(); }
 
     void answer(http::status status, std::string body, const std::string& type = "text/plain") {
         response_.result(status);
