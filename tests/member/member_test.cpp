@@ -82,12 +82,13 @@ struct plain_node {
         from.failed = [this] { part.stop(); };
         return from;
     }
-    void start() {
+    void start(bool is_configured = false) {
         part.begin_start([this](start_result r) { started = std::move(r); });
-        part.open_log({}, [this] {
+        part.open_log({}, [this, is_configured] {
             member_start with;
             with.identity.node = part.id();
             with.identity.disk = disk_id::from(part.id().value, 1);
+            with.identity.configured = is_configured;
             with.write_identity = [](const node_identity&) { return result<>(); };
             with.write_members = [](const raft::configuration_at&) { return result<>(); };
             part.start(std::move(with));
@@ -180,7 +181,7 @@ TEST_CASE("members form a cluster, and each applies the commands of all of them"
     CHECK(c.nodes[2]->applied == c.nodes[0]->applied);
 }
 
-TEST_CASE("a member refuses a peer below the log format that its kind of node has in 0.6") {
+TEST_CASE("a member with a configuration refuses a peer below the log format that its kind of node has in 0.6") {
     hanging_runtime rt;
     network net(rt);
     os::posix_file_system fs;
@@ -188,7 +189,7 @@ TEST_CASE("a member refuses a peer below the log format that its kind of node ha
     const bool admits_format_5 = GENERATE(false, true);
     if (admits_format_5) options.peer_log_format_min = oldest_log_format;
     plain_node node(rt, net, fs, options);
-    node.start();
+    node.start(/*is_configured=*/true);
     network::node streams(net);
     member_test_policies::transport peer(rt, streams);
     REQUIRE(peer.start({node_id(3), disk_id::from(3, 1), {}, /*log_format=*/5}, "node3", {{node_id(2), "node2"}}, {}));
