@@ -58,8 +58,10 @@ struct busy_pair : machines {
 }  // namespace
 
 TEST_CASE("stream_transport over simulated connections conforms to transport") {
+    // One check races a control frame against bulk frames, which a single slow packet would decide.
+    const link_options steady{.slow_one_in = 0};
     for (const std::uint64_t seed : {1u, 2u, 3u})
-        CHECK(testing::check_transport<machines>(seed) == std::vector<std::string>{});
+        CHECK(testing::check_transport<machines>(seed, steady) == std::vector<std::string>{});
 }
 
 TEST_CASE("stream_transport over simulated connections changes peers, checks keys and carries joins") {
