@@ -13,7 +13,7 @@ default_base() {
 base_commit() {
     local base=${1:-${LOCKSTEP_BASE:-$(default_base)}}
     commit_of "$base" >/dev/null || { echo "$base is no commit" >&2; return 2; }
-    base=$(git rev-list "$base..HEAD" | grep -m 1 -sxFf .git-blame-ignore-revs || commit_of "$base")
+    base=$(grep -m 1 -sxFf .git-blame-ignore-revs <(git rev-list "$base..HEAD") || commit_of "$base")
     echo "$base"
     echo "range: $(git rev-parse --short "$base")..HEAD, commits: $(git rev-list --count "$base..HEAD")" >&2
 }
