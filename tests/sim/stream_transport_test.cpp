@@ -60,8 +60,11 @@ struct busy_pair : machines {
 TEST_CASE("stream_transport over simulated connections conforms to transport") {
     // One check races a control frame against bulk frames, which a single slow packet would decide.
     const link_options steady{.slow_one_in = 0};
-    for (const std::uint64_t seed : {1u, 2u, 3u})
-        CHECK(testing::check_transport<machines>(seed, steady) == std::vector<std::string>{});
+    for (const std::uint64_t seed : {1u, 2u, 3u}) {
+        const std::vector<std::string> failures = testing::check_transport<machines>(seed, steady);
+        CAPTURE(seed, failures);
+        CHECK(failures.empty());
+    }
 }
 
 TEST_CASE("stream_transport over simulated connections changes peers, checks keys and carries joins") {
