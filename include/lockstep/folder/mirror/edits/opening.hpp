@@ -32,6 +32,9 @@ struct opening {
     std::set<entry_id> moved_out{};     ///< entries that are visited because the cluster still has them below this one
     time_point stalled_since = never;   ///< since when the next entry has only waited for another move
     bool is_clear = false;              ///< all earlier edits are proposed, and a last scan looks at the entry itself
+    /// The entry whose read is awaited, and its record's ctime when that wait began.
+    entry_id awaited{};
+    std::int64_t awaited_ctime_ns = 0;
 
     bool has_rights_of(const finding& found) const { return mode == found.mode() && seen == found.metadata.seen; }
 };

@@ -69,6 +69,7 @@ LOCKSTEP_DECL void edit_tracker::begin_opening(const finding& found, bool shuts_
 
 LOCKSTEP_DECL void edit_tracker::visit_anew(entry_id entry, opening& o) {
     o.unvisited = {entry};
+    o.awaited = {};
     o.moved_out.clear();
     o.is_clear = false;
     const bool is_directory = local_.find(entry)->type == folder::entry_type::directory;
@@ -273,8 +274,10 @@ LOCKSTEP_DECL bool edit_tracker::visit_next(entry_id top, opening& o, time_point
     const known_record record = local_.find(id);
     const auto path = record ? local_.path_of(id) : std::nullopt;
     const bool is_directory = record && record->type == folder::entry_type::directory;
-    // A file that is saved all the time is never at rest. One version from after the opening is enough.
-    const bool is_read_since = record && !is_directory && record->disk.ctime_ns > o.ctime_ns;
+    // A file that is saved all the time is never at rest. One version from after the opening is enough. It must also be
+    // read during the wait, since an older one has a later ctime if the clock has gone back.
+    const bool is_read_since = record && !is_directory && id == o.awaited &&
+                               record->disk.ctime_ns != o.awaited_ctime_ns && record->disk.ctime_ns > o.ctime_ns;
     const bool counts = path && !is_read_since && !is_out_of_reach(id, *path);
     if (counts) {
         const auto inner = id == top ? openings_.end() : openings_.find(id);
@@ -285,6 +288,7 @@ LOCKSTEP_DECL bool edit_tracker::visit_next(entry_id top, opening& o, time_point
         if (closes_inside || is_unread) {
             sometimes(probe::opening_waited_for_edit, id != top || !is_directory);
             o.stalled_since = never;
+            if (std::exchange(o.awaited, id) != id) o.awaited_ctime_ns = record->disk.ctime_ns;
             return false;
         }
         // The other move may be one that waits for this opening in turn, so this wait alone has a limit.
