@@ -181,7 +181,7 @@ TEST_CASE("members form a cluster, and each applies the commands of all of them"
     CHECK(c.nodes[2]->applied == c.nodes[0]->applied);
 }
 
-TEST_CASE("a member with a configuration refuses a peer below the log format that its kind of node has in 0.6") {
+TEST_CASE("a member refuses a peer below the log format that its kind of node has in 0.6") {
     hanging_runtime rt;
     network net(rt);
     os::posix_file_system fs;
@@ -189,7 +189,7 @@ TEST_CASE("a member with a configuration refuses a peer below the log format tha
     const bool admits_format_5 = GENERATE(false, true);
     if (admits_format_5) options.peer_log_format_min = oldest_log_format;
     plain_node node(rt, net, fs, options);
-    node.start(/*is_configured=*/true);
+    node.start(/*is_configured=*/GENERATE(false, true));
     network::node streams(net);
     member_test_policies::transport peer(rt, streams);
     REQUIRE(peer.start({node_id(3), disk_id::from(3, 1), {}, /*log_format=*/5}, "node3", {{node_id(2), "node2"}}, {}));

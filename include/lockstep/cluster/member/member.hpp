@@ -324,7 +324,7 @@ private:
         if (lists_learner(known.newest(), id()))
             if (std::string why = links_.do_without_absent_address(); !why.empty())
                 observe(report::level::info, std::move(why));
-        if (records_.is_configured() || known.has_founders()) links_.follow(known);
+        links_.follow(known);
         // After a crash, the snapshot may be ahead of the file, or the file ahead of the key's purpose.
         if (known.is_keyed() && !files.is_keyed()) records_.write(known.committed());
         else if (files.is_keyed() && files.purpose == key_purpose::securing) records_.write(*files.members);
