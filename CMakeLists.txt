@@ -221,7 +221,7 @@ file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_tls_cluster.cpp @
     CONTENT "#include <lockstep/cluster/embed/impl/standard_tls_cluster.ipp>\n")
 add_library(lockstep_standard_tls_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_tls_cluster.cpp)
 target_compile_definitions(lockstep_standard_tls_cluster
-    INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_CLUSTER LOCKSTEP_COMPILED_LOG_READER)
+    INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_TLS_CLUSTER LOCKSTEP_COMPILED_LOG_READER)
 target_link_libraries(lockstep_standard_tls_cluster
     PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
 

@@ -71,11 +71,11 @@ lockstep_add_archive(lockstep_part_groups AS compiled_groups SOURCES groups
 lockstep_add_archive(lockstep_part_folder AS compiled_folder SOURCES folder
     DEFINES LOCKSTEP_COMPILED LINKS lockstep_part_folder_bodies)
 lockstep_add_archive(lockstep_part_tls_cluster AS compiled_tls_cluster SOURCES tls_cluster
-    DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_CLUSTER LOCKSTEP_COMPILED_LOG_READER
+    DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_TLS_CLUSTER LOCKSTEP_COMPILED_LOG_READER
     LINKS lockstep_part_tls)
 lockstep_add_archive(lockstep_part_tls_groups AS compiled_tls_groups SOURCES tls_host
     DEFINES LOCKSTEP_COMPILED_TLS_HOST LINKS lockstep_part_groups lockstep_part_tls)
 lockstep_add_archive(lockstep_part_tls_folder AS compiled_tls_folder SOURCES tls_folder
-    DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_FOLDER
+    DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_TLS_FOLDER
     LINKS lockstep_part_tls lockstep_part_folder_bodies)
 lockstep_add_archive(lockstep_part_sim AS compiled_sim SOURCES sim LINKS lockstep_part_common lockstep::sim)

@@ -4,6 +4,7 @@
 
 #include <lockstep/cluster.hpp>
 #include <lockstep/gatherer.hpp>
+#include <lockstep/standard_policies.hpp>
 #include <lockstep/tls_policies.hpp>
 
 #include <boost/json/object.hpp>

@@ -6,7 +6,7 @@
 #include <lockstep/default_tls_policies.hpp>
 
 // It brings the definitions of the nodes, which policies that derive from these need.
-#ifndef LOCKSTEP_COMPILED_PARTS
+#if !defined(LOCKSTEP_COMPILED_TLS_CLUSTER) && !defined(LOCKSTEP_COMPILED_TLS_FOLDER)
 #include <lockstep/standard_policies.hpp>
 #endif
 
