@@ -435,6 +435,38 @@ TEST_CASE("an unreadable file is reported, retried without an event, and not los
     CHECK(w.read(1, "known") == "two");
 }
 
+TEST_CASE("a redaction that cannot be read keeps its directory at the private path, and a flush leaves the move out") {
+    world w(2);
+    const unprivileged user(w);
+    w.write(1, "private/case/report", "secret");
+    w.write(1, "public/other", "other");
+    ::chmod(w.path(1, "private").c_str(), 0700);
+    ::chmod(w.path(1, "public").c_str(), 0755);
+    w.settle();
+
+    w.write(1, "private/case/report", "redacted");
+    ::chmod(w.path(1, "private/case/report").c_str(), 0);
+    native::rename(w.path(1, "private/case"), w.path(1, "public/case"));
+    w.look(1);
+    bool flushed = false;
+    w[1].sync->flush([&] { flushed = true; });
+    for (int round = 0; round != 10; ++round) {
+        w.look(1);
+        for (std::size_t i : {1u, 2u}) w.deliver(i);
+        w.runtime().advance(std::chrono::seconds(1));
+    }
+    CHECK_FALSE(native::exists(w.path(2, "public/case")));
+    CHECK(flushed);
+    CHECK_FALSE(w[1].sync->edits_left_out().about("private/case").empty());
+    CHECK(w[1].sync->edits_left_out().about("public/other").empty());
+
+    ::chmod(w.path(1, "public/case/report").c_str(), 0644);
+    w.runtime().advance(std::chrono::seconds(11));
+    w.settle();
+    CHECK(w.read(2, "public/case/report") == "redacted");
+    CHECK(w[1].sync->edits_left_out().empty());
+}
+
 TEST_CASE("an unreadable directory is reported, and its files are replicated once it is readable") {
     world w(2);
     const unprivileged user(w);

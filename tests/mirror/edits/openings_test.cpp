@@ -31,6 +31,12 @@ struct with_secret : tracked {
         f.entry = local(path).id;
         tracker.find(f, generation);
     }
+    void cannot_read(const std::string& path, std::uint64_t size) {
+        sync::finding f = about(kind::unreadable, path, local(path).disk);
+        f.entry = local(path).id;
+        f.disk.size = size;
+        tracker.find(f, generation);
+    }
     /// Lets an hour pass, in which the files in `unread` are being read.
     void waits() {
         const auto is_unread = [this](const std::string& path) { return unread.contains(path); };
@@ -70,6 +76,45 @@ TEST_CASE("a move out of a closed directory waits for an earlier write, however 
     CHECK(t.operations() == operations_t{operation::move});
     t.decide();
     CHECK(t.tracker.idle());
+}
+
+TEST_CASE("a move out of a closed directory waits for a file that is unreadable or too large, and barriers do not") {
+    const bool moves_directory = GENERATE(false, true), is_too_large = GENERATE(false, true);
+    const std::string report = moves_directory ? "public/case/report" : "public/report";
+    with_secret t;
+    if (moves_directory) t.moves("private/case", "public/case");
+    else
+        for (int scan = 0; scan != 2; ++scan) t.moves("private/case/report", report);
+    t.cannot_read(report, is_too_large ? sync::file_bytes_max + 1 : 8);
+    t.waits();
+    CHECK(t.operations().empty());
+    CHECK(!t.tracker.oldest_generation());
+    const auto held = t.tracker.held_openings();
+    REQUIRE(held.size() == 1);
+    CHECK(held.begin()->second.file == report);
+    CHECK(held.begin()->second.path == (moves_directory ? "public/case" : report));
+    CHECK(held.begin()->second.former_path == (moves_directory ? "private/case" : "private/case/report"));
+
+    t.tracker.forget_skipped({.path = report});
+    t.changes(report, 12, "redacted");
+    CHECK(t.operations() == operations_t{operation::write});
+    t.decide();
+    CHECK(t.tracker.held_openings().empty());
+    CHECK(t.tracker.oldest_generation() == t.generation);
+    t.waits();
+    CHECK(t.operations() == operations_t{operation::move});
+}
+
+TEST_CASE("a directory's wider mode waits for a file below it that is unreadable") {
+    with_secret t;
+    t.cannot_read("private/case/report", 8);
+    for (int scan = 0; scan != 2; ++scan) {
+        t.sets_mode("private", 0755);
+        t.waits();
+    }
+    t.sets_mode("private", 0755);
+    CHECK(t.operations().empty());
+    CHECK(t.tracker.held_openings().contains(t.local("private").id));
 }
 
 TEST_CASE("a move out of a closed directory does not publish the version that has beaten the redaction") {

@@ -59,9 +59,11 @@ public:
     bool any_of(F matches) const {
         return std::ranges::any_of(moves_, [&](const auto& m) { return matches(m.first); });
     }
-    std::optional<std::uint64_t> oldest_generation() const {
+    template <class F>
+    std::optional<std::uint64_t> oldest_generation(F counts) const {
         std::optional<std::uint64_t> oldest;
-        for (const auto& [id, m] : moves_) oldest = std::min(oldest.value_or(m.generation), m.generation);
+        for (const auto& [id, m] : moves_)
+            if (counts(id)) oldest = std::min(oldest.value_or(m.generation), m.generation);
         return oldest;
     }
     /// The earliest time after `now` at which a move stops waiting.

@@ -186,6 +186,7 @@ public:
     /// Ends the openings (opening.hpp) whose earlier edits are proposed. Call between scans, before propose_moves().
     LOCKSTEP_DECL opening_progress advance_openings(time_point now, const pending_reads& pending);
     std::size_t openings() const noexcept { return openings_.size(); }
+    LOCKSTEP_DECL std::map<entry_id, held_opening> held_openings() const;
     LOCKSTEP_DECL bool has_opening_in(const std::string& directory) const;
     /// Whether all edits that scans have found are decided.
     bool idle() const noexcept { return undecided_.empty() && delayed_.empty() && openings_.empty(); }
@@ -373,6 +374,7 @@ public:
     LOCKSTEP_DECL void scan_ended();
     LOCKSTEP_DECL void read_ended();  ///< like scan_ended(), for a large file; a scan may be running
     /// The oldest barrier generation among undecided commands, delayed moves and the scans that wait for either.
+    /// Leaves out the held_openings().
     LOCKSTEP_DECL std::optional<std::uint64_t> oldest_generation() const;
 
     /// Whether a scan at or below a directory waits until another edit is decided. Delayed moves do not count, since
@@ -515,6 +517,7 @@ private:
     LOCKSTEP_DECL void free_names_of_openings();
     LOCKSTEP_DECL postponed_paths list_postponed() const;
     LOCKSTEP_DECL bool is_out_of_reach(entry_id entry, const std::string& path) const;
+    LOCKSTEP_DECL bool hides_edit(entry_id file, const std::string& path) const;
     LOCKSTEP_DECL bool is_in_opening(entry_id entry) const;
     template <class F>
     void for_openings_above(entry_id directory, F f);

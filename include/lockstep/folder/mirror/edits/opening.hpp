@@ -39,6 +39,16 @@ struct opening {
     bool has_rights_of(const finding& found) const { return mode == found.mode() && seen == found.metadata.seen; }
 };
 
+/// An opening that waits for a file which is unreadable or too large. Barriers leave it out, and fail for its paths.
+struct held_opening {
+    std::string path;
+    std::string former_path;  ///< where other nodes still have the entry
+    std::string file;
+    skip_reason why{};
+
+    bool covers(const std::string& other) const { return lies_in(other, path) || lies_in(other, former_path); }
+};
+
 /// What the node has still to look at, apart from the scans that the edit tracker keeps itself.
 struct pending_reads {
     std::function<bool(const std::string&)> of_name;     ///< a scan of this path is queued, or its file is being read

@@ -307,6 +307,12 @@ public:
             edits.add(held.path, absent ? barrier_failure::disk_absent : barrier_failure::removal_held,
                       sync::explain(held));
         }
+        for (const auto& [entry, held] : tracker_.held_openings()) {
+            const bool is_large = held.why == sync::skip_reason::too_large;
+            for (const std::string& path : {held.path, held.former_path})
+                edits.add(path, is_large ? barrier_failure::too_large : barrier_failure::unreadable,
+                          "its move or its new rights wait until this node can send " + held.file);
+        }
         accounts_.add_waiting(edits);
         if (auto error = ignore_.error(); !error.empty())
             edits.add(std::string(folder::ignore_file_name), barrier_failure::ignore_error, std::move(error));

@@ -303,10 +303,14 @@ LOCKSTEP_DECL std::optional<std::uint64_t> edit_tracker::oldest_generation() con
     std::optional<std::uint64_t> oldest;
     const auto take = [&](std::uint64_t generation) { oldest = std::min(oldest.value_or(generation), generation); };
     for (const auto& [sequence, proposal] : undecided_) take(proposal.generation);
+    const std::map<entry_id, held_opening> stopped = held_openings();
+    const auto counts = [&](entry_id entry) { return !stopped.contains(entry); };
     for (const auto& [entry, scans] : waiting_)
-        for (const auto& waits : scans) take(waits.generation);
-    for (const auto& [entry, o] : openings_) take(o.generation);
-    if (const auto delayed = delayed_.oldest_generation()) take(*delayed);
+        for (const auto& waits : scans)
+            if (counts(entry) || !stopped.at(entry).covers(waits.target.path)) take(waits.generation);
+    for (const auto& [entry, o] : openings_)
+        if (counts(entry)) take(o.generation);
+    if (const auto delayed = delayed_.oldest_generation(counts)) take(*delayed);
     return oldest;
 }
 

@@ -21,10 +21,10 @@ LOCKSTEP_DECL bool edit_tracker::has_left_its_path(const finding& found, const a
 
 /// A removal waits for the scans that wait for undecided edits. Returns the entry of such an edit. The wait is limited,
 /// since there are always such scans while files are saved more often than their edits are committed. A delayed move
-/// has a limit of its own, unless it waits for an opening, and so perhaps for this removal.
+/// has a limit of its own, unless it waits for an opening, and so perhaps for this removal or for a person.
 LOCKSTEP_DECL std::optional<entry_id> edit_tracker::awaited_before_removal(entry_id entry, absence& gone) const {
     constexpr unsigned rounds_max = 8;
-    const bool counts_moves = !is_in_opening(entry);
+    const bool counts_moves = !is_in_opening(entry) && held_openings().empty();
     const auto awaited =
         std::ranges::find_if(waiting_, [&](const auto& w) { return counts_moves || by_entry_.contains(w.first); });
     if (awaited == waiting_.end()) return std::nullopt;

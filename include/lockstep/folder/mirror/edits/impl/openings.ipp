@@ -260,11 +260,34 @@ LOCKSTEP_DECL opening_progress edit_tracker::advance_openings(time_point now, co
     return progress;
 }
 
-/// Whether the entry's edits cannot be read until a person acts. Its scans are repeated without end.
+/// Whether the entry's edits cannot be read until a person acts, and an opening passes it all the same. Its scans are
+/// repeated without end. A file is awaited instead, unless nobody may read its old version.
 LOCKSTEP_DECL bool edit_tracker::is_out_of_reach(entry_id entry, const std::string& path) const {
+    if (held_.contains(entry)) return true;
     const auto skipped = skipped_.find(path);
-    return held_.contains(entry) || blocked_.contains(entry) ||
-           (skipped != skipped_.end() && skipped->second == skip_reason::unreadable);
+    if (!blocked_.contains(entry) && (skipped == skipped_.end() || skipped->second != skip_reason::unreadable))
+        return false;
+    const known_record record = local_.find(entry);
+    return !record || record->type != folder::entry_type::file || (record->mode & 0444) == 0;
+}
+
+/// Whether the file is unreadable or too large, so that only a person can bring out an edit of it.
+LOCKSTEP_DECL bool edit_tracker::hides_edit(entry_id file, const std::string& path) const {
+    const auto skipped = blocked_.contains(file) ? skipped_.find(path) : skipped_.end();
+    if (skipped == skipped_.end() || is_out_of_reach(file, path)) return false;
+    return skipped->second == skip_reason::unreadable || skipped->second == skip_reason::too_large;
+}
+
+LOCKSTEP_DECL std::map<entry_id, held_opening> edit_tracker::held_openings() const {
+    std::map<entry_id, held_opening> all;
+    for (const auto& [entry, o] : openings_) {
+        if (o.unvisited.empty() || !blocked_.contains(o.unvisited.back())) continue;
+        const auto file = local_.path_of(o.unvisited.back()), path = local_.path_of(entry);
+        const auto former = delayed_.contains(entry) ? local_.path_of(delayed_.place(entry)) : path;
+        if (file && path && former && hides_edit(o.unvisited.back(), *file))
+            all.emplace(entry, held_opening{*path, *former, *file, skipped_.at(*file)});
+    }
+    return all;
 }
 
 /// Passes the next entry of the opening of `top`. Returns false instead if the entry may still have an earlier edit.
@@ -285,7 +308,7 @@ LOCKSTEP_DECL bool edit_tracker::visit_next(entry_id top, opening& o, time_point
                                    lies_in(*path, local_.path_of(top).value_or(*path + "/"));
         const bool is_unread = pending.of_name(*path) || postponed.for_decision.contains(*path) ||
                                pending.of_listing(is_directory ? *path : split_path(*path).parent);
-        if (closes_inside || is_unread) {
+        if (closes_inside || is_unread || hides_edit(id, *path)) {
             sometimes(probe::opening_waited_for_edit, id != top || !is_directory);
             o.stalled_since = never;
             if (std::exchange(o.awaited, id) != id) o.awaited_ctime_ns = record->disk.ctime_ns;
