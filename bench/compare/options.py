@@ -45,6 +45,7 @@ class Options:
     lockstep: Path
     latency: Path
     baseline: Path | None
+    baseline_latency: Path | None
     svg: Path | None
     headline_svg: Path | None
     goals: bool
@@ -138,6 +139,7 @@ def _parser() -> _Parser:
     add("--lockstep", _path, BUILD / "lockstep", "the program, for files")
     add("--latency", _path, BUILD / "bench/replication_latency", "the benchmark with Lockstep's nodes for commits")
     add("--baseline", _path, None, "another build of the program, as one more side for files")
+    add("--baseline-latency", _path, None, "another build of --latency, as one more side for commits and reads")
     add("--svg", _path, None, "also write a plot to this file")
     add("--headline-svg", _path, None, "also write a plot of only the headline figures to this file")
     parser.add_argument("--goals", action="store_true", help="also print the project's goals, and which are met")
@@ -151,6 +153,7 @@ def parse(arguments: Sequence[str]) -> Options:
         "--latency": options.latency if rows & set(LIBRARY_ROWS) else None,
         "--lockstep": options.lockstep if rows - set(LIBRARY_ROWS) else None,
         "--baseline": options.baseline,
+        "--baseline-latency": options.baseline_latency,
     }
     for name, program in programs.items():
         if program is not None and not (os.path.isfile(program) and os.access(program, os.X_OK)):

@@ -77,6 +77,10 @@ def find(options: Options, directory: Path, results: Results) -> Sides:
             sides.files[side] = partial(file_sides.lockstep, options.lockstep, more=[f"--spare-max={budget}"])
     if options.baseline is not None:
         sides.files[BASELINE] = partial(file_sides.lockstep, options.baseline)
+    if options.baseline_latency is not None:
+        baseline: list[str | Path] = [options.baseline_latency, "--node", "cluster"]
+        sides.commits[BASELINE] = partial(commit_sides.embedded, baseline)
+        sides.reads[BASELINE] = partial(commit_sides.embedded, baseline, verb="read")
     for peer, packages in PACKAGES.items():
         if peer not in options.peers:
             results.notes.append(f"{peer}: left out by --peers")

@@ -136,7 +136,7 @@ class Program(InDirectory):
         wrong = (
             "--rows=x --large=0 --turns=0 --seconds=nan --lockstep=/ --svg=/none/x --directory=/dev/shm --tmpfs=/proc"
         )
-        wrong += " --ext4=1M --failovers=0"
+        wrong += " --ext4=1M --failovers=0 --baseline-latency=/"
         for option in (*wrong.split(), "--copies=0", "--saves=0", "--tree=/none", f"--tree={self.directory}"):
             with self.subTest(option):
                 done = self.compare("--rows=small,cpu,tree", option)
@@ -308,6 +308,13 @@ class Peers(InDirectory):
         # Commits, reads, failovers, files, budgets, floors, the tree, and saves at rest and beside it.
         self.assertEqual(len(medians), 7 + 2 * 8 + 2 * 2 + 2 * 3 + 8 * 5 + 4 * 2 + 2 + 2 * 5 + 4 + 3)
         self.assertNotIn("none arrived", medians)
+
+    def test_a_commit_is_compared_with_that_of_the_baseline(self) -> None:
+        programs = [f"--latency={LATENCY[0]}", f"--baseline-latency={LATENCY[0]}"]
+        done = self.compare("--rows=commit,read", "--peers=none", *programs)
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        ratios = [float(row[4]) for row in cells(done.stdout) if row[1] == BASELINE]
+        self.assertEqual(len(ratios), 2)
 
     def test_it_measures_on_ext4_with_a_journal_and_leaves_no_loop_device(self) -> None:
         done = self.compare("--rows=commit,small", "--peers=none", f"--latency={LATENCY[0]}", "--ext4=512M")
