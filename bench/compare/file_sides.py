@@ -40,15 +40,6 @@ def lockstep_with_keys(program: Path, processes: Processes, directories: Sequenc
     _ask_until(processes, [program, "members", founder, "--json"], _all_vote, f"cluster of {NODES} voters")
 
 
-def lacks_option(program: Path, option: str) -> bool:
-    """True for a release from before `run` had the option."""
-    try:
-        said = subprocess.run([program, "run", "--help"], capture_output=True)
-    except OSError:  # the rows of commits need no program, and the other rows report the error
-        return False
-    return said.returncode == 0 and option.encode() not in said.stdout
-
-
 def _all_vote(members_json: str) -> bool:
     return [member["voter"] for member in json.loads(members_json)["members"]] == [True] * NODES
 

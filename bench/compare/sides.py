@@ -66,15 +66,9 @@ def find(options: Options, directory: Path, results: Results) -> Sides:
     sides.reads[CLUSTER] = partial(commit_sides.embedded, [options.latency, "--node", "cluster"], verb="read")
     sides.failovers[CLUSTER] = partial(commit_sides.start_embedded, [options.latency, "--node", "cluster"])
     sides.files[LOCKSTEP] = partial(file_sides.lockstep, options.lockstep)
-    if file_sides.lacks_option(options.lockstep, "--join"):
-        results.notes.append(f"{KEYS}: left out, because this build of lockstep has no --join")
-    else:
-        sides.files[KEYS] = partial(file_sides.lockstep_with_keys, options.lockstep)
+    sides.files[KEYS] = partial(file_sides.lockstep_with_keys, options.lockstep)
     for side, budget in ((NO_SPARES, "0"), (ALL_SPARES, "all")):
-        if file_sides.lacks_option(options.lockstep, "--spare-max"):
-            results.notes.append(f"{side}: left out, because this build of lockstep has no --spare-max")
-        else:
-            sides.files[side] = partial(file_sides.lockstep, options.lockstep, more=[f"--spare-max={budget}"])
+        sides.files[side] = partial(file_sides.lockstep, options.lockstep, more=[f"--spare-max={budget}"])
     if options.baseline is not None:
         sides.files[BASELINE] = partial(file_sides.lockstep, options.baseline)
     if options.baseline_latency is not None:

@@ -260,7 +260,7 @@ TEST_CASE("a purge answers with what it has left") {
     CHECK(h.past.purged == texts{"k\xff"});
     h.past.purge_ends = {.waiting_for = "node 2"};
     CHECK(h.c.ask("POST", "/history/purge?path=k").result_int() == 504);
-    h.past.purge_ends = {.refusal = "node 2 runs an earlier release"};
+    h.past.purge_ends = {.refusal = "this node waits for a leader"};
     CHECK(h.c.ask("POST", "/history/purge?path=k").result_int() == 409);
     CHECK(h.c.ask("POST", "/history/trim").result_int() == 200);
 }

@@ -1,4 +1,4 @@
-// What a barrier waits for, which failures it reports, and how it works with nodes of an older release.
+// What a barrier waits for, and which failures it reports.
 #include <tests/catch.hpp>
 
 #include <lockstep/folder/mirror/barrier/barriers.hpp>
@@ -202,7 +202,7 @@ TEST_CASE("a barrier waits for its own node, even if the leader has not") {
     CHECK(a.results[0].ok);
 }
 
-TEST_CASE("a follower asks the nodes itself if an older leader does not list them") {
+TEST_CASE("a follower asks the nodes itself if the leader's answer does not list them") {
     const barrier_scope scope = GENERATE(barrier_scope::reachable_nodes, barrier_scope::all_members);
     asked a(scope, node_id(2));
     a.barriers_.handle(node_id(2), barrier_answer{a.id, true, ""});
@@ -343,7 +343,7 @@ TEST_CASE("an unwritable path is recognised from the state in a leader's verdict
     CHECK(results[0].missing == "words that may change");
 }
 
-TEST_CASE("a leader's answer ends an older node's barrier only once the other nodes are in sync") {
+TEST_CASE("a leader names an unwritable path only once the other nodes are in sync") {
     fake_host host;
     fake_barriers leads = host.make_barriers();
     leads.handle(node_id(2), barrier_query{7, log_index(5)});
@@ -470,7 +470,7 @@ TEST_CASE("a barrier with a path fails only for unreadable paths at, above or be
 
 TEST_CASE("a follower answers for the path that the leader has sent ahead of its query") {
     asked a(barrier_scope::reachable_nodes, node_id(1), "site");
-    a.report(3, all);  // as an earlier release answers
+    a.report(3, all);  // an answer for the whole directory covers the path
     fake_host host;
     host.leads = node_id(2);
     host.synced = log_index(1);

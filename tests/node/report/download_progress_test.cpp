@@ -143,7 +143,7 @@ TEST_CASE("beyond the leader's log, the size is that of the directory, and then 
     CHECK(both.tick().at(0).bytes == 85 * mib);
 }
 
-TEST_CASE("behind a leader of an earlier release, the whole size is unknown") {
+TEST_CASE("the whole size is unknown while the leader does not answer") {
     node_and_leader both;
     both.answers = false;
     const work_status work = both.receives(5);
