@@ -9,7 +9,7 @@
 
 #include <lockstep/folder/http/wording/cluster_view.hpp>
 #include <lockstep/folder/http/wording/json_fields.hpp>
-#include <lockstep/folder/tree/tree_path.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <boost/json/serialize.hpp>
 

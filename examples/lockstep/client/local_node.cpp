@@ -5,7 +5,6 @@
 #include "admin_client.hpp"
 
 #include <lockstep/folder/tree/path.hpp>
-#include <lockstep/folder/tree/tree_path.hpp>
 #include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/trusted_path.hpp>
 

@@ -51,7 +51,7 @@ TEST_CASE("a displaced file is not checked while its edit is undecided, and is s
     REQUIRE(files.due(now + later));
     CHECK(files.due(now + later)->safe);
     files.erase("a");
-    CHECK(files.empty());
+    CHECK(files.all().empty());
 }
 
 TEST_CASE("a displaced file whose edit is refused is kept, reported once, and never proposed again") {

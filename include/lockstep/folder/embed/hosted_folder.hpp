@@ -5,7 +5,7 @@
 #include <lockstep/cluster/embed/hosted_node.hpp>
 #include <lockstep/folder/embed/hosted_locks.hpp>
 #include <lockstep/folder/node/any_folder_node.hpp>
-#include <lockstep/folder/tree/tree_path.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <optional>
 #include <string>

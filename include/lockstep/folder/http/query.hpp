@@ -3,7 +3,7 @@
 
 #include <lockstep/admin/url_text.hpp>
 #include <lockstep/base/parse_number.hpp>
-#include <lockstep/folder/tree/tree_path.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <algorithm>
 #include <cstdint>

@@ -31,7 +31,6 @@ namespace lockstep {
 /// `Exchange` is a content_exchange. Use the context only on the event loop: a job may outlive it.
 template <runtime Runtime, file_system FileSystem, class Watcher, class Journal, class Exchange>
 struct mirror_context {
-    using runtime_type = Runtime;
     using file_system_type = FileSystem;
     using exchange_type = Exchange;
 

@@ -226,7 +226,7 @@ public:
 
     /// The first committed log index whose changes are not all on this disk yet, if any.
     std::optional<log_index> first_behind() const {
-        return awaits_first_scan_ || is_taking() ? log_index{1} : displaced_.first_behind(writer_.first_behind());
+        return awaits_first_scan_ || is_taking() ? log_index{1} : displaced_.first_behind(obstacles().first_behind());
     }
     /// Whether this disk has the `edits` up to `index` at, above and below `path`. Precondition: `index` is applied.
     bool has_written(log_index index, const std::string& path, const sync::awaited_edits& edits = {}) const {
@@ -256,7 +256,7 @@ public:
     /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
     /// Only edits at, above or below `path` count.
     std::string unwritable_at(log_index index, const std::string& path = {}) const {
-        return writer_.unwritable_at(index, path);
+        return obstacles().paths_at(index, path);
     }
     /// Like unwritable_at(), but empty while other edits up to `index` are still being written.
     std::string finally_unwritable_at(log_index index, const std::string& path = {}) const {
@@ -355,7 +355,7 @@ public:
         std::string text = busy_ ? "busy" : "idle";
         text += ", queued scans " + std::to_string(context_.scans.size()) + ", displaced files " +
                 std::to_string(displaced_.size());
-        return text + writer_.explain();
+        return text + obstacles().explain();
     }
     /// Asserts the invariants of its parts. For the simulator: it visits every
     /// local record.
@@ -440,7 +440,7 @@ private:
     /// Call when no disk work can start.
     void rest() {
         const bool all_scanned = is_scanned();
-        if (all_scanned) rights_.scans_ended();
+        if (all_scanned) context_.rights_log.sum_up();
         if (context_.scanned_once) {
             if (context_.current_until == sync::scan_queue::background && idle())
                 context_.current_until = context_.generation++;

@@ -25,4 +25,19 @@ struct local_entry {
     friend bool operator==(const local_entry&, const local_entry&) = default;
 };
 
+/// The entry of a tree that has this state. It has no manifest.
+inline entry entry_of(const local_entry& e) {
+    return {e.id,
+            e.where,
+            e.type,
+            e.mode,
+            e.mtime_ns,
+            e.hash,
+            e.size,
+            /*manifest=*/{},
+            e.content_version,
+            e.placement_version,
+            e.metadata};
+}
+
 }  // namespace lockstep::folder

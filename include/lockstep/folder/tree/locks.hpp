@@ -42,8 +42,7 @@ inline bool is_before(const lock_request& a, const lock_request& b) noexcept {
 }
 
 inline lock_requests queue_of(lock_requests all, const std::string& name) {
-    const auto first = std::ranges::lower_bound(all, name, {}, &lock_request::name);
-    return {first, std::ranges::upper_bound(all, name, {}, &lock_request::name)};
+    return std::ranges::equal_range(all, name, {}, &lock_request::name);
 }
 
 inline const lock_request* find_request(lock_requests queue, entry_id id) noexcept {

@@ -65,16 +65,18 @@ inline bool is_within_limits(std::string_view path) noexcept {
 /// Whether the path is the reserved directory or inside it.
 inline bool is_reserved(std::string_view path) noexcept { return split_first(path).first == reserved_name; }
 
+/// Whether a user may ask about the path: it is the root, or one that a tree can hold. There is no limit of length,
+/// since the path of a conflict copy can be longer than a command may name.
+inline bool is_tree_path(std::string_view path) noexcept {
+    if (is_reserved(path) || path.ends_with('/')) return false;
+    for (; !path.empty(); path = split_first(path).second)
+        if (!valid_name(split_first(path).first)) return false;
+    return true;
+}
+
 /// Whether the path consists of valid names, is within the limits, and is neither reserved nor the root.
 inline bool valid_path(std::string_view path) noexcept {
-    if (path.empty() || !is_within_limits(path) || is_reserved(path)) return false;
-    if (path.back() == '/') return false;
-    while (!path.empty()) {
-        const auto [name, rest] = split_first(path);
-        if (!valid_name(name)) return false;
-        path = rest;
-    }
-    return true;
+    return !path.empty() && is_within_limits(path) && is_tree_path(path);
 }
 
 }  // namespace lockstep::folder

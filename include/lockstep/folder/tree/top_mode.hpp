@@ -2,7 +2,7 @@
 //
 // The top has no entry. Its mode is stored as the session number of a node id that no node has, because that number is
 // all that a mode needs: a register in the log, the digest and the snapshots, in which a higher value replaces a lower
-// one, so that a repeated or late command does nothing. Programs that know no such mode keep it and pass it on.
+// one, so that a repeated or late command does nothing. A node of 0.6 keeps it and passes it on unread.
 #pragma once
 
 #include <lockstep/folder/tree/command.hpp>

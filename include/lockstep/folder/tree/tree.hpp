@@ -47,16 +47,6 @@ struct placement_view {
 };
 inline placement_view view_of(const placement& where) noexcept { return {where.parent, where.name}; }
 
-/// Orders placements and placement_views by parent, then by name.
-struct placement_less {
-    static placement_view as_view(const placement& p) noexcept { return view_of(p); }
-    static placement_view as_view(const placement_view& p) noexcept { return p; }
-    template <class A, class B>
-    bool operator()(const A& a, const B& b) const noexcept {
-        return as_view(a) < as_view(b);
-    }
-};
-
 /// An entry that several trees can have in common.
 using shared_entry = shared_record<entry>;
 
@@ -68,6 +58,7 @@ public:
     const entry* find(entry_id id) const noexcept { return by_id_.find(id); }
     /// Like find(), but the result outlives this tree.
     shared_entry share(entry_id id) const noexcept { return by_id_.find(id); }
+    const entry* find_at(const placement& where) const { return by_place_.find(view_of(where)); }
     bool is_directory(entry_id id) const noexcept {
         const entry* e = find(id);
         return id == root_entry || (e && e->type == entry_type::directory);

@@ -158,11 +158,7 @@ public:
         std::erase_if(waiting_reports_, [now](const auto& each) { return each.second.expires <= now; });
         for (auto& [key, waiting] : std::map(waiting_reports_))
             if (disk_.has_written(waiting.index, waiting.path)) report(key, waiting.index, waiting.path);
-        for (auto at = open_.begin(); at != open_.end();) {
-            auto next = std::next(at);
-            turn(at, now);
-            at = next;
-        }
+        for (auto at = open_.begin(); at != open_.end();) turn(at++, now);  // which may erase the barrier
         if (!keeps_desk() || desk_.empty()) return desk_.clear();
         for (const auto& verdict : desk_.verdicts(member_.links().reachable(), now, member_.members().joining())) {
             if (verdict.origin == member_.id()) answered(verdict.id, verdict.what, verdict.missing, verdict.waited_for);

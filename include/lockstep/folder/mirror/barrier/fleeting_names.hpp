@@ -23,8 +23,6 @@ public:
     static constexpr std::size_t directories_max = 64;
 
     explicit fleeting_names(Context& context) : context_(context) {}
-    fleeting_names(const fleeting_names&) = delete;
-    fleeting_names& operator=(const fleeting_names&) = delete;
 
     void hinted(const hint& h) {
         if (!h.removed || context_.tracker.local().resolve(h.path)) return;

@@ -27,8 +27,6 @@ template <class Context>
 class aside_files {
 public:
     explicit aside_files(Context& context) : context_(context) {}
-    aside_files(const aside_files&) = delete;
-    aside_files& operator=(const aside_files&) = delete;
 
     /// The disk counts as behind from log index `index` on, until the first attempt to move the file has ended.
     void add(sync::displaced_item item, log_index index) {

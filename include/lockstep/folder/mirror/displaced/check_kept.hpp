@@ -38,11 +38,7 @@ public:
         where_ = where;
         kept_checks out;
         auto root = open_root(fs_, where);
-        if (!root) {
-            out.root_error = root.error();
-            return out;
-        }
-        auto main = open_staging(fs_, *root, {});
+        auto main = root ? open_staging(fs_, *root, {}) : root.error();
         if (!main) {
             out.root_error = main.error();
             return out;

@@ -43,8 +43,6 @@ template <class Context>
 class displaced_edits {
 public:
     displaced_edits(Context& context, large_file_reader<Context>& large) : context_(context), large_(large) {}
-    displaced_edits(const displaced_edits&) = delete;
-    displaced_edits& operator=(const displaced_edits&) = delete;
 
     /// Adds a displaced file. Barriers of `generation` and later wait until it is checked. `asked` is true if such a
     /// barrier is already waiting. A reader's local version keeps the disk behind from log index `index` on instead.
@@ -125,10 +123,9 @@ public:
     /// The former path of the file with the name `staged` in staging. Empty if there is none.
     std::string path_of(const std::string& staged) const {
         std::string path;
-        const auto take = [&](const sync::displaced_item& item) {
+        for_each([&](const sync::displaced_item& item) {
             if (item.staged == staged) path = item.path;
-        };
-        for_each(take);
+        });
         return path;
     }
 
@@ -144,12 +141,10 @@ public:
     /// The files that may have the only copy of a content on this node.
     std::vector<sync::retired_file> large_files() const {
         std::vector<sync::retired_file> large;
-        const auto take = [&](const sync::displaced_item& item) {
+        for_each([&](const sync::displaced_item& item) {
             if (item.expected.size >= context_.root.thin_bytes_min)
                 large.push_back({located(item).volume, item.staged, item.expected.hash});
-        };
-        kept_.for_each(take);
-        for (const sync::displaced_file& file : files_.all()) take(file.item);
+        });
         return large;
     }
 

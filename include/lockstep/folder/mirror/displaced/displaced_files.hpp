@@ -22,30 +22,24 @@ struct displaced_file {
     bool proposed = false;         ///< its edit was proposed and is not decided yet
     /// Barriers do not wait for the file, because a program can still write to it or it cannot be replicated.
     bool open = false;
-    bool safe = false;                      ///< its content is committed: delete the file
-    bool told = false;                      ///< the error that the file cannot be replicated was already reported
-    bool closed = false;                    ///< no program can have it open any more, whatever the kernel reports
-    bool maybe_open = false;                ///< the kernel could not say whether the file was open when it was read
-    bool unreadable = false;                ///< its last check could not read it, so barriers fail
-    unsigned changing = 0;                  ///< number of checks in a row that found it freshly written
-    detail::closing_pauses closing;         ///< between its first checks, since no event reports a close in staging
-    std::optional<local_record> returning;  ///< while the file is moved back out of staging: its new local record
+    bool safe = false;                        ///< its content is committed: delete the file
+    bool told = false;                        ///< the error that the file cannot be replicated was already reported
+    bool closed = false;                      ///< no program can have it open any more, whatever the kernel reports
+    bool maybe_open = false;                  ///< the kernel could not say whether the file was open when it was read
+    bool unreadable = false;                  ///< its last check could not read it, so barriers fail
+    unsigned changing = 0;                    ///< number of checks in a row that found it freshly written
+    detail::closing_pauses closing{};         ///< between its first checks, since no event reports a close in staging
+    std::optional<local_record> returning{};  ///< while the file is moved back out of staging: its new local record
 };
 
 class displaced_files {
 public:
     displaced_file& add(displaced_item item, std::uint64_t generation, time_point now) {
-        displaced_file fresh;
-        fresh.item = std::move(item);
-        fresh.generation = generation;
-        fresh.check_at = now;
-        files_.push_back(std::move(fresh));
-        return files_.back();
+        return files_.emplace_back(displaced_file{.item = std::move(item), .generation = generation, .check_at = now});
     }
 
     displaced_file* find(const std::string& staged) {
-        const auto at = std::find_if(files_.begin(), files_.end(),
-                                     [&](const displaced_file& f) { return f.item.staged == staged; });
+        const auto at = std::ranges::find_if(files_, [&](const displaced_file& f) { return f.item.staged == staged; });
         return at == files_.end() ? nullptr : &*at;
     }
 
@@ -55,8 +49,8 @@ public:
 
     /// The first file whose check is due, or nullptr.
     const displaced_file* due(time_point now) const {
-        const auto at = std::find_if(files_.begin(), files_.end(),
-                                     [&](const displaced_file& f) { return waits(f) && f.check_at <= now; });
+        const auto at =
+            std::ranges::find_if(files_, [&](const displaced_file& f) { return waits(f) && f.check_at <= now; });
         return at == files_.end() ? nullptr : &*at;
     }
 
@@ -107,12 +101,11 @@ public:
 
     /// Whether a file is being moved back out of staging to become `entry`.
     bool is_returning(entry_id entry) const {
-        return std::any_of(files_.begin(), files_.end(),
-                           [&](const displaced_file& f) { return f.returning && f.returning->id == entry; });
+        return std::ranges::any_of(files_,
+                                   [&](const displaced_file& f) { return f.returning && f.returning->id == entry; });
     }
 
     const std::vector<displaced_file>& all() const noexcept { return files_; }
-    bool empty() const noexcept { return files_.empty(); }
     std::size_t size() const noexcept { return files_.size(); }
 
 private:

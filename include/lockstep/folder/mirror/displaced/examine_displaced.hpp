@@ -8,7 +8,6 @@
 #include <lockstep/folder/mirror/local/volumes.hpp>
 
 #include <utility>
-#include <vector>
 
 namespace lockstep::sync {
 

@@ -23,8 +23,6 @@ public:
     doubtful_edits(Runtime& rt, Exchange& exchange, const sync::edit_tracker& tracker,
                    const sync::thin_files* thin_files)
         : rt_(rt), exchange_(exchange), tracker_(tracker), thin_(thin_files) {}
-    doubtful_edits(const doubtful_edits&) = delete;
-    doubtful_edits& operator=(const doubtful_edits&) = delete;
 
     /// Call when damaged chunks were found on this disk. The affected files are unknown, so this fetches the missing
     /// chunks of every pending proposal.

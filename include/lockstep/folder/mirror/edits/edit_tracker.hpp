@@ -126,6 +126,8 @@ public:
 
     session_id session() const noexcept { return session_; }
     const local_tree& local() const noexcept { return local_; }
+    /// Empty if local() has no directory above the path.
+    LOCKSTEP_DECL std::optional<folder::placement> placement_of(const std::string& path) const;
     /// Entries whose name in local() is a temporary one that was made up for a command, and is not on this disk.
     const std::set<entry_id>& made_up_names() const noexcept { return made_up_; }
 
@@ -237,12 +239,11 @@ public:
     LOCKSTEP_DECL folder::detail::parent_modes modes_above(entry_id parent, const std::string& path) const;
     /// Stores the volume number (volume_identity.hpp) in the local record of the volume's top directory.
     void identified(entry_id mount, std::uint64_t volume, bool subvolume) {
-        const known_record known = local_.find(mount);
-        if (!known || (known->volume == volume && known->subvolume == subvolume)) return;
-        local_record record = *known;
-        record.volume = volume;
-        record.subvolume = subvolume;
-        local_.put(record);
+        known_record record = local_.find(mount);
+        if (!record || (record->volume == volume && record->subvolume == subvolume)) return;
+        record->volume = volume;
+        record->subvolume = subvolume;
+        local_.put(*record);
     }
     /// Call when a new committed version has the content that is already on the disk, so nothing is written. A user may
     /// have edited or removed the file just before, unaware of the new version. So until a scan sees the file again,
@@ -490,7 +491,7 @@ private:
     LOCKSTEP_DECL bool wait_for_busy_below(entry_id directory, entry_id top, std::uint64_t generation);
     LOCKSTEP_DECL void take_outcome(log_index index, const folder::command& command, const undecided& proposal,
                                     const folder::outcome& outcome, const folder::tree& committed);
-    LOCKSTEP_DECL void decided_create(log_index index, const folder::command& command, const folder::outcome& outcome,
+    LOCKSTEP_DECL void decided_create(const folder::command& command, const folder::outcome& outcome,
                                       const folder::tree& committed);
     LOCKSTEP_DECL void skip_refused(entry_id entry);
     LOCKSTEP_DECL bool has_own_file(entry_id entry, const std::string& path) const;
@@ -550,7 +551,6 @@ private:
         return command;
     }
     static LOCKSTEP_DECL void set_what_changed(folder::command& command, const local_record& known);
-    LOCKSTEP_DECL std::optional<folder::placement> placement_of(const std::string& path) const;
     LOCKSTEP_DECL local_record record_of(const finding& found, entry_id id, const folder::placement& where) const;
     LOCKSTEP_DECL void put(const local_record& record);
     LOCKSTEP_DECL void move_skipped(const std::string& from, const std::optional<std::string>& to);

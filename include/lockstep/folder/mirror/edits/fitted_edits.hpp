@@ -14,13 +14,6 @@
 
 namespace lockstep::sync::detail {
 
-/// The whole access ACL but for the owner's entry, which is never narrowed.
-inline acl_entries entries_below_owner(std::uint32_t mode, acl_entries access) {
-    if (access.empty()) access.push_back({acl_tag::owning_group, {}, static_cast<std::uint8_t>(mode >> 3 & 7)});
-    access.push_back({acl_tag::others, {}, static_cast<std::uint8_t>(mode & 7)});
-    return access;
-}
-
 inline std::uint32_t mode_with(std::uint32_t mode, const acl_entries& list) noexcept {
     const unsigned of_group = rights_of(list, acl_tag::owning_group) & rights_of(list, acl_tag::mask);
     return (mode & ~077u) | of_group << 3 | rights_of(list, acl_tag::others);

@@ -14,7 +14,6 @@
 #include <cstddef>
 #include <memory>
 #include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -27,8 +26,6 @@ public:
     proposal_log(Runtime& rt, FileSystem& fs, const sync::root_location& root, std::shared_ptr<Journal> journal,
                  const folder_mirror_callbacks& node, const mirror_reports& reports)
         : rt_(rt), fs_(fs), root_(root), journal_(std::move(journal)), node_(node), reports_(reports) {}
-    proposal_log(const proposal_log&) = delete;
-    proposal_log& operator=(const proposal_log&) = delete;
 
     /// Stores the edit tracker's notes, makes the `syncs`, and then submits the commands in order. Calls during a write
     /// share the next one.

@@ -11,7 +11,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -33,8 +32,8 @@ public:
     /// Whether only its hash can tell that a large file is a local version.
     bool needs_hash(const finding& found) const {
         const known_record known = local_.find_path(found.path);
-        const auto where = place_of(found.path);
-        const folder::entry* const wanted = where ? committed_at(*where) : nullptr;
+        const auto where = tracker_.placement_of(found.path);
+        const folder::entry* const wanted = where ? committed_.find_at(*where) : nullptr;
         return (known && known->size == found.disk.size) || (wanted && wanted->size == found.disk.size);
     }
 
@@ -47,7 +46,7 @@ public:
         }
         const std::size_t waited = waiting_.size();
         if (found.what == kind::vanished) find_vanished(found);
-        else if (const auto where = place_of(found.path); !where) scan(split_path(found.path).parent);
+        else if (const auto where = tracker_.placement_of(found.path); !where) scan(split_path(found.path).parent);
         else if (found.what == kind::moved) find_moved(found, *where);
         else find_present(found, *where, generation);
         waiting_.merge(tracker_.take_stale());
@@ -96,7 +95,7 @@ private:
         known_record record = local_.find(found.entry);
         if (!record) return;
         const auto from = local_.path_of(record->id);
-        if (!from || lies_in(found.path, *from) || lies_in(*from, found.path) || !has_mount_in(*from))
+        if (!from || lies_in(found.path, *from) || lies_in(*from, found.path) || !local_.has_mount_or_held_in(*from))
             return forget(record->id);
         scan(*from);
         record->where = where;
@@ -113,7 +112,7 @@ private:
                 for (std::string& other : local_.other_paths_of(*known)) scan(std::move(other));
             tracker_.removed(known->id);
         }
-        const folder::entry* wanted = committed_at(where);
+        const folder::entry* wanted = committed_.find_at(where);
         if (wanted && local_.contains(wanted->id)) wanted = nullptr;
         if (may_stay && wanted && has_content_of(found, *wanted)) {
             finding equal = found;
@@ -164,33 +163,12 @@ private:
     /// Whether the file has wrong attributes, and a hard link at another committed path. Setting them for one name
     /// would make them wrong for the other, without end.
     bool shares_attributes(const finding& found, const folder::placement& where) const {
-        const folder::entry* const wanted = committed_at(where);
+        const folder::entry* const wanted = committed_.find_at(where);
         if (found.disk.type != file_type::regular || found.disk.links <= 1 || !wanted) return false;
         if (found.mode() == wanted->mode && found.disk.mtime_ns == wanted->mtime_ns) return false;
         const known_record known = local_.find_path(found.path);
         const auto is_committed = [this](const std::string& path) { return committed_.resolve(path).has_value(); };
         return known && std::ranges::any_of(local_.other_paths_of(*known), is_committed);
-    }
-
-    bool has_mount_in(const std::string& path) const {
-        bool has_one = false;
-        local_.for_each_mount_or_held(
-            [&](const local_record&, const std::string& top) { has_one = has_one || lies_in(top, path); });
-        return has_one;
-    }
-
-    /// Empty if the local tree has no directory above the path.
-    std::optional<folder::placement> place_of(const std::string& path) const {
-        split_path at(path);
-        if (at.parent.empty()) return folder::placement{root_entry, std::move(at.name)};
-        const known_record parent = local_.find_path(at.parent);
-        if (!parent || parent->type != folder::entry_type::directory) return std::nullopt;
-        return folder::placement{parent->id, std::move(at.name)};
-    }
-
-    const folder::entry* committed_at(const folder::placement& where) const {
-        const auto id = committed_.child(where.parent, where.name);
-        return id ? committed_.find(*id) : nullptr;
     }
 
     /// Something else may have taken the path, so it is scanned again.

@@ -7,7 +7,6 @@
 
 #include <optional>
 #include <set>
-#include <string>
 
 namespace lockstep {
 
@@ -26,20 +25,11 @@ public:
     /// and returns the step that writes it to the journal.
     std::optional<sync::disk_action> take_step(entry_id id, const folder::tree& committed,
                                                const sync::local_tree& local) {
-        const sync::known_record record = local.find(id);
-        const folder::entry* const entry = committed.find(id);
-        const auto path = record ? local.path_of(id) : std::nullopt;
         if (ids_.erase(id) == 0) return std::nullopt;
-        sync::disk_action step;
-        step.entry = id;
-        if (!record && !entry) {
-            step.what = sync::disk_action::kind::forget;
-            return step;
-        }
-        if (!path || !entry) return std::nullopt;
-        step.what = sync::disk_action::kind::confirm;
-        step.path = *path;
-        step.record = *record;
+        const folder::entry* const entry = committed.find(id);
+        if (!entry && !local.contains(id)) return sync::forgetting(id);
+        if (!entry || !local.path_of(id)) return std::nullopt;
+        sync::disk_action step = take_step_as_it_is(id, local);
         step.record.content_version = entry->content_version;
         step.record.placement_version = entry->placement_version;
         return step;

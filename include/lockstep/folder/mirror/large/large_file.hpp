@@ -371,11 +371,8 @@ private:
 
     cut_progress verify(cut_progress out) {
         if (read_ < unproven_.bytes) return out;
-        if (sum_.finish() != unproven_.checksum) {
-            out.changed = true;
-            return out;
-        }
-        done(out);
+        if (sum_.finish() == unproven_.checksum) done(out);
+        else out.changed = true;
         return out;
     }
 

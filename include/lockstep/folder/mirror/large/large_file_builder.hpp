@@ -44,8 +44,6 @@ public:
     /// `built` is called whenever a build ends. If there is no error, take() returns the finished file.
     large_file_builder(Context& context, unique_function<void(const wanted_large_file&, error_code)> built)
         : context_(context), built_(std::move(built)), nonce_(context.rt.random()) {}
-    large_file_builder(const large_file_builder&) = delete;
-    large_file_builder& operator=(const large_file_builder&) = delete;
 
     /// If the wanted version is built, returns its file name in staging; the caller then owns the file. Otherwise does
     /// what prepare() does and returns nullopt: call again once the build has ended.
@@ -245,24 +243,23 @@ private:
             if (!written) return not_built(entry, written.error());
             at->written += bytes;
             if (at->next < at->chunks.size()) write_piece(*at);
-            else was_built(entry, number);
+            else was_built(*at);
             context_.node.progress();
         };
         context_.exchange.stream_chunks(lane::large, next.chunks, std::move(job), alive_.guard(std::move(done)));
     }
 
-    void was_built(entry_id entry, std::uint64_t number) {
-        building& b = *still(entry, number);
+    void was_built(building& b) {
         expect_twin(b);
         const auto checksum = b.builder->finish();
-        if (!checksum) return not_built(entry, make_error_code(errc::corrupt));
+        if (!checksum) return not_built(b.what.entry, make_error_code(errc::corrupt));
         complete(b, checksum);
     }
 
     /// With the checksum, a later read need not hash the file.
     void complete(building& b, std::optional<std::uint64_t> checksum) {
         if (checksum) context_.recent_contents.add_checksum(b.what.hash, b.what.size, *checksum);
-        end_turn(b);
+        queue_.remove(b.what.entry);
         b.whole = true;
         built_(wanted_large_file(b.what), {});  // the callback may end the build
         start_waiting();
@@ -292,7 +289,7 @@ private:
 
     /// A chunk of the file is damaged or missing on this node. Fetches it from other nodes and starts again.
     void mend(building& b) {
-        end_turn(b);
+        queue_.remove(b.what.entry);
         remove(b.builder);
         building anew;
         anew.what = std::move(b.what);
@@ -321,7 +318,6 @@ private:
         return std::make_shared<builder_type>(
             context_.fs, context_.root, name_prefix("large") + std::to_string(b.number), b.what.size, b.what.volume);
     }
-    void end_turn(const building& b) { queue_.remove(b.what.entry); }
     /// Deletes the build's file from staging. Jobs of a lane run in order, so pending writes to the file end first.
     void remove(std::shared_ptr<builder_type> file) {
         auto done = [this, volume = file->volume(), name = file->name()](const result<>& removed) {
@@ -334,7 +330,7 @@ private:
     void drop(building_at at) {
         if (at->second.drafting) context_.node.thin->cancel(*at->second.drafting);
         if (at->second.mending) context_.exchange.cancel(*at->second.mending);
-        end_turn(at->second);
+        queue_.remove(at->first);
         remove(at->second.builder);
         buildings_.erase(at);
     }

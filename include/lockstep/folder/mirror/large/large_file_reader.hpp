@@ -47,8 +47,6 @@ public:
     /// `done` is called whenever a read ends.
     large_file_reader(Context& context, unique_function<void(large_read)> done)
         : context_(context), done_(std::move(done)) {}
-    large_file_reader(const large_file_reader&) = delete;
-    large_file_reader& operator=(const large_file_reader&) = delete;
 
     /// Reads a file that a scan found. If the file is already being read, its path is scanned again at the end,
     /// since the part that was read before this call may have changed.

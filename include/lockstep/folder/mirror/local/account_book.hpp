@@ -50,7 +50,17 @@ public:
 
     /// Errors: unknown_account, lookup_failed, lookup_pending.
     result<file_metadata> for_disk(file_metadata committed) {
-        return translate(std::move(committed), matched_, &account_book::match);
+        error_code error;
+        committed.change_accounts([&](account_kind kind, system_account& a) {
+            if (error) return;
+            auto answer = matched_.find({kind, a});
+            if (answer == matched_.end()) answer = matched_.emplace(std::pair(kind, a), match(kind, a)).first;
+            error = answer->second.error();
+            if (error) failed_at_ = (kind == account_kind::user ? "user " : "group ") + folder::account_text(a);
+            else a = *answer->second;
+        });
+        if (error) return error;
+        return committed;
     }
 
     /// The account at which the last translation failed, such as "user alice".
@@ -58,21 +68,6 @@ public:
 
 private:
     using answers = std::map<std::pair<account_kind, system_account>, result<system_account>>;
-    using question = result<system_account> (account_book::*)(account_kind, const system_account&);
-
-    result<file_metadata> translate(file_metadata value, answers& known, question ask) {
-        error_code error;
-        value.change_accounts([&](account_kind kind, system_account& a) {
-            if (error) return;
-            auto answer = known.find({kind, a});
-            if (answer == known.end()) answer = known.emplace(std::pair(kind, a), (this->*ask)(kind, a)).first;
-            error = answer->second.error();
-            if (error) failed_at_ = (kind == account_kind::user ? "user " : "group ") + folder::account_text(a);
-            else a = *answer->second;
-        });
-        if (error) return error;
-        return value;
-    }
 
     result<system_account> with_name(account_kind kind, const system_account& local) {
         if (local.number == 0) return system_account{0, "root"};

@@ -19,10 +19,7 @@ inline void add_ancestors(std::set<std::string>& directories) {
 }
 
 /// Whether a directory cannot be opened because a user has moved or removed it, or made it unreadable.
-inline bool is_changed_by_user(error_code why) {
-    return why == errc::not_found || why == errc::not_a_directory || why == errc::symlink_in_path ||
-           why == errc::permission_denied;
-}
+inline bool is_changed_by_user(error_code why) { return is_missing_path(why) || why == errc::permission_denied; }
 
 /// Fsyncs the directory at `path` below `root`. Succeeds without an fsync if a user has moved or removed the directory,
 /// or made it unreadable: the next scan finds that change. After an error, the names in the directory may not be

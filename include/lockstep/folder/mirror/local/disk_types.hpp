@@ -45,6 +45,13 @@ struct disk_action {
     std::optional<file_status> parent{};
 };
 
+inline disk_action forgetting(entry_id id) {
+    disk_action step;
+    step.what = disk_action::kind::forget;
+    step.entry = id;
+    return step;
+}
+
 /// Whether the step only writes to the journal.
 inline bool changes_nothing(const disk_action& action) {
     return action.what == disk_action::kind::confirm || action.what == disk_action::kind::forget;

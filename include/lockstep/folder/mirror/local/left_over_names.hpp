@@ -14,8 +14,7 @@ inline constexpr std::string_view left_over_mark = ".left-over-";
 /// The name for a removed directory that still holds ignored files, once the cluster needs its name for another entry.
 /// NAME is cut to 200 bytes, as in temporary_name().
 inline std::string left_over_name(std::string_view name, entry_id id) {
-    return std::string(name.substr(0, 200)) + std::string(left_over_mark) + std::to_string(id.session.node.value) +
-           "-" + std::to_string(id.session.number) + "-" + std::to_string(id.sequence);
+    return std::string(name.substr(0, 200)) + std::string(left_over_mark) + id_in_name(id);
 }
 
 /// `path` with the names that users gave its directories. A rule such as `/app/*.o` must still match while the node has

@@ -2,6 +2,8 @@
 // the paths only, and does not follow other links on the way.
 #pragma once
 
+#include <lockstep/folder/tree/path.hpp>
+
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,17 +24,11 @@ inline std::optional<std::string> link_goal(std::string_view directory, std::str
         goal.clear();
     }
     while (!target.empty()) {
-        const auto slash = target.find('/');
-        const std::string_view name = target.substr(0, slash);
-        target = slash == std::string_view::npos ? std::string_view{} : target.substr(slash + 1);
+        const auto [name, rest] = folder::split_first(target);
+        target = rest;
         if (name.empty() || name == ".") continue;
-        if (name == "..") {
-            if (goal.empty()) return std::nullopt;
-            const auto above = goal.rfind('/');
-            goal.resize(above == std::string::npos ? 0 : above);
-        } else {
-            goal += (goal.empty() ? "" : "/") + std::string(name);
-        }
+        if (name == ".." && goal.empty()) return std::nullopt;
+        goal = name == ".." ? std::string(folder::split_last(goal).first) : folder::join(goal, name);
     }
     return goal;
 }

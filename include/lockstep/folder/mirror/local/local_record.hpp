@@ -87,7 +87,7 @@ inline void demand_read(local_record& record) noexcept {
     record.stamps_trusted = false;
 }
 
-/// Whether the directory has a sticky bit that is not sent yet, because a member's program is too old for it.
+/// Whether the directory has a sticky bit that is not sent yet, as in a record that was stored before 0.6.
 inline bool has_unsent_sticky_bit(const local_record& record) noexcept {
     return record.type == folder::entry_type::directory && (record.disk.mode & ~record.mode & folder::sticky_bit) != 0;
 }

@@ -61,6 +61,7 @@ public:
     /// The record at a path. The root has none.
     known_record find_path(std::string_view path) const { return unpacked(record_at(path)); }
 
+    known_record find_at(const folder::placement& where) const { return unpacked(children_.find(view_of(where))); }
     std::optional<entry_id> child(entry_id parent, std::string_view name) const {
         const packed_record* const record = children_.find({parent, name});
         return record ? std::optional(record->id()) : std::nullopt;
@@ -104,7 +105,7 @@ public:
     /// The local record with the inode of `status`. Among several, prefers one with the same size, mode and mtime.
     /// `directory` is where the inode was found. Only records on the volume of `directory` match, since inode numbers
     /// are unique only within a file system.
-    known_record find_inode(const file_status& status, entry_id directory) const {
+    known_record find_inode(const file_status& status, entry_id directory = root_entry) const {
         const auto is_here = [&](const packed_record& r) {
             if (!has_mount_or_held()) return true;
             const bool is_mount = status.mount == mount_point::yes, was_mount = r.disk().mount == mount_point::yes;
@@ -114,7 +115,6 @@ public:
             status, [&](const packed_record& r) { return same_state_but_ctime(r.disk(), status) && is_here(r); });
         return unpacked(as_recorded ? as_recorded : claimant(status, is_here));
     }
-    known_record find_inode(const file_status& status) const { return find_inode(status, root_entry); }
 
     /// Whether find_inode() may find an inode with this number.
     bool has_inode_number(std::uint64_t number) const {
@@ -204,6 +204,13 @@ public:
         });
     }
 
+    /// Whether one of them is at or below `directory`.
+    bool has_mount_or_held_in(std::string_view directory) const {
+        bool has_one = false;
+        for_each_mount_or_held(
+            [&](const local_record&, const std::string& top) { has_one |= lies_in(top, directory); });
+        return has_one;
+    }
     /// Calls f(const local_record&) for each held entry, with or without a path.
     template <class F>
     void for_each_held(F f) const {

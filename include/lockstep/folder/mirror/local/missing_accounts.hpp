@@ -59,6 +59,13 @@ inline bool has_mask(const acl_entries& list) noexcept {
     return std::ranges::contains(list, acl_tag::mask, &acl_entry::tag);
 }
 
+/// The whole access ACL but for the owner's entry, which is never narrowed.
+inline acl_entries entries_below_owner(std::uint32_t mode, acl_entries access) {
+    if (access.empty()) access.push_back({acl_tag::owning_group, {}, static_cast<std::uint8_t>(mode >> 3 & 7)});
+    access.push_back({acl_tag::others, {}, static_cast<std::uint8_t>(mode & 7)});
+    return access;
+}
+
 /// Whether two entries are for the same account. Their numbers may be those of two machines.
 inline bool is_same_subject(const acl_entry& a, const acl_entry& b) noexcept {
     return a.tag == b.tag && a.who.name == b.who.name && (!a.who.name.empty() || a.who.number == b.who.number);
@@ -118,9 +125,7 @@ inline void narrow(fitted_rights& rights) {
     auto& [mode, value, missing] = rights;
     const bool lacks_group = value.owner && missing.contains({account_kind::group, value.owner->group});
     const bool has_acl = value.acls && !value.acls->access.empty();
-    acl_entries access{{acl_tag::owning_group, {}, static_cast<std::uint8_t>(mode >> 3 & 7)}};
-    if (has_acl) access = value.acls->access;
-    access.push_back({acl_tag::others, {}, static_cast<std::uint8_t>(mode & 7)});
+    acl_entries access = entries_below_owner(mode, has_acl ? value.acls->access : acl_entries());
     leave_out(access, missing);
     if (lacks_group) replace_owning_group(access);
     mode &= ~077u | unsigned{rights_of(access, acl_tag::owning_group)} << 3 | rights_of(access, acl_tag::others);

@@ -37,9 +37,7 @@ hold mount_away(FileSystem& fs, typename FileSystem::directory& root, const std:
                 const local_record& mount) {
     const split_path at(path);
     const auto missing = [&](error_code why) {
-        if (is_subvolume(mount)) return hold::none;
-        const bool is_missing = why == errc::not_found || why == errc::not_a_directory || why == errc::symlink_in_path;
-        return is_missing ? hold::disk_absent : hold::none;
+        return is_missing_path(why) && !is_subvolume(mount) ? hold::disk_absent : hold::none;
     };
     auto parent = fs.open_directory_at(root, at.parent);
     if (!parent) return missing(parent.error());

@@ -61,17 +61,9 @@ public:
 
 private:
     static folder::entry entry_of(const local_record& r, folder::recent_metadata& recent) {
-        return {r.id,
-                r.where,
-                r.type,
-                r.mode,
-                r.mtime_ns,
-                r.hash,
-                r.size,
-                {},
-                r.content_version,
-                r.placement_version,
-                recent.share(r.metadata)};
+        folder::entry e = folder::entry_of(r);
+        e.metadata = recent.share(r.metadata);
+        return e;
     }
 
     hold held_;

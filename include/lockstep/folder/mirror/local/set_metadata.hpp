@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/concepts/metadata.hpp>
+#include <lockstep/folder/mirror/local/missing_accounts.hpp>
 #include <lockstep/folder/tree/entry.hpp>
 
 namespace lockstep::sync::detail {
@@ -24,12 +25,8 @@ inline std::uint32_t mode_between(const disk_rights& from, const disk_rights& to
 }
 
 inline acl_entries whole_access_acl(const disk_rights& of) {
-    const auto entry = [&](acl_tag tag, unsigned shift) {
-        return acl_entry{tag, {}, static_cast<std::uint8_t>(of.mode >> shift & 7)};
-    };
-    acl_entries list = of.has_acl() ? of.metadata.acls->access : acl_entries{entry(acl_tag::owning_group, 3)};
-    list.insert(list.begin(), entry(acl_tag::owner, 6));
-    list.push_back(entry(acl_tag::others, 0));
+    acl_entries list = entries_below_owner(of.mode, of.has_acl() ? of.metadata.acls->access : acl_entries());
+    list.insert(list.begin(), acl_entry{acl_tag::owner, {}, static_cast<std::uint8_t>(of.mode >> 6 & 7)});
     return list;
 }
 

@@ -5,12 +5,15 @@
 #include <lockstep/base/parse_number.hpp>
 #include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 namespace lockstep::sync {
 
@@ -30,10 +33,13 @@ inline constexpr std::uint32_t loosened_bits = 0700;
 inline constexpr std::uint64_t hash_piece_bytes_min = 4096;
 inline constexpr std::uint64_t hash_piece_bytes_max = 256 * 1024;
 
-inline std::string parked_name(entry_id id) {
-    return std::string(parked_prefix) + std::to_string(id.session.node.value) + "-" +
-           std::to_string(id.session.number) + "-" + std::to_string(id.sequence);
+/// An id as a part of a name: NODE-SESSION-SEQUENCE.
+inline std::string id_in_name(entry_id id) {
+    return std::to_string(id.session.node.value) + "-" + std::to_string(id.session.number) + "-" +
+           std::to_string(id.sequence);
 }
+
+inline std::string parked_name(entry_id id) { return std::string(parked_prefix) + id_in_name(id); }
 
 /// The name in staging for the old file that `staged` replaces, on file systems without RENAME_EXCHANGE.
 inline std::string replaced_name(const std::string& staged) { return staged + "-old"; }
@@ -51,10 +57,7 @@ inline std::optional<entry_id> entry_of_parked(std::string_view name) {
     return parked_name(id) == name ? std::optional(id) : std::nullopt;
 }
 
-inline std::string temporary_name_end(entry_id id) {
-    return ".lockstep-" + std::to_string(id.session.node.value) + "-" + std::to_string(id.session.number) + "-" +
-           std::to_string(id.sequence);
-}
+inline std::string temporary_name_end(entry_id id) { return ".lockstep-" + id_in_name(id); }
 /// A hidden name, `.NAME.lockstep-ID`, for an entry whose real name is still taken, or whose files are still arriving.
 /// NAME is cut to 200 bytes, to leave room for the suffix within the limit of 255.
 inline std::string temporary_name(std::string_view name, entry_id id) {
@@ -105,12 +108,20 @@ result<std::string> return_to_root(FileSystem& fs, typename FileSystem::director
 struct split_path {
     std::string parent;
     std::string name;
-    explicit split_path(const std::string& path) {
-        const auto slash = path.rfind('/');
-        if (slash != std::string::npos) parent = path.substr(0, slash);
-        name = slash == std::string::npos ? path : path.substr(slash + 1);
-    }
+    explicit split_path(const std::string& path) { std::tie(parent, name) = folder::split_last(path); }
 };
+
+/// Whether `path` is one of `tops`, or below one. The root does not count as a top.
+inline bool lies_in_any(std::string_view path, const std::set<std::string>& tops) {
+    for (; !tops.empty() && !path.empty(); path = folder::split_last(path).first)
+        if (tops.contains(std::string(path))) return true;
+    return false;
+}
+
+/// Whether the error means that a path does not exist, as opposed to being inaccessible.
+inline bool is_missing_path(error_code why) {
+    return why == errc::not_found || why == errc::not_a_directory || why == errc::symlink_in_path;
+}
 
 /// Whether some file system may treat two names as the same. ASCII names are compared without case. Any other name
 /// gives true, since file systems differ in Unicode normalisation and case folding.

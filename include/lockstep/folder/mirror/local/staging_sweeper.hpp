@@ -33,8 +33,6 @@ public:
     /// `thin` is told of the drafts that return. It may be null.
     staging_sweeper(Runtime& rt, FileSystem& fs, const sync::root_location& root, sync::thin_files* thin = nullptr)
         : rt_(rt), fs_(fs), root_(root), thin_(thin) {}
-    staging_sweeper(const staging_sweeper&) = delete;
-    staging_sweeper& operator=(const staging_sweeper&) = delete;
 
     /// Takes over from recovery: the files that it could not delete, by volume, and the volumes that were absent.
     void start(const std::map<std::string, std::vector<std::string>>& undeleted, std::set<std::string> absent) {

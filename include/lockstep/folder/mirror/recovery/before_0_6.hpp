@@ -1,5 +1,6 @@
 // The steps of recovery that only a state stored before 0.6 needs, at its first start after the upgrade. Its journal
-// promises less than today's, and flags of journal_state say what it lacks. Blocking.
+// lacks, up to 0.4, the intents of moves and the proposals, which lie in a file of their own. Up to 0.5, it lacks the
+// promise that a proposed edit is durable, so a power failure may have undone one. Blocking.
 #pragma once
 
 #include <lockstep/base/config.hpp>

@@ -9,7 +9,6 @@
 #include <lockstep/folder/mirror/recovery/entry_finder.hpp>
 #include <lockstep/folder/mirror/recovery/metadata_remains.hpp>
 
-#include <map>
 #include <string>
 #include <vector>
 

@@ -121,7 +121,7 @@ private:
     }
 
     std::uint64_t number_of(const std::string& volume) const {
-        const known_record top = records_.find(records_.resolve(volume).value_or(root_entry));
+        const known_record top = records_.find_path(volume);
         return top ? top->volume : 0;
     }
 

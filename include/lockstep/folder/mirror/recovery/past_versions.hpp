@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <map>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -31,10 +30,10 @@ public:
     /// The newest comes first.
     std::vector<const folder::entry*> at(const folder::placement& where) const {
         std::vector<const folder::entry*> all;
-        if (const auto id = oldest.child(where.parent, where.name)) all.push_back(oldest.find(*id));
+        if (const folder::entry* const e = oldest.find_at(where)) all.push_back(e);
         if (const auto found = between_.find(where); found != between_.end())
             for (const folder::shared_entry& e : found->second) all.push_back(e.get());
-        if (const auto id = newest.child(where.parent, where.name)) all.push_back(newest.find(*id));
+        if (const folder::entry* const e = newest.find_at(where)) all.push_back(e);
         std::ranges::reverse(all);
         return all;
     }
@@ -81,26 +80,21 @@ private:
             const found_file file{*here, {parent, item.name}, *now};
             if (is_out_of_reach(file)) continue;
             match(file);
-            const known_record record = recorded_at(file.where);
+            const known_record record = local_.find_at(file.where);
             if (record && record->type == folder::entry_type::directory) directories.push_back(record->id);
         }
     }
 
-    known_record recorded_at(const folder::placement& where) const {
-        const auto id = local_.child(where.parent, where.name);
-        return id ? local_.find(*id) : std::nullopt;
-    }
-
     /// A bare mount point, or a mount over a recorded directory, says nothing about the recorded files.
     bool is_out_of_reach(const found_file& file) const {
-        const known_record known = recorded_at(file.where);
+        const known_record known = local_.find_at(file.where);
         if (!known || same_inode(known->disk, file.disk)) return false;
         return known->held != hold::none || known->disk.mount == mount_point::yes ||
                file.disk.mount == mount_point::yes;
     }
 
     void match(const found_file& file) {
-        const known_record known = recorded_at(file.where);
+        const known_record known = local_.find_at(file.where);
         const std::vector<const folder::entry*> versions = past_.at(file.where);
         if (known && known->stamps_trusted && same_thing(known->disk, file.disk) &&
             !may_have_later_rights(*known, file, versions))

@@ -34,11 +34,7 @@ public:
 
     recovered_disk run() {
         auto opened = open_root(fs_, disk_.where);
-        if (!opened) {
-            disk_.out.root_error = opened.error();
-            return std::move(disk_.out);
-        }
-        auto staging = open_staging(fs_, *opened, {});
+        auto staging = opened ? open_staging(fs_, *opened, {}) : opened.error();
         if (!staging) {
             disk_.out.root_error = staging.error();
             return std::move(disk_.out);
@@ -191,8 +187,7 @@ private:
         if (!items) return;
         for (const auto& item : *items) {
             if (item.name.starts_with(retired_prefix)) disk_.out.has_retired = true;
-            const bool built = item.name.rfind(staged_prefix, 0) == 0;
-            if (!built || disk_.out.state.intents.contains(item.name)) continue;
+            if (!item.name.starts_with(staged_prefix) || disk_.out.state.intents.contains(item.name)) continue;
             if (disk_.out.state.damaged || item.name.ends_with(replaced_name(""))) {
                 (void)keep_for_administrator(fs_, *disk_.staging, item.name);
                 continue;

@@ -8,8 +8,6 @@
 
 #include <algorithm>
 #include <map>
-#include <string>
-#include <utility>
 
 namespace lockstep::sync::detail {
 

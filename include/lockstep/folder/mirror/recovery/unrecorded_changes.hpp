@@ -7,10 +7,6 @@
 #include <lockstep/folder/mirror/recovery/covered_directories.hpp>
 #include <lockstep/folder/mirror/recovery/entry_finder.hpp>
 
-#include <string>
-#include <utility>
-#include <vector>
-
 namespace lockstep::sync {
 
 template <file_system FileSystem>

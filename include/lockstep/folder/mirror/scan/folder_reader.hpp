@@ -33,7 +33,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -61,8 +60,6 @@ public:
                   const std::function<void()>& woken)
         : context_(context), large_(large), ignore_(ignore), absent_(context, ignore, woken),
           accounts_(context, woken) {}
-    folder_reader(const folder_reader&) = delete;
-    folder_reader& operator=(const folder_reader&) = delete;
 
     // --- what to scan -----------------------------------------------------------------------------------------------
 

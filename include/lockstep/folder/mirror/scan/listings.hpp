@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <string>
 #include <vector>
 
 namespace lockstep::sync {
@@ -18,8 +17,7 @@ template <file_system FileSystem>
 bool was_replaced(FileSystem& fs, typename FileSystem::directory& parent, const std::vector<directory_item>& items,
                   const local_record& known) {
     if (known.type != folder::entry_type::directory) return false;
-    const auto at = std::lower_bound(items.begin(), items.end(), known.where.name,
-                                     [](const directory_item& a, const std::string& name) { return a.name < name; });
+    const auto at = std::ranges::lower_bound(items, known.where.name, {}, &directory_item::name);
     if (at == items.end() || at->name != known.where.name) return false;
     if (at->type != file_type::directory) return true;
     if (at->inode == known.disk.inode || known.disk.mount == mount_point::yes) return false;

@@ -30,8 +30,7 @@ public:
         if (paths_) return *paths_;
         paths_.emplace();
         for (std::string& path : with_defaults(fs_).mounts_below(*root_)) {
-            const auto id = local_.resolve(path);
-            const known_record known = id ? local_.find(*id) : std::nullopt;
+            const known_record known = local_.find_path(path);
             const bool is_known = known && (known->disk.mount == mount_point::yes || known->held != hold::none);
             if (!is_known && !lies_in(path, std::string(control_directory))) paths_->push_back(std::move(path));
         }

@@ -12,7 +12,6 @@
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace lockstep::sync {
 
@@ -58,12 +57,7 @@ public:
 
     /// Whether the path is below an absent volume or a held (missing, but not removed) directory. Scans skip such
     /// paths.
-    bool is_out_of_reach(const std::string& path) const {
-        if (closed_.empty()) return false;
-        for (auto slash = path.find('/'); slash != std::string::npos; slash = path.find('/', slash + 1))
-            if (closed_.contains(path.substr(0, slash))) return true;
-        return false;
-    }
+    bool is_out_of_reach(const std::string& path) const { return lies_in_any(folder::split_last(path).first, closed_); }
 
     /// Whether the path itself is an absent volume, or is held (missing, but not removed). A directory found there is
     /// not the known one, so scans must not list it.

@@ -22,9 +22,6 @@ public:
         return old.is_undecided != context_.rights.is_undecided;
     }
 
-    /// Call when no scan is left.
-    void scans_ended() { context_.rights_log.sum_up(); }
-
     void fill(mirror_status& status) const {
         const sync::local_tree& local = context_.tracker.local();
         const auto add = [&](const sync::local_record& record, std::string why) {

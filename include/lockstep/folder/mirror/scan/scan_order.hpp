@@ -24,8 +24,7 @@ std::vector<scan_target> moved_directories_first(FileSystem& fs, scan_handles<Fi
     };
     std::vector<file_status> replaced;
     for (const scan_target& target : targets) {
-        const auto id = target.inside || target.path.empty() ? std::nullopt : local.resolve(target.path);
-        const known_record known = id ? local.find(*id) : std::nullopt;
+        const known_record known = target.inside ? std::nullopt : local.find_path(target.path);
         if (!known || known->type != folder::entry_type::directory) continue;
         const auto now = status_of(target.path);
         if (now && now->type == file_type::directory && !same_inode(*now, known->disk)) replaced.push_back(known->disk);

@@ -134,9 +134,9 @@ public:
         }
         for (const auto& [when, k] : moving) {
             const auto waiting = delayed_.find(k);
-            item what = std::move(waiting->second.what);
+            item what{std::move(waiting->second.what.target), waiting->second.what.generation};
             const time_point grace_over = waiting->second.grace_over;
-            forget_delayed(waiting, what.generation);
+            forget_delayed(waiting);
             what.target.grace_over = grace_over <= now;
             if (up_to && what.generation <= *up_to) {
                 hurry(what.target);
@@ -348,10 +348,9 @@ private:
         const auto at = ready_generations_.find(generation);
         if (--at->second == 0) ready_generations_.erase(at);
     }
-    void forget_delayed(std::map<key, delayed_item>::iterator at) { forget_delayed(at, at->second.what.generation); }
-    void forget_delayed(std::map<key, delayed_item>::iterator at, std::uint64_t generation) {
+    void forget_delayed(std::map<key, delayed_item>::iterator at) {
         due_.erase({at->second.when, at->first});
-        delayed_generations_.erase({generation, at->first});
+        delayed_generations_.erase({at->second.what.generation, at->first});
         delayed_.erase(at);
     }
     bool may_hurry(const key& k) const {

@@ -8,7 +8,6 @@
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 #include <lockstep/folder/mirror/local/journal_records.hpp>
 
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -19,8 +18,6 @@ template <class Context>
 class scan_records {
 public:
     explicit scan_records(Context& context) : context_(context) {}
-    scan_records(const scan_records&) = delete;
-    scan_records& operator=(const scan_records&) = delete;
 
     /// Call after a scan, and when all work is done. No batch may be running, so that journal records stay in order.
     /// There is no fsync: losing these records only means that files are read again.

@@ -2,7 +2,6 @@
 // The scanner does not decide what a difference means; edit_tracker does.
 #pragma once
 
-#include <lockstep/base/probe.hpp>
 #include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/local/volumes.hpp>
@@ -170,18 +169,13 @@ private:
         if (name != control_directory) return false;
         return parent.empty() || volume_of(request_.local, parent) == parent || new_mounts_.contains(parent);
     }
-    static std::string join(const std::string& parent, std::string_view name) {
-        return parent.empty() ? std::string(name) : parent + "/" + std::string(name);
-    }
 
     void scan_path(const scan_target& target) {
-        const auto slash = target.path.rfind('/');
-        const std::string parent = slash == std::string::npos ? std::string{} : target.path.substr(0, slash);
-        const std::string name = slash == std::string::npos ? target.path : target.path.substr(slash + 1);
+        const auto [parent, name] = split_path(target.path);
         if (name.empty() || reserved(parent, name)) return;
         auto opened = handles_.open(parent);
         if (opened) return scan_name_in(*opened, parent, name, target);
-        if (!is_gone(opened.error()))
+        if (!is_missing_path(opened.error()))
             return note_directory(parent);  // even for an unknown path: no second event will report a new file
         out_.unreachable.push_back(target);
         if (!request_.local.resolve(target.path)) return;
@@ -198,7 +192,7 @@ private:
     void scan_inside(const scan_target& target) {
         auto opened = handles_.open(target.path);
         if (!opened) {
-            if (is_gone(opened.error())) out_.unreachable.push_back(target);
+            if (is_missing_path(opened.error())) out_.unreachable.push_back(target);
             if (!target.path.empty()) scan_path(target);  // reports the directory as missing or unreadable
             return;
         }
@@ -218,7 +212,7 @@ private:
             request_.local.for_each_child(*id, [&](const local_record& known) {
                 const std::string& name = known.where.name;
                 const bool there = std::ranges::binary_search(*items, name, {}, &directory_item::name);
-                if (!there) vanished(*here, join(target.path, name), known.id, target);
+                if (!there) vanished(*here, folder::join(target.path, name), known.id, target);
                 complete = complete && there && !was_replaced(fs_, *here, *items, known);
             });
             if (complete && before && is_new_listing(fs_, request_, *id, *before))
@@ -228,7 +222,7 @@ private:
         for (const auto& item : *items) {
             if (reserved(target.path, item.name)) continue;
             if (spent())
-                out_.rest.push_back({.path = join(target.path, item.name),
+                out_.rest.push_back({.path = folder::join(target.path, item.name),
                                      .deep = target.deep,
                                      .grace_over = target.grace_over,
                                      .written = target.written});
@@ -273,7 +267,7 @@ private:
     void scan_name(directory& parent, const std::string& parent_path, const std::string& name, const scan_target& how,
                    bool listed = false) {
         ++out_.names_seen;
-        const std::string path = join(parent_path, name);
+        const std::string path = folder::join(parent_path, name);
         const known_record known = request_.local.find_path(path);
         if (!folder::valid_name(name) || !folder::is_within_limits(path))
             return note(finding::kind::invalid_name, path, root_entry);
@@ -454,7 +448,7 @@ private:
             // Even without a chmod since the last scan, `known->mode` may differ from the disk. Report that too.
             const bool has_new_rights = changed != 0 || found.disk.accounts != known->disk.accounts;
             if (is_back || is_mount_now || has_new_rights || has_other_mode(found, *known))
-                add_change(std::move(found), *known, /*content=*/false);
+                add_change(std::move(found), *known);
         } else if (const known_record from = request_.local.find_inode(found.disk, parent_entry(request_.local, path));
                    from && from->type == folder::entry_type::directory && renames_.has_left(*from, found)) {
             found.what = finding::kind::moved;
@@ -480,7 +474,7 @@ private:
             fresh = true;
         }
         if (handle) out_.directories.push_back({path, handle, fresh, deep});
-        else if (!is_gone(opened.error())) note_directory(path);
+        else if (!is_missing_path(opened.error())) note_directory(path);
     }
 
     /// Scans the old path of a moved directory, where another may have arrived: `mv site old; mv new site`. Reporting
@@ -528,8 +522,7 @@ private:
             // A record that was stored before 0.6 learns its accounts, so that a later chgrp can be told from an edit.
             const bool learns = found.disk.accounts.is_known() && !known->disk.accounts.is_known();
             found.maybe_open = known->maybe_open;
-            if (learns && !known->doubted && !known->unverified)
-                add_change(std::move(found), *known, /*content=*/false);
+            if (learns && !known->doubted && !known->unverified) add_change(std::move(found), *known);
             return;
         }
         const known_record from =
@@ -581,8 +574,8 @@ private:
         out_.findings.push_back(std::move(found));
     }
 
-    void add_change(finding found, const local_record& known, bool content) {
-        compare_with(found, known, content);
+    void add_change(finding found, const local_record& known) {
+        compare_with(found, known, /*content_changed=*/false);
         out_.findings.push_back(std::move(found));
     }
 
@@ -592,7 +585,7 @@ private:
         const known_record from = request_.local.find_inode(found.disk, parent_entry(request_.local, found.path));
         if (!from || !renames_.is_other_spelling(found, *from)) return false;
         scan_target listed = how;
-        listed.path = join(split_path(found.path).parent, from->where.name);
+        listed.path = folder::join(split_path(found.path).parent, from->where.name);
         listed.inside = false;
         out_.rest.push_back(std::move(listed));
         return true;
@@ -623,11 +616,6 @@ private:
         found.older = evidence_.is_older_copy(*request_.local.find(id), parent_now);
         if (found.missing == hold::unexplained && how.removal_seen) found.missing = hold::none;
         removals_.push_back(std::move(found));
-    }
-
-    /// Whether the error means that the path does not exist, as opposed to being inaccessible.
-    static bool is_gone(error_code why) {
-        return why == errc::not_found || why == errc::not_a_directory || why == errc::symlink_in_path;
     }
 
     /// Reports a known directory that cannot be listed.

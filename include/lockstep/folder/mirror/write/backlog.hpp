@@ -145,6 +145,13 @@ public:
         if (by_index_.empty()) return std::nullopt;
         return by_index_.begin()->first;
     }
+    /// The same among the entries for which `counts(id)` is true. Asks in order of the index, up to the first of them.
+    template <class F>
+    std::optional<log_index> first_of(F counts) const {
+        for (const auto& [index, id] : by_index_)
+            if (counts(id)) return index;
+        return std::nullopt;
+    }
     std::optional<log_index> since(entry_id id) const {
         const auto at = entries_.find(id);
         return at == entries_.end() ? std::nullopt : std::optional(at->second.since);

@@ -80,7 +80,7 @@ public:
         if (!move.path.empty() && left != tracker_.skipped().end() && sync::lies_in(left->first, move.path))
             return {.error = errc::cross_device};
         drop_staying(ids);
-        if (ids.empty()) return {.steps = {forgetting(move.entry)}, .only_ignored_left = true};
+        if (ids.empty()) return {.steps = {sync::forgetting(move.entry)}, .only_ignored_left = true};
         std::vector<sync::disk_action> actions;
         for (auto id = ids.rbegin(); id != ids.rend() && actions.size() < actions_max_; ++id) {
             const sync::local_record record = *local.find(*id);
@@ -146,13 +146,6 @@ private:
                 staying.insert(*id);
         }
         std::erase_if(ids, stays);
-    }
-
-    static sync::disk_action forgetting(entry_id id) {
-        sync::disk_action step;
-        step.what = sync::disk_action::kind::forget;
-        step.entry = id;
-        return step;
     }
 
     /// Handles a directory that is parked (moved to staging to free its path). Its files have no paths, so no step can

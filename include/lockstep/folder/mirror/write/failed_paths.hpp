@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/folder/mirror/local/disk_types.hpp>
+#include <lockstep/folder/mirror/local/staging.hpp>
 
 #include <set>
 #include <string>
@@ -20,17 +21,11 @@ public:
 
     /// Whether a later step depends on one that failed.
     bool affects(const disk_action& action) const {
-        return entries_.contains(action.entry) || is_below(action.path) || is_below(action.to_path);
+        return entries_.contains(action.entry) || lies_in_any(action.path, paths_) ||
+               lies_in_any(action.to_path, paths_);
     }
 
 private:
-    bool is_below(const std::string& path) const {
-        if (path.empty() || paths_.empty()) return false;
-        for (std::size_t slash = path.find('/'); slash != std::string::npos; slash = path.find('/', slash + 1))
-            if (paths_.contains(path.substr(0, slash))) return true;
-        return paths_.contains(path);
-    }
-
     std::set<std::string> paths_;
     std::set<entry_id> entries_;
 };

@@ -59,8 +59,6 @@ public:
                   large_file_builder<Context>& builder, displaced_edits<Context>& displaced)
         : context_(context), large_reader_(large_reader), builder_(builder), displaced_(displaced),
           nonce_(context.rt.random()) {}
-    folder_writer(const folder_writer&) = delete;
-    folder_writer& operator=(const folder_writer&) = delete;
 
     /// Call when the committed state of a file or directory changed at log index `index`. Queues it for writing.
     void add(entry_id id, log_index index, node_id author = no_node) {
@@ -181,28 +179,19 @@ public:
     time_point next_due() const { return retries_.next_due(); }
     void wake(time_point now) { retries_.wake(now); }
 
-    /// The first committed log index whose changes are not all on this disk yet, if any.
-    std::optional<log_index> first_behind() const { return obstacles_.first_behind(); }
-    /// Like first_behind(), but passes over the entries that wait for a person, and adds those to `passed`. Nothing is
-    /// passed over while the whole disk is in trouble.
+    /// Like write_obstacles::first_behind(), but passes over the entries that wait for a person, and adds those to
+    /// `passed`. Nothing is passed over while the whole disk is in trouble.
     std::optional<log_index> first_awaited(std::set<entry_id>& passed) const {
-        std::optional<log_index> first;
-        (void)backlog_.any_up_to(log_index(~std::uint64_t{0}), [&](entry_id id) {
-            if (!unwritable_.disk() && obstacles_.arrival_of(id) != sync::arrival::expected) passed.insert(id);
-            else first = backlog_.since(id);
-            return first.has_value();
+        return backlog_.first_of([&](entry_id id) {
+            const bool is_awaited = unwritable_.disk() || obstacles_.arrival_of(id) == sync::arrival::expected;
+            if (!is_awaited) passed.insert(id);
+            return is_awaited;
         });
-        return first;
     }
-    /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
-    /// Only edits that concern `path` count.
-    std::string unwritable_at(log_index index, const std::string& path) const {
-        return obstacles_.paths_at(index, path);
-    }
-    /// Like unwritable_at(), but empty while other edits up to `index` are still being written. A full or failing disk
-    /// is reported without that wait, since the other edits cannot be written either.
+    /// Like write_obstacles::paths_at(), but empty while other edits up to `index` are still being written. A full or
+    /// failing disk is reported without that wait, since the other edits cannot be written either.
     std::string finally_unwritable_at(log_index index, const std::string& path) const {
-        std::string left = is_retrying() ? std::string{} : unwritable_at(index, path);
+        std::string left = is_retrying() ? std::string{} : obstacles_.paths_at(index, path);
         if (left.empty() || unwritable_.disk()) return left;
         const bool waits = backlog_.any_up_to(
             index, [&](entry_id id) { return !obstacles_.needs_person(id) && obstacles_.concerns(id, index, path); });
@@ -222,8 +211,6 @@ public:
         status.to_write_bytes = backlog_.bytes();
         obstacles_.fill(status);
     }
-    /// Describes what the writer waits for, as text for debugging.
-    std::string explain() const { return obstacles_.explain(); }
     void check_invariants() const { backlog_.check_invariants(); }
 
 private:

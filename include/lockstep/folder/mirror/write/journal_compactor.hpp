@@ -14,8 +14,6 @@ template <class Context>
 class journal_compactor {
 public:
     explicit journal_compactor(Context& context) : context_(context) {}
-    journal_compactor(const journal_compactor&) = delete;
-    journal_compactor& operator=(const journal_compactor&) = delete;
 
     /// Call now and then while the journal grows.
     void compact_if_due() {

@@ -250,7 +250,7 @@ private:
         if (!there || *there == wanted.id) return;
         if (replaced && (replaced->where == place || next.is_ancestor(replaced->id, place.parent))) return;
         if (replaced && shuts_out(*local_.find(*there), *replaced)) return;
-        next.put(replaced ? as_it_is(*replaced, *local_.find(*there)) : entry_of(*local_.find(*there)));
+        next.put(replaced ? as_it_is(*replaced, *local_.find(*there)) : folder::entry_of(*local_.find(*there)));
         delayed_.insert(*there);
         keep_whole(*there, p);
     }
@@ -297,7 +297,7 @@ private:
     bool rename_aside(folder::tree& next, const placement& place, const publication& p) {
         const auto there = local_.child(place.parent, place.name);
         if (!there || next.find(*there) || local_.find(*there)->type != folder::entry_type::directory) return false;
-        folder::entry aside = entry_of(*local_.find(*there));
+        folder::entry aside = folder::entry_of(*local_.find(*there));
         aside.where.name = temporary_name(place.name, *there);
         if (!next.is_directory(place.parent) || next.child(place.parent, aside.where.name)) return false;
         next.put(aside);
@@ -341,20 +341,9 @@ private:
         const known_record here = local_.find(id);
         if (!here || here->parked || next.find(id)) return false;
         if (!put_back(next, here->where.parent) || next.child(here->where.parent, here->where.name)) return false;
-        next.put(entry_of(*here));
+        next.put(folder::entry_of(*here));
         delayed_.insert(id);
         return true;
-    }
-
-    static folder::entry entry_of(const local_record& here) {
-        folder::entry e;
-        e.id = here.id;
-        e.type = here.type;
-        e.mode = here.mode;
-        e.metadata = here.metadata;
-        e.mtime_ns = here.mtime_ns;
-        e.content_version = here.content_version;
-        return as_it_is(std::move(e), here);
     }
 
     static folder::entry as_it_is(folder::entry e, const local_record& here) {

@@ -64,7 +64,7 @@ public:
     /// known to need never waits for another one.
     bool waits_for_link(entry_id id) const {
         if (shown_.empty() || backlog_.since(id) < publications_.first_switch()) return false;
-        return touches(id, shown_) && !lies_in_any(committed_.path_of(id).value_or(""), goals_);
+        return touches(id, shown_) && !sync::lies_in_any(committed_.path_of(id).value_or(""), goals_);
     }
 
     /// After `rm current; ln -s v2 current`, the new link is another entry. Lets it replace the old one all the same,
@@ -105,7 +105,7 @@ private:
         std::set<std::string> all;
         for (const auto& [link, shown] : leaving) all.insert(shown);
         for (const auto& [link, shown] : leaving)
-            if (!lies_in_any(link, all)) shown_.insert(shown);
+            if (!sync::lies_in_any(link, all)) shown_.insert(shown);
     }
 
     bool waits_for_contents(entry_id id) const { return !refilled_.empty() && touches(id, refilled_); }
@@ -113,20 +113,13 @@ private:
     /// Whether the entry is going to be written in one of the releases, or to leave one.
     bool touches(entry_id id, const std::set<std::string>& releases) const {
         return obstacles_.arrival_of(id) == sync::arrival::expected &&
-               (lies_in_any(local_.path_of(id).value_or(""), releases) ||
-                lies_in_any(committed_.path_of(id).value_or(""), releases));
-    }
-
-    static bool lies_in_any(std::string path, const std::set<std::string>& tops) {
-        for (; !path.empty(); path = sync::split_path(path).parent)
-            if (tops.contains(path)) return true;
-        return false;
+               (sync::lies_in_any(local_.path_of(id).value_or(""), releases) ||
+                sync::lies_in_any(committed_.path_of(id).value_or(""), releases));
     }
 
     sync::known_record link_at(const folder::placement& where) const {
-        const auto id = local_.child(where.parent, where.name);
-        const sync::known_record there = id && local_.path_of(*id) ? local_.find(*id) : std::nullopt;
-        return there && there->type == folder::entry_type::symlink ? there : std::nullopt;
+        const sync::known_record there = local_.find_at(where);
+        return there && there->type == folder::entry_type::symlink && local_.path_of(there->id) ? there : std::nullopt;
     }
 
     /// The path that a link leads to. Empty if that is unknown, the root, or outside of it.

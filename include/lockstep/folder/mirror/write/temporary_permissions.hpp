@@ -45,7 +45,7 @@ public:
         if (first || first.error() != errc::permission_denied) return first;
         auto now = fs_.status(dir);
         if (!now || (now->mode & loosened_bits) == loosened_bits) return first;
-        if (!remember(path, *now)) return first;
+        if (!journal_old_mode(path, *now)) return first;
         if (!fs_.set_mode(dir, now->mode | loosened_bits)) return first;
         result<> second = f();
         // `f` has had its effect, so its step must not fail.
@@ -56,7 +56,17 @@ public:
 
     /// Writes the directory's current mode to the journal. Call before adding permissions for the owner. Returns false
     /// if the write failed; unrecorded() has the error.
-    bool journal_old_mode(const std::string& path, const file_status& now) { return remember(path, now); }
+    bool journal_old_mode(const std::string& path, const file_status& now) {
+        if (lent_.contains(path)) return true;
+        loosened_record record{
+            std::string(loosened_prefix) + std::to_string(nonce_) + "-" + std::to_string(lent_.size()), path, now};
+        if (auto written = journal_.append({encode_record(record)}, /*sync=*/true); !written) {
+            unrecorded_ = written.error();
+            return false;
+        }
+        lent_.emplace(path, std::move(record.key));
+        return true;
+    }
     /// Sets the mode that a directory will have at the end of the batch.
     void at_end(const std::string& path, std::uint32_t mode) { modes_[path] = mode; }
     /// Keeps restore() from changing this directory. Call when the directory has its final mode, or was removed.
@@ -75,9 +85,7 @@ public:
     result<> restore() {
         for (auto at = modes_.rbegin(); at != modes_.rend(); ++at) {
             auto opened = fs_.open_directory_at(*root_, at->first);
-            if (!opened && (opened.error() == errc::not_found || opened.error() == errc::not_a_directory ||
-                            opened.error() == errc::symlink_in_path))
-                continue;  // moved or removed since
+            if (is_missing_path(opened.error())) continue;  // moved or removed since
             // On failure the node stops, and recovery sets the mode. If the node continued, the next scan would take
             // the temporary mode for a user's chmod.
             place_ = at->first;
@@ -107,7 +115,7 @@ private:
             auto here = fs_.open_directory_at(*above, name);
             if (!here && here.error() == errc::permission_denied) {
                 const auto now = fs_.status_at(*above, name);
-                if (!now || !remember(path.substr(0, end), *now)) return false;
+                if (!now || !journal_old_mode(path.substr(0, end), *now)) return false;
                 if (!fs_.set_directory_mode_at(*above, name, now->mode | loosened_bits)) return false;
                 modes_.emplace(path.substr(0, end), now->mode);
                 here = fs_.open_directory_at(*above, name);
@@ -116,18 +124,6 @@ private:
             above = std::make_shared<directory>(std::move(*here));
             start = end + 1;
         }
-        return true;
-    }
-
-    bool remember(const std::string& path, const file_status& disk) {
-        if (lent_.contains(path)) return true;
-        loosened_record record{
-            std::string(loosened_prefix) + std::to_string(nonce_) + "-" + std::to_string(lent_.size()), path, disk};
-        if (auto written = journal_.append({encode_record(record)}, /*sync=*/true); !written) {
-            unrecorded_ = written.error();
-            return false;
-        }
-        lent_.emplace(path, std::move(record.key));
         return true;
     }
 

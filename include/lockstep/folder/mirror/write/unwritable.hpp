@@ -40,7 +40,7 @@ public:
     /// is false on a file system that is mounted below the root; there, even a full disk is reported for each path.
     std::optional<report> add(entry_id entry, const std::string& path, error_code why, bool on_own_disk = true,
                               const std::string& account = {}) {
-        const bool fresh = items_.find(entry) == items_.end();
+        const bool fresh = !items_.contains(entry);
         const bool by_disk = on_own_disk && is_disk_trouble(why);
         items_[entry] = {path, why, by_disk, account};
         if (by_disk) {
@@ -60,8 +60,7 @@ public:
     /// Call after a batch of work. Returns a message if the disk accepts writes again.
     std::optional<report> batch_ended() {
         if (items_.empty()) pause_ = 1;
-        if (!disk_ || std::any_of(items_.begin(), items_.end(), [](const auto& i) { return i.second.by_disk; }))
-            return std::nullopt;
+        if (!disk_ || std::ranges::any_of(items_, [](const auto& i) { return i.second.by_disk; })) return std::nullopt;
         disk_ = {};
         return report{report::level::info, "the disk accepts writes again"};
     }

@@ -12,7 +12,6 @@
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <algorithm>
-#include <limits>
 #include <map>
 #include <optional>
 #include <set>
@@ -96,14 +95,8 @@ public:
             if (!there || next.find(*there) || !stays_for_ignored(*there)) continue;
             const sync::local_record record = *tracker_.local().find(*there);
             const std::string name = sync::name_before_temporary(record.where.name).value_or(record.where.name);
-            folder::entry aside;
-            aside.id = record.id;
-            aside.where = {record.where.parent, sync::left_over_name(name, record.id)};
-            aside.type = record.type;
-            aside.mode = record.mode;
-            aside.metadata = record.metadata;
-            aside.content_version = record.content_version;
-            aside.placement_version = record.placement_version;
+            folder::entry aside = folder::entry_of(record);
+            aside.where.name = sync::left_over_name(name, record.id);
             // Another node may have given its own left-over directory to the cluster, under the same name.
             for (int number = 2; next.child(aside.where.parent, aside.where.name); ++number)
                 aside.where.name = sync::left_over_name(name, record.id) + "-" + std::to_string(number);
@@ -122,22 +115,15 @@ public:
     bool must_reuse_directory(entry_id id) const {
         const std::string path = committed_path(id);
         const auto inside = tracker_.skipped().lower_bound(path + "/");
-        bool must = inside != tracker_.skipped().end() && sync::lies_in(inside->first, path);
-        tracker_.local().for_each_mount_or_held(
-            [&](const sync::local_record&, const std::string& top) { must = must || sync::lies_in(top, path); });
-        return must;
+        const bool has_skipped = inside != tracker_.skipped().end() && sync::lies_in(inside->first, path);
+        return has_skipped || tracker_.local().has_mount_or_held_in(path);
     }
 
     /// The first committed log index whose changes are not all on this disk yet, if any. Ignores removed directories
     /// that remain only because they contain unreplicated files.
     std::optional<log_index> first_behind() const {
         if (tracker_.skipped().empty()) return backlog_.first();
-        std::optional<log_index> first;
-        (void)backlog_.any_up_to(log_index(std::numeric_limits<std::uint64_t>::max()), [&](entry_id id) {
-            if (!is_left_over(id)) first = backlog_.since(id);
-            return first.has_value();
-        });
-        return first;
+        return backlog_.first_of([this](entry_id id) { return !is_left_over(id); });
     }
 
     /// Whether the entry may be at, above or below `path`, on this disk or in the tree of log index `index`.

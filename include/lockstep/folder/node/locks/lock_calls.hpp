@@ -22,7 +22,7 @@
 #include <lockstep/folder/node/locks/lock_lease.hpp>
 #include <lockstep/folder/node/locks/lock_service.hpp>
 #include <lockstep/folder/tree/apply.hpp>
-#include <lockstep/folder/tree/tree_path.hpp>
+#include <lockstep/folder/tree/path.hpp>
 
 #include <algorithm>
 #include <map>

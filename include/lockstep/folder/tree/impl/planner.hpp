@@ -39,10 +39,8 @@ public:
             for (const entry_id id : todo) {
                 if (id != root_entry && plan_entry(id) == verdict::waits) again.push_back(id);
             }
-            for (const entry_id id : unfinished_) again.push_back(id);
-            unfinished_.clear();
-            std::sort(again.begin(), again.end());
-            again.erase(std::unique(again.begin(), again.end()), again.end());
+            again.append_range(std::exchange(unfinished_, {}));
+            tidy(again);
             todo = std::move(again);
             progress = !full() && plan_.actions.size() != before;
         }

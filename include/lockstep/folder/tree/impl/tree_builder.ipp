@@ -62,15 +62,12 @@ LOCKSTEP_DECL bool tree_builder::add_lock(lock_request request) {
 LOCKSTEP_DECL std::vector<std::size_t> tree_builder::by_place() const {
     std::vector<std::size_t> order(entries_.size());
     std::iota(order.begin(), order.end(), std::size_t{0});
-    std::sort(order.begin(), order.end(), [this](std::size_t a, std::size_t b) {
-        return placement_less{}(entries_[a]->where, entries_[b]->where);
-    });
+    std::ranges::sort(order, {}, [this](std::size_t at) { return view_of(entries_[at]->where); });
     return order;
 }
 
 LOCKSTEP_DECL std::optional<std::size_t> tree_builder::find(entry_id id) const {
-    const auto at = std::lower_bound(entries_.begin(), entries_.end(), id,
-                                     [](const shared_entry& e, entry_id wanted) { return e->id < wanted; });
+    const auto at = std::ranges::lower_bound(entries_, id, {}, [](const shared_entry& e) { return e->id; });
     if (at == entries_.end() || (*at)->id != id) return std::nullopt;
     return static_cast<std::size_t>(at - entries_.begin());
 }
@@ -94,12 +91,8 @@ LOCKSTEP_DECL bool tree_builder::shaped(const std::vector<std::size_t>& by_place
 }
 
 LOCKSTEP_DECL result<tree> tree_builder::finish() {
-    const auto whole = take();
-    entries_.clear();
-    sessions_.clear();
-    purges_.clear();
-    locks_.clear();
-    return whole;
+    const tree_builder filled = std::exchange(*this, tree_builder(similar_));
+    return filled.take();
 }
 
 LOCKSTEP_DECL result<tree> tree_builder::take() const {

@@ -61,7 +61,7 @@ LOCKSTEP_DECL void edit_tracker::take_outcome(log_index index, const folder::com
     if (was_untracking && !committed.find(command.entry)) return untracked(command);
     if (command.what == operation::replace && !local_.find(command.entry) && !committed.find(command.entry))
         unconfirmed_.insert(command.entry);
-    if (makes_new) return decided_create(index, command, outcome, committed);
+    if (makes_new) return decided_create(command, outcome, committed);
     // Another node removed the edited file, and a file with the same content has taken its path. Use that file's id.
     if (command.what == operation::write && outcome.kind == kind::merged && outcome.entry != command.entry &&
         change_id(command.entry, outcome.entry, committed))
@@ -112,8 +112,7 @@ inline folder::outcome outcome_after(const folder::command& c, const folder::tre
         out.entry = fresh;
     } else if (c.what == operation::create || c.what == operation::write || c.what == operation::replace) {
         if (folder::exceeds_path_limits(committed, c.where)) out.kind = kind::invalid;
-        const auto there = committed.child(c.where.parent, c.where.name);
-        const folder::entry* e = there ? committed.find(*there) : nullptr;
+        const folder::entry* const e = committed.find_at(c.where);
         if (!e || e->type != c.type || e->hash != c.hash) return out;
         out.kind = kind::merged;
         out.entry = e->id;
@@ -131,8 +130,8 @@ LOCKSTEP_DECL void edit_tracker::decided_in_snapshot(log_index index, std::uint6
     }
 }
 
-LOCKSTEP_DECL void edit_tracker::decided_create(log_index, const folder::command& command,
-                                                const folder::outcome& outcome, const folder::tree& committed) {
+LOCKSTEP_DECL void edit_tracker::decided_create(const folder::command& command, const folder::outcome& outcome,
+                                                const folder::tree& committed) {
     using kind = folder::outcome_kind;
     const entry_id fresh{command.session, command.sequence};
     const known_record record = local_.find(fresh);

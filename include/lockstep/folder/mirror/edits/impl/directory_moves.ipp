@@ -41,8 +41,7 @@ LOCKSTEP_DECL bool edit_tracker::wait_for_arriving(const finding& found, std::ui
 LOCKSTEP_DECL bool edit_tracker::wait_for_records_above(const finding& found, std::uint64_t generation) {
     if (found.directory.inode == 0) return false;
     const std::string parent = split_path(found.path).parent;
-    const auto there = parent.empty() ? std::nullopt : local_.resolve(parent);
-    const known_record known = there ? local_.find(*there) : std::nullopt;
+    const known_record known = local_.find_path(parent);
     if (!known || known->disk.inode == 0 || same_inode(known->disk, found.directory)) return false;
     sometimes(probe::found_in_another_directory);
     scan_target again{.path = found.path, .grace_over = found.grace_over};

@@ -131,8 +131,7 @@ LOCKSTEP_DECL bool edit_tracker::scan_new_path_first(const finding& found, std::
 /// Requests another scan of a file that is being written. After several such scans, the file is read as it is, so that
 /// the other nodes get it late instead of never.
 LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::uint64_t generation) {
-    const auto id = local_.resolve(found.path);
-    const auto known = id ? local_.find(*id) : std::nullopt;
+    const known_record known = local_.find_path(found.path);
     scan_target target{.path = found.path,
                        .written = open_file::between_writes,
                        .changing = 1,
@@ -480,8 +479,7 @@ LOCKSTEP_DECL void edit_tracker::forget_skipped(const scan_target& target) {
     } else if (here) {
         for (entry_id child : local_.children(*here)) unblock(child);
     }
-    for (auto at = skipped_.lower_bound(prefix);
-         at != skipped_.end() && at->first.compare(0, prefix.size(), prefix) == 0;) {
+    for (auto at = skipped_.lower_bound(prefix); at != skipped_.end() && at->first.starts_with(prefix);) {
         if (target.deep || at->first.find('/', prefix.size()) == std::string::npos) at = skipped_.erase(at);
         else ++at;
     }

@@ -161,8 +161,7 @@ private:
     /// Like record_after(), for an entry that the committed tree lacks. With a record, this node will delete the file.
     known_record without_entry(const proposed_edit& edit, local_record record) {
         const bool brings_content = makes_new(edit) || edit.what == operation::write;
-        const auto there = committed_.child(record.where.parent, record.where.name);
-        const folder::entry* const other = there ? committed_.find(*there) : nullptr;
+        const folder::entry* const other = committed_.find_at(record.where);
         if (other && brings_content && has_content(*other, record)) return merged(std::move(record), *other);
         const bool had_effect = !changes_.without_effect.contains(command_of(edit));
         // The user moved the file after another node had removed it. The file stays, as a new one.

@@ -56,15 +56,14 @@ struct disk_step {
     /// Ends the step with an error. If the error shows that the disk differs from the local tree, acts like retry().
     void fail(error_code why) {
         outcome.error = why;
-        const bool surprise = why == errc::not_found || why == errc::already_exists || why == errc::not_a_directory ||
-                              why == errc::is_a_directory || why == errc::symlink_in_path || why == errc::not_empty;
+        const bool surprise = is_missing_path(why) || why == errc::already_exists || why == errc::is_a_directory ||
+                              why == errc::not_empty;
         outcome.what = surprise ? disk_outcome::status::retry : disk_outcome::status::failed;
     }
     /// Ends a move whose source was not found. `why` is the error of the lookup, or empty if a different file is there.
     void lost(error_code why) {
         sometimes(probe::moved_thing_not_in_its_place);
-        if (why && why != errc::not_found && why != errc::not_a_directory && why != errc::symlink_in_path)
-            return fail(why);
+        if (why && !is_missing_path(why)) return fail(why);
         outcome.lost = true;
         retry();
     }
