@@ -45,6 +45,7 @@
 #include <lockstep/folder/mirror/local/impl/journal_replay.ipp>
 #include <lockstep/folder/mirror/recovery/impl/before_0_6.ipp>
 #include <lockstep/folder/mirror/recovery/impl/own_edits.ipp>
+#include <lockstep/folder/node/parts/impl/late_edit_guard.ipp>
 #include <lockstep/folder/spares/impl/service.ipp>
 #include <lockstep/folder/tree/impl/apply.ipp>
 #include <lockstep/folder/tree/impl/glob.ipp>

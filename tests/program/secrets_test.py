@@ -7,6 +7,7 @@ import os
 import signal
 import sys
 import threading
+import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -93,6 +94,26 @@ def rename_close_and_write(top: Path, size: int) -> None:
     (top / "public/diary").chmod(0o700)
     write(top / "public/diary/draft", size, SECRET)
 
+
+def save_again(top: Path, size: int) -> None:
+    write(top / "private/case/report", size, SECRET + b" Ann")
+
+
+def save_twice(top: Path, size: int) -> None:
+    save_again(top, size)
+    time.sleep(0.1)
+    save_again(top, size)
+
+
+def add_file(top: Path, size: int) -> None:
+    write(top / "private/case/more", size, SECRET + b" Ann")
+
+
+# What one user publishes, and what another does meanwhile in the closed place.
+CROSSINGS = [(opening, save)
+             for opening in (redact_and_move, redact_and_move_directory, redact_and_open_directory,
+                             remove_and_open_directory)
+             for save in (save_again, save_twice, add_file)]
 
 STORIES = (redact_and_move, redact_and_move_directory, redact_and_open_directory, redact_and_open_file,
            remove_and_open_directory, make_directory_anew, take_out_and_move_directory, close_inner_and_open_outer,
@@ -213,6 +234,51 @@ def redaction_loses_a_conflict(nodes: Cluster) -> None:
         assert (node.directory / "private/case/report").read_bytes().startswith(SECRET)
 
 
+def cross(nodes: Cluster, is_opener_away: bool, freezes: bool) -> None:
+    """Neither user sees the other's edits before their own. Every secret must survive, and none may be public."""
+    present, third, absent = nodes.add(), nodes.add(), nodes.add()
+    until("all vote", lambda: "learner" not in present.ask("members"))
+    opener, saver = (absent, present) if is_opener_away else (present, absent)
+    # Whoever opens a directory publishes the files that the cluster has there by then.
+    places = [(opening, save, f"{opening.__name__}-{save.__name__}-{name}", size)
+              for opening, save in CROSSINGS for name, size in SIZES.items()
+              if not (is_opener_away and save is add_file)]
+    for _, _, top, size in places:
+        lay_out(present.directory / top, size)
+    present.ask("barrier", "--all")
+
+    assert absent.process
+    absent.process.send_signal(signal.SIGSTOP) if freezes else absent.stop()
+    for opening, save, top, size in places:
+        save(saver.directory / top, size)
+        opening(opener.directory / top, size)
+    present.barrier()
+    done = threading.Event()
+    with ThreadPoolExecutor() as pool, contextlib.ExitStack() as cleanup:
+        cleanup.callback(done.set)
+        leaks = pool.submit(watch, nodes.nodes, done)
+        absent.process.send_signal(signal.SIGCONT) if freezes else absent.start()
+        for node in (absent, present, third, absent):
+            node.barrier()
+    assert not leaks.result(), "\n".join(sorted(leaks.result()))
+    state = state_of(present)
+    assert all(state_of(node) == state for node in nodes.nodes)
+    kept = {path.parts[0] for path, (_, content) in state.items() if content.startswith(SECRET + b" Ann")}
+    assert kept == {top for _, _, top, _ in places}
+
+
+def stopped_node_saves_late(nodes: Cluster) -> None:
+    cross(nodes, is_opener_away=False, freezes=False)
+
+
+def frozen_node_saves_late(nodes: Cluster) -> None:
+    cross(nodes, is_opener_away=False, freezes=True)
+
+
+def stopped_node_opens_late(nodes: Cluster) -> None:
+    cross(nodes, is_opener_away=True, freezes=False)
+
+
 def busy_file_keeps_no_directory_closed(nodes: Cluster) -> None:
     author, other = nodes.add(), nodes.add()
     (author.directory / "private").mkdir(0o700)
@@ -231,4 +297,5 @@ def busy_file_keeps_no_directory_closed(nodes: Cluster) -> None:
 
 os.umask(0o022)
 run_cases([all_nodes_run, author_is_slow_and_receiver_away, author_is_stopped, redaction_loses_a_conflict,
+           stopped_node_saves_late, frozen_node_saves_late, stopped_node_opens_late,
            busy_file_keeps_no_directory_closed], sys.argv[1:])

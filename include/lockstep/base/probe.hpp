@@ -90,6 +90,8 @@ namespace lockstep {
     X(path_waited_for_owner)                                                                                           \
     X(rights_proposed_before_move)                                                                                     \
     X(opening_waited_for_edit)                                                                                         \
+    X(late_edit_kept_private)                                                                                          \
+    X(winner_closed_before_opening)                                                                                    \
     X(directory_move_delayed)                                                                                          \
     X(found_in_another_directory)                                                                                      \
     X(temporary_name_replaced)                                                                                         \

@@ -70,6 +70,10 @@ public:
     /// The position of the newest durable snapshot; never after applied_index().
     const log_position& snapshot() const noexcept { return snapshot_; }
     std::optional<lockstep::term> term_at(log_index index) const { return log_.term_at(index); }
+    /// The entries from `from` on, up to the first one that is not in memory.
+    std::vector<entry> entries_in_memory(log_index from) const {
+        return log_.slice(from, last_index(), /*bytes_max=*/SIZE_MAX, /*entries_max=*/SIZE_MAX);
+    }
     /// The terms of the entries after base(), in ascending order.
     const std::vector<term_run>& runs() const noexcept { return log_.runs(); }
 

@@ -138,7 +138,7 @@ void kept_secrets::applied(log_index index, const folder::command& command, cons
     const node_id node = command.session.node;
     const bool is_judged = is_new && disks_.contains(node) && !may_lack_own_edits(node);
     const author by = is_judged ? disks_.at(node)->as_author() : author();
-    visit(after, root_entry, /*is_open=*/true, is_judged ? &by : nullptr);
+    visit(after, root_entry, /*is_open=*/true, is_judged ? &by : nullptr, command.hash);
     tree_ = after;
 }
 
@@ -162,14 +162,16 @@ bool kept_secrets::is_only_by(const author& one, const folder::tree& in, entry_i
     return true;
 }
 
-void kept_secrets::visit(const folder::tree& after, entry_id directory, bool is_open, const author* by) {
+void kept_secrets::visit(const folder::tree& after, entry_id directory, bool is_open, const author* by,
+                         const content_hash& brought) {
     after.for_each_child(directory, [&](const folder::entry& e) {
-        if (e.type == folder::entry_type::directory) visit(after, e.id, is_open && (e.mode & others_enter) != 0, by);
+        if (e.type == folder::entry_type::directory)
+            visit(after, e.id, is_open && (e.mode & others_enter) != 0, by, brought);
         if (e.type != folder::entry_type::file || e.size == 0) return;
         const std::uint64_t content = edit_history::key(e.hash);
         committed_.insert(content);
         if (!is_open || (e.mode & others_read) == 0 || !published_.insert(content).second) return;
-        if (!by || !is_only_by(*by, after, e.id) || !is_only_by(*by, tree_, e.id)) return;
+        if (!by || (e.hash != brought && !(is_only_by(*by, after, e.id) && is_only_by(*by, tree_, e.id)))) return;
         world_.judged(checker_id::kept_secrets);
         if (disks_.at(by->first)->has_published(content)) return;
         const std::string kind = "is committed as public with a content that its author has never shown";

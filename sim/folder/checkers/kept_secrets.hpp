@@ -1,7 +1,8 @@
 // Checks that replication publishes no content that users have kept from others, not even for a moment. A content is
 // "public" in a tree if everybody may read its file and enter the directories above it.
-// - The committed tree makes a content public only if its author's disk has done so. This is judged where one node has
-//   made all edits of the file and of those directories, since concurrent edits may publish what neither user did.
+// - The committed tree makes a content public only if its author's disk has done so. This is judged for the command
+//   that brings the content, and where one node has made all edits of the file and of those directories. A user who
+//   opens a place also publishes what other nodes have committed there.
 // - A node makes a committed content public on its disk only if a committed tree has done so: after each call, and
 //   after each power failure. Paths that a user of that disk has made, moved or changed the rights of are that user's.
 //   So are the contents with which a wiped node joins again, since the option `merge` declares them new.
@@ -48,7 +49,8 @@ private:
 
     void note_authors(const folder::command& command, const folder::tree& after);
     bool is_only_by(const author& one, const folder::tree& in, entry_id id) const;
-    void visit(const folder::tree& after, entry_id directory, bool is_open, const author* by);
+    void visit(const folder::tree& after, entry_id directory, bool is_open, const author* by,
+               const content_hash& brought);
 
     world& world_;
     std::string root_;

@@ -162,9 +162,33 @@ TEST_CASE("a directory's wider mode waits for a removal below it") {
     CHECK(t.operations().empty());
 
     for (int scan = 0; scan != 2; ++scan) t.vanishes("private/case/report");
-    t.tracker.advance_openings(t.now, {[](const auto&) { return false; }, [](const auto&) { return false; }});
+    t.unread.clear();
+    t.waits();
     t.sets_mode("private", 0755);
-    CHECK(t.operations() == operations_t{operation::remove, operation::set_attributes});
+    CHECK(t.operations() == operations_t{operation::remove});
+    t.decide();
+    t.waits();
+    t.sets_mode("private", 0755);
+    CHECK(t.operations() == operations_t{operation::set_attributes});
+}
+
+TEST_CASE("a directory's wider mode does not publish the version that has beaten a redaction or a removal") {
+    const bool removes = GENERATE(false, true);
+    with_secret t;
+    folder::command save = t.other.write(t.log.committed, t.log.at("private/case/report"), "another secret");
+    save.mode = 0644;
+    t.log.add(save);
+    t.sets_mode("private", 0755);
+    if (!removes) t.changes("private/case/report", 12, "redacted");
+    for (int scan = 0; removes && scan != 2; ++scan) t.vanishes("private/case/report");
+    while (!t.operations().empty()) t.decide();
+    CHECK(t.log.at("private/case/report").mode == 0600);
+    CHECK(t.log.at("private").mode == 0700);
+
+    t.waits();
+    t.sets_mode("private", 0755);
+    t.decide();
+    CHECK(t.log.at("private").mode == 0755);
 }
 
 TEST_CASE("of a mode that lets some in and shuts others out, the second part does not wait") {

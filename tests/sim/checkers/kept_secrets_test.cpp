@@ -60,6 +60,28 @@ TEST_CASE("an author must not commit a move ahead of its redaction", "[kept_secr
     CHECK(n.failed_checker() == (redacts_first ? "" : "kept_secrets"));
 }
 
+TEST_CASE("a save in a closed directory must not be committed as public after another node has opened it",
+          "[kept_secrets]") {
+    const std::uint32_t mode = GENERATE(0600u, 0644u);
+    disk_with_secret n(node_id(1));
+    folder::command opening;
+    opening.session = {node_id(2), 1};
+    folder::entry directory = *n.tree.find(n.private_id);
+    directory.mode = 0755;
+    n.tree.put(directory);
+    n.secrets.applied(++n.index, opening, n.tree);
+
+    n.write("/data/private", "report", "another secret");
+    folder::command save;
+    save.session = n.author;
+    folder::entry report = *n.tree.find({n.author, 2});
+    report.hash = save.hash = sha256(as_bytes("another secret"));
+    report.mode = mode;
+    n.tree.put(report);
+    n.secrets.applied(++n.index, save, n.tree);
+    CHECK(n.failed_checker() == (mode == 0600 ? "" : "kept_secrets"));
+}
+
 TEST_CASE("a receiver must not open a directory ahead of a redaction in it", "[kept_secrets]") {
     const bool redacts_first = GENERATE(true, false);
     disk_with_secret n(node_id(2));

@@ -416,6 +416,7 @@ private:
         if (membership_.follows_only() && !recovery_.state().copy_reported) condition_.tell_lost_vote();
         replica_callbacks callbacks;
         callbacks.numbered = true;
+        callbacks.check = std::move(callbacks_.check);
         callbacks.applies_later = callbacks_.applies_later;
         callbacks.send = [this](raft::message&& m) {
             if (!links_.try_beat(m, core()->configuration().value)) return;

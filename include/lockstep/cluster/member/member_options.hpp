@@ -159,6 +159,8 @@ struct member_callbacks {
     unique_function<bool()> is_full;
     /// Whether the node should not take over as the preferred leader now, although it keeps up. May be empty.
     unique_function<bool()> declines_to_lead;
+    /// As the leader, the member is about to append these commands. The callback may change or remove them. May be empty.
+    unique_function<void(std::vector<shared_bytes>&)> check;
 };
 
 /// Whether listening has failed because the address is none of this machine's, as in another network.

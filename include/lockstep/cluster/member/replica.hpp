@@ -48,6 +48,8 @@ struct replica_callbacks {
     unique_function<void(std::vector<raft::entry>)> queue{};
     /// Optional. A write of the log is durable. The promise leaves out the entries of earlier writes.
     unique_function<void(const log_promise&)> stored{};
+    /// Optional, with `numbered`. A leader is about to append these commands. The callback may change or remove them.
+    unique_function<void(std::vector<shared_bytes>&)> check{};
 };
 
 inline log_record to_record(raft::entry e) { return {e.index, e.term, std::to_underlying(e.kind), std::move(e.data)}; }
@@ -79,7 +81,7 @@ public:
     void set_at_rest(bool is_at_rest) noexcept { is_at_rest_ = is_at_rest; }
 
     void step(raft::input_value&& in) {
-        if (stopped_ || !leave_out_repeated(in)) return;
+        if (stopped_ || !check_proposals(in)) return;
         const time_point now = rt_.now();
         if (callbacks_.applies_later) pause_.see(in, now);
         core_.step(in, now);
@@ -117,18 +119,19 @@ public:
     }
 
 private:
-    /// On a leader, removes proposed commands that are already in the log but not yet applied. Returns false if that
-    /// removed all commands of the input.
-    bool leave_out_repeated(raft::input_value& in) {
+    /// On a leader, removes proposed commands that are already in the log but not yet applied, and has the owner check
+    /// the rest. Returns false if that removed all commands of the input.
+    bool check_proposals(raft::input_value& in) {
         if (!callbacks_.numbered || core_.state_role() != raft::role::leader) return true;
         std::vector<shared_bytes>* commands = nullptr;
         if (auto* own = std::get_if<raft::input::propose>(&in)) commands = &own->commands;
         else if (auto* m = std::get_if<raft::message>(&in))
             if (auto* forwarded = std::get_if<raft::forwarded_proposal>(&m->body)) commands = &forwarded->commands;
-        if (!commands) return true;
+        if (!commands || commands->empty()) return true;
         const auto left_out = std::erase_if(*commands, [&](const shared_bytes& c) { return undecided_.contains(c); });
         sometimes(probe::repeated_command_not_taken, left_out != 0);
-        return left_out == 0 || !commands->empty();
+        if (callbacks_.check) callbacks_.check(*commands);
+        return !commands->empty();
     }
 
     void kick() {

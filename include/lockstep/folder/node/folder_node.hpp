@@ -17,6 +17,7 @@
 #include <lockstep/folder/node/parts/folder_session.hpp>
 #include <lockstep/folder/node/parts/folder_start.hpp>
 #include <lockstep/folder/node/parts/folder_taking.hpp>
+#include <lockstep/folder/node/parts/late_edit_guard.hpp>
 #include <lockstep/folder/node/parts/log_pace.hpp>
 #include <lockstep/folder/node/parts/server_options.hpp>
 #include <lockstep/folder/node/parts/spare_budget.hpp>
@@ -307,6 +308,10 @@ private:
         };
         callbacks.is_full = [this] { return tree_.is_full(); };
         callbacks.apply = [this](const raft::entry& e) { return apply(e); };
+        callbacks.check = [this](std::vector<shared_bytes>& commands) {
+            for (std::string& text : late_edits_.check(commands, *core(), committed(), tree_.applied_index()))
+                observe(report::level::warning, std::move(text));
+        };
         callbacks.digest = [this] { return committed().digest(); };
         callbacks.install = [this](const raft::install_request& wanted) { tree_.fetch(wanted); };
         callbacks.message = [this](node_id from, envelope_body& body) {
@@ -608,6 +613,7 @@ private:
         if (member_.life().stopped()) return;  // by a reader
         const time_point now = rt_.now();
         tree_.turn_exchange();
+        late_edits_.release(tree_.applied_index());
         if (session_.is_due(now)) begin_session();
         recovery_.session_opens(session_.id(), committed());  // a snapshot may hide its first command
         if (session_.is_ready_without_session()) session_opened();
@@ -649,6 +655,7 @@ private:
     std::shared_ptr<state_type> directory_;  ///< the state directory; null until it is open
 
     folder_session<member_type, runtime_type, file_system_type> session_;
+    detail::late_edit_guard late_edits_;
     detail::log_pace<member_type> pace_{member_};
     recovery_type recovery_;
     identity_renewal<member_type, runtime_type, state_type> renewal_;

@@ -118,6 +118,7 @@ public:
     /// What the directory should have: committed(), or on a reader with a part, that part of it.
     const folder::tree& shown() const noexcept { return state_.shown(); }
     const folder::tree_part& part() const noexcept { return state_.part(); }
+    log_index applied_index() const noexcept { return state_.applied().index; }
     log_index newest_snapshot() const noexcept { return state_.newest_snapshot().at.index; }
 
     /// Call for each committed log entry, in order, with the size of its data. If the entry holds a command, call

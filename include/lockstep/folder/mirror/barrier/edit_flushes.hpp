@@ -20,6 +20,10 @@
 
 namespace lockstep {
 
+inline std::optional<std::uint64_t> older_generation(std::optional<std::uint64_t> a, std::optional<std::uint64_t> b) {
+    return a && b ? std::min(a, b) : a ? a : b;
+}
+
 class edit_flushes {
 public:
     /// Calls `done` once all scans up to barrier generation `generation` have ended, and their edits are committed and

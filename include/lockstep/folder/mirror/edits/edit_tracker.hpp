@@ -455,6 +455,7 @@ private:
                                          const folder::tree& committed, std::uint64_t generation);
     LOCKSTEP_DECL bool leave_winner_behind(const local_record& file, const std::string& path,
                                            const folder::tree& committed, std::uint64_t generation);
+    LOCKSTEP_DECL void close_winner(entry_id file, const folder::tree& committed, std::uint64_t generation);
     LOCKSTEP_DECL void withdraw_removed_save(const detail::edit_base& refused, const folder::tree& committed,
                                              std::uint64_t generation);
     LOCKSTEP_DECL void settle_successor(const std::string& path, const folder::tree& committed,

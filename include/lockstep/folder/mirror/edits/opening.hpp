@@ -3,7 +3,8 @@
 // and send. After `redact private/report; mv private/report public/`, other nodes would otherwise publish the secret.
 //
 // The node scans everything below the path, and visits the known entries from the top down. It passes an entry once no
-// scan or read of it is pending. New files need no visit, since no other node has an older version of them.
+// scan or read of it is pending. New files need no visit, since no other node has an older version of them. A directory
+// also waits for the decisions of those edits, because a redaction may lose against another node's save.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -31,6 +32,7 @@ struct opening {
     std::vector<entry_id> unvisited{};  ///< the last one is next
     std::set<entry_id> moved_out{};     ///< entries that are visited because the cluster still has them below this one
     time_point stalled_since = never;   ///< since when the next entry has only waited for another move
+    std::uint64_t next_sequence = 0;    ///< when the last entry was visited; 0 before that
     bool is_clear = false;              ///< all earlier edits are proposed, and a last scan looks at the entry itself
     /// The entry whose read is awaited, and its record's ctime when that wait began.
     entry_id awaited{};

@@ -11,6 +11,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/folder/mirror/barrier/edit_flushes.hpp>
 #include <lockstep/folder/mirror/barrier/left_out.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 #include <lockstep/folder/mirror/local/account_book.hpp>
@@ -25,10 +26,6 @@
 #include <utility>
 
 namespace lockstep::detail {
-
-inline std::optional<std::uint64_t> older_generation(std::optional<std::uint64_t> a, std::optional<std::uint64_t> b) {
-    return a && b ? std::min(a, b) : a ? a : b;
-}
 
 /// `Context` is a mirror_context. Runs on the event loop.
 template <class Context>

@@ -28,6 +28,7 @@
 #include <lockstep/folder/mirror/write/shown_releases.hpp>
 #include <lockstep/folder/mirror/write/step_scans.hpp>
 #include <lockstep/folder/mirror/write/taken_names.hpp>
+#include <lockstep/folder/mirror/write/unsent_saves.hpp>
 #include <lockstep/folder/mirror/write/unwritable.hpp>
 #include <lockstep/folder/mirror/write/write_job.hpp>
 #include <lockstep/folder/mirror/write/write_obstacles.hpp>
@@ -125,6 +126,7 @@ public:
         early_.clear();
         if (awaits_successor() || releases_.read_links()) return {};
         if (backlog_.empty()) reads_.forget_all();
+        for (entry_id id : unsent_.take_waiting()) plan_again(id);
         names_.free(tracker_.local(), [this](entry_id id) { plan_again(id); });
         // Short flows get every other batch, and the oldest entries get the rest.
         if (!std::exchange(has_overtaken_, false)) {
@@ -348,8 +350,7 @@ private:
             backlog_.move_back(id, context_.committed_index + 1);
     }
 
-    folder::plan plan_for(const folder::tree& wanted, const std::vector<entry_id>& entries,
-                          std::size_t steps_max) const {
+    folder::plan plan_for(const folder::tree& wanted, const std::vector<entry_id>& entries, std::size_t steps_max) {
         return folder::make_plan(
             wanted, tracker_.local(), entries,
             [&](entry_id id) {
@@ -358,7 +359,9 @@ private:
             },
             folder::plan_limits{steps_max, options_.batch_bytes_max}, context_.rights.metadata,
             [this](entry_id id) { return obstacles_.is_left_over(id); },
-            [this](entry_id id) { return !options_.is_taking && earlier_.lie_below(id); });  // see shielded_files
+            [this](entry_id id) {
+                return !options_.is_taking && (earlier_.lie_below(id) || unsent_.lie_below(id));  // see shielded_files
+            });
     }
 
     /// Call when planning has corrected the local tree. That proposes nothing, but may need scans and writes.
@@ -461,6 +464,7 @@ private:
         tracker_.gone_everywhere().forget(id);
         builder_.forget(id);
         reads_.forget(id);
+        unsent_.forget(id);
     }
 
     // --- writing ----------------------------------------------------------------------------------------------------
@@ -639,6 +643,7 @@ private:
                                      context_.node.whole_tree != nullptr};
     sync::departures departures_{committed_, context_.node.whole_tree, tracker_.local()};
     sync::earlier_edits earlier_{committed_, tracker_, backlog_, context_.rights.metadata};
+    detail::unsent_saves<Context> unsent_{context_, large_reader_};
     detail::record_syncs<Context> records_{context_};
     step_scans<Context> scans_{context_};
     prior_reads<Context> reads_{context_, large_reader_};

@@ -31,6 +31,7 @@ LOCKSTEP_DECL void edit_tracker::amend_copy(folder::command save, const folder::
     save.entry = copy.id;
     save.where = copy.where;
     save.path = *committed.path_of(copy.id);
+    if (!save.sets_mode) save.mode = copy.mode;  // a late edit's copy is private, also after another conflict
     save.content_base = copy.content_version;
     save.placement_base = copy.placement_version;
     save.parent_modes = folder::detail::modes_above(committed, copy.where.parent, save.path);
@@ -58,6 +59,10 @@ LOCKSTEP_DECL void edit_tracker::follow_lost_edits(const folder::command& comman
         const auto path = access_by_move(file.id, file.where).lets_in ? local_.path_of(file.id) : std::nullopt;
         if (path && leave_winner_behind(file, *path, committed, generation)) return;
     }
+    const bool is_removal = command.what == folder::operation::remove;
+    const bool has_lost = (is_save && outcome.kind == folder::outcome_kind::conflict_copy) ||
+                          (is_removal && outcome.kind == folder::outcome_kind::refused);
+    if (has_lost) close_winner(command.entry, committed, generation);
     // `mv f.bak f` is a write even if it brings the bytes of the base.
     if (command.what == folder::operation::write && bases_.copy_of(command.entry) == outcome.entry) {
         const known_record file = local_.find(command.entry);
@@ -66,7 +71,7 @@ LOCKSTEP_DECL void edit_tracker::follow_lost_edits(const folder::command& comman
             return withdraw(*copy, committed, generation, file->id);
     }
     if (!bases_.has_removals()) return;
-    if (const auto refused = bases_.removal_of(command.entry); refused && command.what == folder::operation::remove) {
+    if (const auto refused = bases_.removal_of(command.entry); refused && is_removal) {
         withdraw_removed_save(*refused, committed, generation);
         return settle_successor(refused->path, committed, generation);
     }
@@ -86,6 +91,23 @@ LOCKSTEP_DECL bool edit_tracker::leave_winner_behind(const local_record& file, c
     unconfirmed_.insert(file.id);
     forget(file.id);
     return true;
+}
+
+/// Call for a file whose save or removal has lost against another node's edit. If this node is about to open a directory
+/// above it, that would publish the winner, which its user has neither seen nor redacted. So the winner becomes private.
+LOCKSTEP_DECL void edit_tracker::close_winner(entry_id file, const folder::tree& committed, std::uint64_t generation) {
+    const folder::entry* const winner = committed.find(file);
+    if (!winner || winner->type != folder::entry_type::file || (winner->mode & 0077) == 0 || has_edit(file)) return;
+    const auto is_above = [&](const auto& opened) { return committed.is_ancestor(opened.first, file); };
+    if (std::ranges::none_of(openings_, is_above)) return;
+    if (folder::detail::closed_directories(committed, winner->where.parent).empty()) return;
+    sometimes(probe::winner_closed_before_opening);
+    folder::command command = move_to(winner->where, *winner);
+    command.what = folder::operation::set_attributes;
+    command.path = *committed.path_of(file);
+    command.mode = winner->mode & 0700;
+    command.sets_mtime = false;
+    propose(std::move(command), generation, /*staged=*/{}, file);
 }
 
 /// The user has removed the save that the copy holds. A copy that has reached this disk stays, since the user may have

@@ -242,14 +242,21 @@ LOCKSTEP_DECL opening_progress edit_tracker::advance_openings(time_point now, co
         return false;
     };
     opening_progress progress{.listed = openings_.size() + delayed_.entries().size() + postponed.for_decision.size()};
+    const auto may_lose = std::ranges::find_if(undecided_, [](const auto& edit) {
+        const folder::operation what = edit.second.command.what;
+        return what == folder::operation::write || what == folder::operation::remove;
+    });
     std::vector<entry_id> ended;
     for (auto& [entry, o] : openings_) {
+        if (!o.unvisited.empty()) o.next_sequence = 0;
         while (!o.unvisited.empty() && !progress.has_more() && visit_next(entry, o, now, pending, postponed))
             ++progress.visits;
         if (!o.unvisited.empty() || waiting.contains(entry)) continue;
         const auto path = local_.path_of(entry);
         const bool is_directory = local_.find(entry)->type == folder::entry_type::directory;
         if (path && is_directory && !o.is_clear) {
+            if (o.next_sequence == 0) o.next_sequence = next_sequence_;
+            if (may_lose != undecided_.end() && may_lose->first < o.next_sequence) continue;
             o.is_clear = true;
             scan_again({.path = *path}, {}, o.generation);  // proposes the new rights
         } else if (!path || !is_unscanned(is_directory ? *path : split_path(*path).parent)) {
