@@ -1,6 +1,7 @@
 // Shows any bytes as text, with \xNN for those that JSON or a terminal cannot take.
 #pragma once
 
+#include <lockstep/base/bytes.hpp>
 #include <lockstep/base/parse_number.hpp>
 
 #include <cstddef>
@@ -28,14 +29,12 @@ inline bool is_control(std::string_view character) {
 }
 
 inline std::string escaped(std::string_view bytes, bool keeps_controls) {
-    static constexpr char digits[] = "0123456789abcdef";
     std::string text;
     while (!bytes.empty()) {
         const std::string_view character = bytes.substr(0, character_bytes(bytes));
         const bool is_kept = !character.empty() && (keeps_controls || !is_control(character));
-        const auto byte = static_cast<unsigned char>(bytes.front());
         if (is_kept) text += character;
-        else text += {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
+        else text += "\\x" + lockstep::detail::hex_text(as_bytes(bytes.substr(0, 1)));
         bytes.remove_prefix(is_kept ? character.size() : 1);
     }
     return text;

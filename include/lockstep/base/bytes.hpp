@@ -32,6 +32,16 @@ inline bool is_zero(byte_view bytes) noexcept {
            (bytes.front() == std::byte{0} && std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
 }
 
+namespace detail {
+/// Two lower-case hexadecimal digits for each byte.
+inline std::string hex_text(byte_view bytes) {
+    static constexpr char digits[] = "0123456789abcdef";
+    std::string text;
+    for (const std::byte b : bytes) text += {digits[std::to_underlying(b) >> 4], digits[std::to_underlying(b) & 15]};
+    return text;
+}
+}  // namespace detail
+
 /// Immutable bytes with shared ownership. Copying or slicing only changes a reference count. Thread safety: different
 /// objects can be used in different threads, even if they share bytes.
 class shared_bytes {

@@ -1,6 +1,8 @@
 // The identifiers of the library. Each has its own type, so that a term cannot be passed as an index.
 #pragma once
 
+#include <lockstep/base/bytes.hpp>
+
 #include <array>
 #include <compare>
 #include <cstddef>
@@ -67,15 +69,7 @@ struct strong_uuid {
     friend constexpr auto operator<=>(const strong_uuid&, const strong_uuid&) = default;
     constexpr bool empty() const noexcept { return *this == strong_uuid{}; }
     /// Returns 32 lower-case hexadecimal digits.
-    std::string to_string() const {
-        static constexpr char digits[] = "0123456789abcdef";
-        std::string text;
-        for (auto b : bytes) {
-            text += digits[b >> 4];
-            text += digits[b & 15];
-        }
-        return text;
-    }
+    std::string to_string() const { return detail::hex_text(std::as_bytes(std::span(bytes))); }
     /// Creates an id from two random numbers.
     static strong_uuid from(std::uint64_t hi, std::uint64_t lo) noexcept {
         strong_uuid id;

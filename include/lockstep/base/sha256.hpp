@@ -18,15 +18,7 @@ struct content_hash {
     std::array<std::uint8_t, 32> bytes{};
     friend constexpr auto operator<=>(const content_hash&, const content_hash&) = default;
     constexpr bool empty() const noexcept { return *this == content_hash{}; }
-    std::string to_string() const {
-        static constexpr char digits[] = "0123456789abcdef";
-        std::string text;
-        for (auto b : bytes) {
-            text += digits[b >> 4];
-            text += digits[b & 15];
-        }
-        return text;
-    }
+    std::string to_string() const { return detail::hex_text(std::as_bytes(std::span(bytes))); }
 };
 
 /// Hashes data that arrives in pieces. Not copyable, and not thread-safe.

@@ -3,6 +3,7 @@
 // is plugged in, and sysfs does not reuse inode numbers.
 #pragma once
 
+#include <lockstep/base/bytes.hpp>
 #include <lockstep/os/impl/posix_calls.hpp>
 
 #include <linux/btrfs.h>
@@ -27,11 +28,9 @@ inline std::string inode_number_of(const std::string& path) {
 }
 
 inline std::string btrfs_uuid_of(int directory) {
-    constexpr std::string_view digits = "0123456789abcdef";
     ::btrfs_ioctl_fs_info_args info{};
     if (::ioctl(directory, BTRFS_IOC_FS_INFO, &info) != 0) return "unknown";
-    std::string uuid;
-    for (const std::size_t byte : info.fsid) uuid += {digits[byte / 16], digits[byte % 16]};
+    std::string uuid = lockstep::detail::hex_text(std::as_bytes(std::span(info.fsid)));
     for (const std::size_t dash : {8u, 13u, 18u, 23u}) uuid.insert(dash, 1, '-');
     return uuid;
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/os/mount_points.hpp>
 
 #include <algorithm>
@@ -12,14 +13,10 @@ namespace detail {
 inline std::string unescape_mount(std::string_view text) {
     std::string plain;
     for (std::size_t i = 0; i < text.size(); ++i) {
-        const bool escaped = text[i] == '\\' && i + 3 < text.size() &&
-                             text.substr(i + 1, 3).find_first_not_of("01234567") == std::string_view::npos;
-        if (!escaped) {
-            plain += text[i];
-            continue;
-        }
-        plain += static_cast<char>((text[i + 1] - '0') * 64 + (text[i + 2] - '0') * 8 + (text[i + 3] - '0'));
-        i += 3;
+        const bool may_be_escape = text[i] == '\\' && i + 3 < text.size();
+        const auto code = may_be_escape ? parse_number<unsigned>(text.substr(i + 1, 3), 8) : std::nullopt;
+        plain += code ? static_cast<char>(*code) : text[i];
+        if (code) i += 3;
     }
     return plain;
 }
@@ -40,7 +37,7 @@ LOCKSTEP_DECL std::vector<std::string> mount_points_below(std::string_view mount
         std::string point = detail::unescape_mount(line.substr(0, line.find(' ')));
         if (point.size() > above.size() && point.starts_with(above)) found.push_back(point.substr(above.size()));
     }
-    std::sort(found.begin(), found.end());
+    std::ranges::sort(found);
     found.erase(std::unique(found.begin(), found.end()), found.end());
     return found;
 }

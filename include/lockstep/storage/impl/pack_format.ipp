@@ -3,10 +3,12 @@
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/endian.hpp>
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/storage/pack_format.hpp>
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstring>
 
 namespace lockstep::storage::pack_format {
@@ -55,24 +57,15 @@ LOCKSTEP_DECL result<pack_header> decode_header(byte_view bytes) {
 }
 
 LOCKSTEP_DECL std::string pack_name(std::uint64_t number) {
-    static constexpr char digits[] = "0123456789abcdef";
-    std::string name = "pack-0000000000000000";
-    for (std::size_t i = 0; i < 16; ++i) name[20 - i] = digits[(number >> (4 * i)) & 15];
-    return name;
+    return "pack-" + lockstep::detail::hex_text(bytes_le(std::byteswap(number)));
 }
 
 LOCKSTEP_DECL std::string index_name(std::uint64_t number) { return pack_name(number) += detail::index_suffix; }
 
 LOCKSTEP_DECL std::optional<std::uint64_t> number_of_pack(std::string_view name) {
     if (name.size() != 21) return std::nullopt;
-    std::uint64_t number = 0;
-    for (const char c : name.substr(5)) {
-        const bool digit = c >= '0' && c <= '9';
-        if (!digit && (c < 'a' || c > 'f')) return std::nullopt;
-        number = number << 4 | static_cast<std::uint64_t>(digit ? c - '0' : c - 'a' + 10);
-    }
-    if (pack_name(number) != name) return std::nullopt;
-    return number;
+    const auto number = parse_number<std::uint64_t>(name.substr(5), 16);
+    return number && pack_name(*number) == name ? number : std::nullopt;
 }
 
 LOCKSTEP_DECL std::optional<std::uint64_t> number_of_index(std::string_view name) {

@@ -2,10 +2,12 @@
 
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/endian.hpp>
+#include <lockstep/base/parse_number.hpp>
 #include <lockstep/storage/wal_format.hpp>
 
 #include <algorithm>
 #include <array>
+#include <bit>
 
 namespace lockstep::storage::wal_format {
 
@@ -41,22 +43,13 @@ LOCKSTEP_DECL result<segment_header> decode_header(byte_view bytes) {
 }
 
 LOCKSTEP_DECL std::string segment_name(std::uint64_t sequence) {
-    static constexpr char digits[] = "0123456789abcdef";
-    std::string name = "wal-0000000000000000.log";
-    for (std::size_t i = 0; i < 16; ++i) name[19 - i] = digits[(sequence >> (4 * i)) & 15];
-    return name;
+    return "wal-" + lockstep::detail::hex_text(bytes_le(std::byteswap(sequence))) + ".log";
 }
 
 LOCKSTEP_DECL std::optional<std::uint64_t> sequence_of(std::string_view name) {
     if (name.size() != 24) return std::nullopt;
-    std::uint64_t sequence = 0;
-    for (const char c : name.substr(4, 16)) {
-        const bool digit = c >= '0' && c <= '9';
-        if (!digit && (c < 'a' || c > 'f')) return std::nullopt;
-        sequence = sequence << 4 | static_cast<std::uint64_t>(digit ? c - '0' : c - 'a' + 10);
-    }
-    if (segment_name(sequence) != name) return std::nullopt;
-    return sequence;
+    const auto sequence = parse_number<std::uint64_t>(name.substr(4, 16), 16);
+    return sequence && segment_name(*sequence) == name ? sequence : std::nullopt;
 }
 
 LOCKSTEP_DECL std::uint64_t batch_size(const log_batch& batch) noexcept {
