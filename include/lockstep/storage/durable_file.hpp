@@ -3,10 +3,10 @@
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
-#include <lockstep/base/checksum.hpp>
 #include <lockstep/base/endian.hpp>
 #include <lockstep/base/result.hpp>
 #include <lockstep/concepts/file_system.hpp>
+#include <lockstep/storage/file_head.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -45,10 +45,7 @@ result<byte_buffer> read_file(FileSystem& fs, typename FileSystem::directory& di
         bytes.resize(format::header_size + format::content_max);
     }
     if (bytes.size() < format::header_size) return make_error_code(errc::corrupt);
-    const byte_view all(bytes);
-    if (!equal(all.first(format::magic.size()), as_bytes(format::magic))) return make_error_code(errc::corrupt);
-    if (load_le<std::uint64_t>(bytes.data() + 8) != checksum(all.subspan(16))) return make_error_code(errc::corrupt);
-    if (load_le<std::uint32_t>(bytes.data() + 16) > format::version) return make_error_code(errc::newer_format);
+    LOCKSTEP_TRY(file_head::read(bytes, format::magic, format::version));
     if (load_le<std::uint32_t>(bytes.data() + 20) != bytes.size() - format::header_size) {
         return make_error_code(errc::corrupt);
     }
@@ -69,12 +66,9 @@ result<byte_buffer> read_file_retrying(FileSystem& fs, typename FileSystem::dire
 inline byte_buffer framed(byte_view content) {
     namespace format = durable_file_format;
     byte_buffer bytes(format::header_size + content.size());
-    const byte_view magic = as_bytes(format::magic);
-    std::copy(magic.begin(), magic.end(), bytes.begin());
-    store_le(bytes.data() + 16, format::version);
     store_le(bytes.data() + 20, static_cast<std::uint32_t>(content.size()));
     std::copy(content.begin(), content.end(), bytes.begin() + format::header_size);
-    store_le(bytes.data() + 8, checksum(byte_view(bytes).subspan(16)));
+    file_head::write(bytes, format::magic, format::version);
     return bytes;
 }
 

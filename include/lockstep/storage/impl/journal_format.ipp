@@ -2,6 +2,7 @@
 
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/endian.hpp>
+#include <lockstep/storage/file_head.hpp>
 #include <lockstep/storage/journal_format.hpp>
 
 #include <algorithm>
@@ -10,22 +11,14 @@ namespace lockstep::storage::journal_format {
 
 LOCKSTEP_DECL byte_buffer encode_header(std::uint64_t salt) {
     byte_buffer bytes(header_size);
-    const byte_view text = as_bytes(magic);
-    std::copy(text.begin(), text.end(), bytes.begin());
-    store_le(bytes.data() + 16, version);
     store_le(bytes.data() + 24, salt);
-    store_le(bytes.data() + 8, checksum(byte_view(bytes).subspan(16)));
+    file_head::write(bytes, magic, version);
     return bytes;
 }
 
 LOCKSTEP_DECL result<std::uint64_t> decode_header(byte_view bytes) {
     if (bytes.size() < header_size) return make_error_code(errc::corrupt);
-    bytes = bytes.first(header_size);
-    error_code error;
-    if (!equal(bytes.first(magic.size()), as_bytes(magic))) error = errc::corrupt;
-    else if (load_le<std::uint64_t>(bytes.data() + 8) != checksum(bytes.subspan(16))) error = errc::corrupt;
-    else if (load_le<std::uint32_t>(bytes.data() + 16) > version) error = errc::newer_format;
-    if (error) return error;
+    LOCKSTEP_TRY(file_head::read(bytes.first(header_size), magic, version));
     return load_le<std::uint64_t>(bytes.data() + 24);
 }
 

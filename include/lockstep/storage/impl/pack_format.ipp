@@ -4,30 +4,19 @@
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/endian.hpp>
 #include <lockstep/base/parse_number.hpp>
+#include <lockstep/storage/file_head.hpp>
 #include <lockstep/storage/pack_format.hpp>
 
 #include <algorithm>
-#include <array>
 #include <bit>
 #include <cstring>
 
 namespace lockstep::storage::pack_format {
 namespace detail {
 
-/// Writes the first 20 bytes, which packs and indexes share: magic, checksum of everything after it, version.
-inline void finish_head(byte_buffer& bytes, std::string_view text) {
-    const byte_view first = as_bytes(text);
-    std::copy(first.begin(), first.end(), bytes.begin());
-    store_le(bytes.data() + 16, version);
-    store_le(bytes.data() + 8, checksum(byte_view(bytes).subspan(16)));
-}
-
-inline error_code check_head(byte_view bytes, std::string_view text) noexcept {
-    if (!equal(bytes.first(text.size()), as_bytes(text))) return make_error_code(errc::corrupt);
-    if (load_le<std::uint64_t>(bytes.data() + 8) != checksum(bytes.subspan(16))) return make_error_code(errc::corrupt);
-    const auto found = load_le<std::uint32_t>(bytes.data() + 16);
-    if (found > version) return make_error_code(errc::newer_format);
-    return found == version ? error_code{} : make_error_code(errc::corrupt);
+inline error_code check_head(byte_view bytes, std::string_view text) {
+    const auto found = file_head::read(bytes, text, version);
+    return found && *found != version ? make_error_code(errc::corrupt) : found.error();
 }
 
 inline constexpr std::string_view index_suffix = ".index";
@@ -35,17 +24,14 @@ inline constexpr std::string_view index_suffix = ".index";
 }  // namespace detail
 
 LOCKSTEP_DECL std::uint64_t pack_seed(const pack_header& header) noexcept {
-    std::array<std::byte, 16> bytes;
-    store_le(bytes.data(), header.salt);
-    store_le(bytes.data() + 8, header.number);
-    return checksum(bytes);
+    return checksum(bytes_le(header.salt, header.number));
 }
 
 LOCKSTEP_DECL byte_buffer encode_header(const pack_header& header) {
     byte_buffer bytes(header_size);
     store_le(bytes.data() + 24, header.number);
     store_le(bytes.data() + 32, header.salt);
-    detail::finish_head(bytes, magic);
+    file_head::write(bytes, magic, version);
     return bytes;
 }
 
@@ -124,7 +110,7 @@ LOCKSTEP_DECL byte_buffer encode_index(const pack_index& index) {
         store_le(at + 36, entry.length);
         at += index_entry_size;
     }
-    detail::finish_head(bytes, index_magic);
+    file_head::write(bytes, index_magic, version);
     return bytes;
 }
 

@@ -3,6 +3,7 @@
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/endian.hpp>
 #include <lockstep/base/parse_number.hpp>
+#include <lockstep/storage/file_head.hpp>
 #include <lockstep/storage/wal_format.hpp>
 
 #include <algorithm>
@@ -12,33 +13,25 @@
 namespace lockstep::storage::wal_format {
 
 LOCKSTEP_DECL std::uint64_t segment_seed(const segment_header& header) noexcept {
-    std::array<std::byte, 16> bytes;
-    store_le(bytes.data(), header.salt);
-    store_le(bytes.data() + 8, header.sequence);
-    return checksum(bytes);
+    return checksum(bytes_le(header.salt, header.sequence));
 }
 
 LOCKSTEP_DECL byte_buffer encode_header(const segment_header& header) {
     byte_buffer bytes(header_size);
-    const byte_view text = as_bytes(magic);
-    std::copy(text.begin(), text.end(), bytes.begin());
-    store_le(bytes.data() + 16, version);
     store_le(bytes.data() + 20, std::uint32_t{header.is_reused});
     store_le(bytes.data() + 24, header.sequence);
     store_le(bytes.data() + 32, header.salt);
-    store_le(bytes.data() + 8, checksum(byte_view(bytes).subspan(16)));
+    file_head::write(bytes, magic, version);
     return bytes;
 }
 
 LOCKSTEP_DECL result<segment_header> decode_header(byte_view bytes) {
     if (bytes.size() < header_size) return make_error_code(errc::truncated);
     bytes = bytes.first(header_size);
-    if (!equal(bytes.first(magic.size()), as_bytes(magic))) return make_error_code(errc::corrupt);
-    if (load_le<std::uint64_t>(bytes.data() + 8) != checksum(bytes.subspan(16))) return make_error_code(errc::corrupt);
-    const auto format = load_le<std::uint32_t>(bytes.data() + 16);
-    if (format > version) return make_error_code(errc::newer_format);
-    if (format == 0) return make_error_code(errc::corrupt);
-    return segment_header{load_le<std::uint64_t>(bytes.data() + 24), load_le<std::uint64_t>(bytes.data() + 32), format,
+    const auto format = file_head::read(bytes, magic, version);
+    if (!format) return format.error();
+    if (*format == 0) return make_error_code(errc::corrupt);
+    return segment_header{load_le<std::uint64_t>(bytes.data() + 24), load_le<std::uint64_t>(bytes.data() + 32), *format,
                           load_le<std::uint32_t>(bytes.data() + 20) != 0};
 }
 
