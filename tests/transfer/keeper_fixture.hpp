@@ -90,7 +90,7 @@ public:
         told.add_roots = [this](content_roots& roots) { add_roots(roots); };
         told.collected = [this](const storage::collection_report&) { ++collections; };
         told.failed = [this](const storage_error&) { store_failed = true; };
-        told.logged_manifest = &logged_manifest;
+        told.logged_manifest = [](const raft::entry& e) { return logged_manifest_in({}, e); };
         told.cut_log = [this](log_index index) { compact.release(index, [this] { collect.log_was_cut(); }); };
         return told;
     }

@@ -174,9 +174,7 @@ private:
         bool waits = false;  ///< its removal has failed
     };
 
-    bool is_candidate(std::uint32_t pack) const noexcept {
-        return std::binary_search(candidates_.begin(), candidates_.end(), pack);
-    }
+    bool is_candidate(std::uint32_t pack) const noexcept { return std::ranges::binary_search(candidates_, pack); }
 
     chunk_table table_;
     std::map<std::uint32_t, pack_state> packs_;

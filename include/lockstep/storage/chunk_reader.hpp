@@ -6,6 +6,7 @@
 #include <lockstep/storage/chunk_table.hpp>
 #include <lockstep/storage/pack_format.hpp>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,9 +27,7 @@ struct located_chunks {
     std::size_t size() const noexcept { return items.size(); }
     bool found(std::size_t i) const noexcept { return items[i].pack != nullptr; }
     bool all_found() const noexcept {
-        for (const item& i : items)
-            if (!i.pack) return false;
-        return true;
+        return std::ranges::all_of(items, [](const item& i) { return i.pack != nullptr; });
     }
 
     std::string state_directory;

@@ -14,6 +14,7 @@
 #include <lockstep/storage/put_jobs.hpp>
 
 #include <deque>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <set>
@@ -354,10 +355,7 @@ private:
             queued_bytes_ -= call.bytes;
             answers.push_back({std::move(call.done), all ? storage_error{} : result.error});
         }
-        if (!again.empty()) {
-            for (put_call& later : waiting_) again.push_back(std::move(later));
-            waiting_.swap(again);
-        }
+        waiting_.insert(waiting_.begin(), std::move_iterator(again.begin()), std::move_iterator(again.end()));
         finish(std::move(answers));
     }
 
@@ -464,7 +462,8 @@ private:
         offload(rt_, lane::chunks, std::move(job), alive_.guard([this, pack](copied_chunks result) {
             busy_ = false;
             take(result.written);
-            for (const placed_chunk& chunk : result.written.durable) moved(pack, chunk);
+            for (const placed_chunk& chunk : result.written.durable)
+                if (catalog_.move(chunk, pack)) ++collection_->report.chunks_copied;
             for (const pack_entry& chunk : result.damaged) {
                 if (!catalog_.erase({chunk.hash, {pack, chunk.offset, chunk.length}})) continue;
                 sometimes(probe::damaged_chunk_forgotten);
@@ -475,11 +474,6 @@ private:
             if (result.written.error.code) return skip_pack(std::move(result.written.error));
             work();
         }));
-    }
-
-    void moved(std::uint32_t from, const placed_chunk& chunk) {
-        if (!catalog_.move(chunk, from)) return;
-        ++collection_->report.chunks_copied;
     }
 
     void remove(std::uint32_t pack) {

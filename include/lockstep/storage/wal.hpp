@@ -57,8 +57,8 @@ public:
         if (!dir) return !gone(dir.error());
         const auto items = fs.list(*dir);
         if (!items) return true;
-        return std::any_of(items->begin(), items->end(),
-                           [](const auto& item) { return wal_format::sequence_of(item.name).has_value(); });
+        return std::ranges::any_of(*items,
+                                   [](const auto& item) { return wal_format::sequence_of(item.name).has_value(); });
     }
 
     /// Precondition: called once, before all other calls.

@@ -54,8 +54,7 @@ public:
         auto missing = missing_of(*append);
         if (exchange_.is_disk_full()) {
             let_committed_pass(append->commit);
-            passed_ +=
-                std::erase_if(missing, [&](const missing_content& wanted) { return wanted.index <= append->commit; });
+            std::erase_if(missing, [&](const missing_content& wanted) { return wanted.index <= append->commit; });
         }
         auto& queue = queues_[m.from];
         if (missing.empty() && queue.empty()) return let_through_(std::move(m));
@@ -90,32 +89,11 @@ public:
     /// Call while the disk is full. Lets committed log entries through without their chunks. Waiting could deadlock,
     /// because the file removals that would free space may come later in the log. This is safe because a majority
     /// already stores each committed entry.
-    void let_committed_pass(log_index commit) {
-        for (auto& [from, queue] : queues_) {
-            for (const auto& w : queue)
-                for (missing_content& wanted : w->missing)
-                    if (wanted.index <= commit && !std::exchange(wanted.here, true)) {
-                        sometimes(probe::content_passed_for_want_of_room);
-                        ++passed_;
-                        exchange_.cancel(wanted.wish);
-                    }
-            release(from);
-        }
-    }
+    void let_committed_pass(log_index commit) { stop_waiting(commit, probe::content_passed_for_want_of_room); }
 
     /// Call after installing a snapshot at `index`. Queued log entries up to that index will not be applied, so they
     /// stop waiting for their chunks.
-    void covered(log_index index) {
-        for (auto& [from, queue] : queues_) {
-            for (const auto& w : queue)
-                for (missing_content& wanted : w->missing)
-                    if (wanted.index <= index && !std::exchange(wanted.here, true)) {
-                        sometimes(probe::waiting_content_covered);
-                        exchange_.cancel(wanted.wish);
-                    }
-            release(from);
-        }
-    }
+    void covered(log_index index) { stop_waiting(index, probe::waiting_content_covered); }
 
     /// Adds the manifests that queued appends reference, so that garbage collection keeps their chunks.
     void add_roots(std::vector<content_hash>& manifests) const {
@@ -142,8 +120,6 @@ public:
     }
 
     std::size_t waiting_bytes() const noexcept { return bytes_; }
-    /// How many log entries were let through without their chunks because the disk was full.
-    std::size_t passed() const noexcept { return passed_; }
     std::size_t waiting() const noexcept {
         std::size_t count = 0;
         for (const auto& [from, queue] : queues_) count += queue.size();
@@ -221,6 +197,19 @@ private:
         exchange_.hint(awaited, from, alive_.guard([this, rest = std::move(rest)] { pass(rest); }));
     }
 
+    /// Lets the log entries up to `last` pass without their chunks.
+    void stop_waiting(log_index last, probe cause) {
+        for (auto& [from, queue] : queues_) {
+            for (const auto& w : queue)
+                for (missing_content& wanted : w->missing)
+                    if (wanted.index <= last && !std::exchange(wanted.here, true)) {
+                        sometimes(cause);
+                        exchange_.cancel(wanted.wish);
+                    }
+            release(from);
+        }
+    }
+
     /// Drops queued appends of earlier terms. The new leader sends the entries of its own log.
     void forget_before(term now) {
         const std::size_t waited = bytes_;
@@ -260,7 +249,6 @@ private:
     const folder::tree_part part_;
     std::map<node_id, std::deque<std::shared_ptr<waiting_message>>> queues_;
     std::size_t bytes_ = 0;
-    std::size_t passed_ = 0;
     log_index highest_commit_;
     std::size_t fruitless_terms_ = 0;  ///< terms that have ended with waiting appends since the last commit
     log_position excused_for_;         ///< the commit index and the term of the last append

@@ -54,6 +54,5 @@ inline result<std::optional<content_hash>> logged_manifest_in(const folder::tree
     const auto command = decode_command(e.data);
     return command && part.contains(command->path) ? std::optional(sha256(command->content.view())) : std::nullopt;
 }
-inline result<std::optional<content_hash>> logged_manifest(const raft::entry& e) { return logged_manifest_in({}, e); }
 
 }  // namespace lockstep
