@@ -170,7 +170,7 @@ private:
 
     template <class F>
     auto guarded(F f) {
-        return [alive = std::weak_ptr<int>(alive_), f = std::move(f)] {
+        return [alive = std::weak_ptr<int>(alive_), f = std::move(f)]() mutable {
             if (alive.lock()) f();
         };
     }
@@ -344,9 +344,7 @@ private:
     }
 
     void post_hints(std::vector<hint> hints) {
-        rt_.post([this, alive = std::weak_ptr<int>(alive_), hints = std::move(hints)]() mutable {
-            if (alive.lock()) callbacks_.hints(std::move(hints));
-        });
+        rt_.post(guarded([this, hints = std::move(hints)]() mutable { callbacks_.hints(std::move(hints)); }));
     }
 
     void check_sharing(const std::string& path, const directory& dir) {
@@ -377,9 +375,7 @@ private:
         arm_poll();
     }
     void tell(std::string problem) {
-        rt_.post([this, alive = std::weak_ptr<int>(alive_), problem = std::move(problem)]() mutable {
-            if (alive.lock()) callbacks_.problem(std::move(problem));
-        });
+        rt_.post(guarded([this, text = std::move(problem)]() mutable { callbacks_.problem(std::move(text)); }));
     }
     void arm_poll() {
         poll_timer_ = rt_.schedule(rt_.now() + options_.poll_interval, guarded([this] {

@@ -115,8 +115,7 @@ LOCKSTEP_DECL void lane_worker::halt() {
 LOCKSTEP_DECL void lane_worker::join() {
     if (thread_.joinable()) thread_.join();
     // Destroying a job may add another one. Move the queue first, so that it does not change while it is cleared.
-    const std::deque<work> dropped = std::move(queue_);
-    queue_.clear();
+    const std::deque<work> dropped = std::exchange(queue_, {});
 }
 
 LOCKSTEP_DECL void lane_worker::run() {
@@ -160,8 +159,7 @@ LOCKSTEP_DECL void asio_runtime::stop() {
     timer_.cancel();
     // Destroying a task may cancel other timers.
     due_.clear();
-    const std::map<timer_key, task> dropped = std::move(timers_);
-    timers_.clear();
+    const std::map<timer_key, task> dropped = std::exchange(timers_, {});
     context_.stop();
 }
 

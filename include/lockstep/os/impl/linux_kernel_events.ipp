@@ -40,15 +40,10 @@ inline error_code watch_error(int error) noexcept {
     }
 }
 
-inline kernel_event event_without_watch(event_kind kind) {
-    kernel_event event;
-    event.watch = -1;
-    event.kind = kind;
-    return event;
-}
+inline kernel_event event_without_watch(event_kind kind) { return {.watch = -1, .kind = kind, .name = {}}; }
 
 /// Converts an inotify event. If several bits of its mask are set, the first one in `kinds` counts.
-inline bool translate(const inotify_event& from, const char* name, kernel_event& to) {
+inline std::optional<kernel_event> translate(const inotify_event& from, const char* name) {
     static constexpr struct {
         std::uint32_t bit;
         event_kind kind;
@@ -60,14 +55,13 @@ inline bool translate(const inotify_event& from, const char* name, kernel_event&
                  {IN_DELETE_SELF, event_kind::self_removed}, {IN_MOVE_SELF, event_kind::self_moved}};
     for (const auto& known : kinds) {
         if ((from.mask & known.bit) == 0) continue;
-        to.watch = from.wd;
-        to.kind = known.kind;
-        to.is_directory = (from.mask & IN_ISDIR) != 0;
-        to.cookie = from.cookie;
-        to.name = from.len > 0 ? std::string(name) : std::string{};
-        return true;
+        return kernel_event{.watch = from.wd,
+                            .kind = known.kind,
+                            .is_directory = (from.mask & IN_ISDIR) != 0,
+                            .cookie = from.cookie,
+                            .name = from.len > 0 ? name : ""};
     }
-    return false;
+    return std::nullopt;
 }
 
 }  // namespace detail
@@ -175,8 +169,7 @@ LOCKSTEP_LAZY_DECL std::vector<kernel_event> linux_kernel_events::read() {
     for (ssize_t at = 0; at < got;) {
         inotify_event head;
         std::memcpy(&head, buffer + at, sizeof head);
-        kernel_event event;
-        if (detail::translate(head, buffer + at + sizeof head, event)) events.push_back(std::move(event));
+        if (auto event = detail::translate(head, buffer + at + sizeof head)) events.push_back(std::move(*event));
         at += static_cast<ssize_t>(sizeof head + head.len);
     }
     wait();

@@ -184,6 +184,13 @@ result<> set_modified(std::int64_t ns, Set set, Status status) {
     return done(set(times.data()));
 }
 
+/// The same for an open file or directory.
+inline result<> set_modified(int fd, std::int64_t ns) {
+    return set_modified(
+        ns, [fd](const timespec* times) { return ::futimens(fd, times); },
+        [fd](struct stat& found) { return ::fstat(fd, &found); });
+}
+
 enum class sync_scope : std::uint8_t { data, all };
 
 inline result<> sync(int fd, [[maybe_unused]] sync_scope scope) {

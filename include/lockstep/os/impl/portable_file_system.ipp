@@ -160,10 +160,7 @@ LOCKSTEP_DECL result<> portable_file_system::set_directory_mode_at(const directo
 }
 
 LOCKSTEP_DECL result<> portable_file_system::set_mtime(const directory& dir, std::int64_t ns) {
-    const int fd = dir.native_handle();
-    return detail::set_modified(
-        ns, [fd](const timespec* times) { return ::futimens(fd, times); },
-        [fd](struct stat& found) { return ::fstat(fd, &found); });
+    return detail::set_modified(dir.native_handle(), ns);
 }
 
 LOCKSTEP_DECL result<> portable_file_system::set_symlink_mtime(const directory& dir, std::string_view name,

@@ -13,16 +13,20 @@ namespace detail {
 /// The most that Linux reads or writes in one call.
 inline constexpr std::size_t transfer_max = 0x7ffff000;
 
+inline int open_with(int dir, const char* name, int flags) noexcept {
+    return retry_interrupted([&] { return ::openat(dir, name, flags | file_flags, 0600); });
+}
+
 /// Opens an existing file or creates it. Sets `created` if it is new.
 inline int open_or_create(int dir, const char* name, bool& created) noexcept {
     // Other programs may create and remove the file between the two calls, but not many times in a row.
     constexpr int attempts = 64;
     for (int i = 0; i < attempts; ++i) {
         created = true;
-        int fd = retry_interrupted([&] { return ::openat(dir, name, O_RDWR | O_CREAT | O_EXCL | file_flags, 0600); });
+        int fd = open_with(dir, name, O_RDWR | O_CREAT | O_EXCL);
         if (fd >= 0 || errno != EEXIST) return fd;
         created = false;
-        fd = retry_interrupted([&] { return ::openat(dir, name, O_RDWR | file_flags); });
+        fd = open_with(dir, name, O_RDWR);
         if (fd >= 0 || errno != ENOENT) return fd;
     }
     return -1;
@@ -35,20 +39,12 @@ portable_file_system::open_file(const directory& dir, std::string_view name, ope
     const detail::c_name n(name);
     if (!n) return n.error();
     const int at = dir.native_handle();
-    bool created = false;
+    bool created = how == open_mode::create_new;
     descriptor fd;
     switch (how) {
-        case open_mode::read:
-            fd.reset(detail::retry_interrupted([&] { return ::openat(at, n.get(), O_RDONLY | detail::file_flags); }));
-            break;
-        case open_mode::read_write:
-            fd.reset(detail::retry_interrupted([&] { return ::openat(at, n.get(), O_RDWR | detail::file_flags); }));
-            break;
-        case open_mode::create_new:
-            fd.reset(detail::retry_interrupted(
-                [&] { return ::openat(at, n.get(), O_RDWR | O_CREAT | O_EXCL | detail::file_flags, 0600); }));
-            created = true;
-            break;
+        case open_mode::read: fd.reset(detail::open_with(at, n.get(), O_RDONLY)); break;
+        case open_mode::read_write: fd.reset(detail::open_with(at, n.get(), O_RDWR)); break;
+        case open_mode::create_new: fd.reset(detail::open_with(at, n.get(), O_RDWR | O_CREAT | O_EXCL)); break;
         case open_mode::create_or_open: fd.reset(detail::open_or_create(at, n.get(), created)); break;
     }
     if (!fd) return file_error(errno);
@@ -119,10 +115,7 @@ LOCKSTEP_DECL result<> portable_file_system::set_mode(file& f, std::uint32_t mod
 }
 
 LOCKSTEP_DECL result<> portable_file_system::set_mtime(file& f, std::int64_t ns) {
-    const int fd = f.native_handle();
-    return detail::set_modified(
-        ns, [fd](const timespec* times) { return ::futimens(fd, times); },
-        [fd](struct stat& found) { return ::fstat(fd, &found); });
+    return detail::set_modified(f.native_handle(), ns);
 }
 
 LOCKSTEP_DECL result<portable_file_system::lock> portable_file_system::lock_file(const directory& dir,
