@@ -34,11 +34,17 @@ inline request_target split_target(const http_request& asked) {
 
 inline bool is_probe(const std::string& path) { return path == "/healthz" || path == "/readyz"; }
 
+inline admin_answer ok_answer() { return {http_status::ok, R"({"ok":true})"}; }
+
+inline admin_answer busy_answer() {
+    return admin_answer::failure(http_status::service_unavailable, "the node is busy: try again");
+}
+
 inline admin_answer bad_request(const std::string& why) { return admin_answer::failure(http_status::bad_request, why); }
 
 /// The answer of /healthz or /readyz. `awaited` ends the sentence "this node waits for …", or is empty.
 inline admin_answer probe_answer(const std::string& awaited) {
-    if (awaited.empty()) return {http_status::ok, R"({"ok":true})"};
+    if (awaited.empty()) return ok_answer();
     return admin_answer::failure(http_status::service_unavailable, "waiting for " + awaited);
 }
 

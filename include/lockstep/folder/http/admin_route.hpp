@@ -1,7 +1,7 @@
 // Describes a route of the directory's admin server.
 #pragma once
 
-#include <lockstep/admin/admin_answer.hpp>
+#include <lockstep/admin/admin_request.hpp>
 #include <lockstep/folder/http/query.hpp>
 #include <lockstep/folder/http/status_json.hpp>
 

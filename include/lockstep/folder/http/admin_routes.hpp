@@ -35,13 +35,12 @@ namespace lockstep::detail {
 class admin_routes {
 public:
     using reaction = admin_reaction;
-    static constexpr std::uint64_t timeout_ms_max = request_parameters::timeout_ms_max;
 
     explicit admin_routes(admin_hooks hooks) : hooks_(std::move(hooks)) {
         *history_ = {hooks_.history, hooks_.directory};
         add(history_routes(history_));
         add(tree_routes(history_));
-        add(event_routes(history_));
+        routes_.push_back(event_route(history_));
         routes_.push_back(base_route(history_));
         routes_.push_back(untrack_route(hooks_));
         routes_.push_back(release_route(hooks_));
@@ -198,7 +197,7 @@ private:
     reaction barrier(const std::string& parameters, const std::string& body) {
         request_parameters given;
         if (!given.read(parameters, body, {"timeout_ms", "all", "readers", "path", "search"}) ||
-            given.timeout_ms > timeout_ms_max)
+            given.timeout_ms > request_parameters::timeout_ms_max)
             return bad_request(
                 "timeout_ms must be a number of milliseconds, and all and readers must be true or false");
         if (given.path.size() > 1 && given.path.ends_with('/')) given.path.pop_back();

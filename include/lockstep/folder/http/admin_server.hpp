@@ -26,7 +26,7 @@ public:
     static constexpr std::size_t connections_max = detail::http_server::connections_max;
     /// Less than connections_max, so that /status still answers when many scripts wait for barriers.
     static constexpr std::size_t barriers_max = detail::admin_connections::waits_max;
-    static constexpr std::uint64_t timeout_ms_max = detail::admin_routes::timeout_ms_max;
+    static constexpr std::uint64_t timeout_ms_max = detail::request_parameters::timeout_ms_max;
 
     admin_server(boost::asio::io_context& context, admin_hooks hooks)
         : routes_(std::make_shared<detail::admin_routes>(std::move(hooks))),

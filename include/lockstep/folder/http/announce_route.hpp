@@ -29,14 +29,14 @@ inline admin_route announce_route(const admin_hooks& hooks) {
             const auto mode = given.number("mode", 0), disk_mode = given.number("disk_mode", 0);
             const auto real = accounts_in(given.text("real")), on_disk = accounts_in(given.text("on_disk"));
             if (!mode || !disk_mode || *mode > 0777 || *disk_mode > 0777 || !real || !on_disk)
-                return admin_answer::failure(http_status::bad_request, "these are no rights of a path");
+                return bad_request("these are no rights of a path");
             rights = {static_cast<std::uint32_t>(*mode), *real, static_cast<std::uint32_t>(*disk_mode), *on_disk};
         }
         const result<> taken = hooks.announce_rights(given.path(), std::move(rights));
-        if (taken) return admin_answer{http_status::ok, R"({"ok":true})"};
+        if (taken) return ok_answer();
         if (taken.error() == errc::already_exists)
             return admin_answer::failure(http_status::conflict, "the directory has these rights on this disk already");
-        return admin_answer::failure(http_status::service_unavailable, "the node is busy: try again");
+        return busy_answer();
     };
     return {"/announce-rights",
             http_verb::post,

@@ -66,10 +66,7 @@ inline void find_base(const shared_history& source, past_entry copy, answer_take
 }
 
 inline admin_route base_route(const shared_history& source) {
-    return history_route(source, "/base", http_verb::get, {"path"},
-                         [](const shared_history& from, const query& given, const http_request&) {
-                             return with_entry(from, given, find_base);
-                         });
+    return entry_route<find_base>(source, "/base", {"path"});
 }
 
 }  // namespace lockstep::detail

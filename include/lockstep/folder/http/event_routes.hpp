@@ -116,7 +116,7 @@ inline admin_reaction get_events(const shared_history& source, const query& give
     const std::string_view resumed = asked["Last-Event-ID"];
     const auto after =
         resumed.empty() ? given.number("after", range.newest.value) : parse_number<std::uint64_t>(resumed);
-    if (!after) return admin_answer::failure(http_status::bad_request, "after and Last-Event-ID must be an index");
+    if (!after) return bad_request("after and Last-Event-ID must be an index");
     if (*after < range.oldest.value) return source->refusal(history::refusal::too_old);
     const bool tells_position = std::string_view(asked["Accept"]).contains("text/event-stream");
     if (*after <= range.newest.value) return events_answer(source, log_index(*after), given.path(), tells_position);
@@ -128,10 +128,8 @@ inline admin_reaction get_events(const shared_history& source, const query& give
     });
 }
 
-inline std::vector<admin_route> event_routes(const shared_history& source) {
-    std::vector<admin_route> routes;
-    routes.push_back(history_route(source, "/events", http_verb::get, {"after", "path"}, get_events));
-    return routes;
+inline admin_route event_route(const shared_history& source) {
+    return history_route(source, "/events", http_verb::get, {"after", "path"}, get_events);
 }
 
 }  // namespace lockstep::detail

@@ -59,10 +59,9 @@ struct log_listing : std::enable_shared_from_this<log_listing> {
 
 inline admin_reaction get_log(const shared_history& source, const query& given, const http_request&) {
     const auto before = given.number("before", UINT64_MAX), limit = given.number("limit", UINT64_MAX);
-    if (!before || !limit)
-        return admin_answer::failure(http_status::bad_request, "before must be an index, and limit a number");
+    if (!before || !limit) return bad_request("before must be an index, and limit a number");
     const std::string names = given.text("names");
-    if (!names.empty() && names != "all") return admin_answer::failure(http_status::bad_request, "names must be all");
+    if (!names.empty() && names != "all") return bad_request("names must be all");
     const auto listing = std::make_shared<log_listing>();
     listing->source = source;
     listing->wanted = {.path = given.path(), .before = log_index(*before)};
@@ -81,9 +80,8 @@ inline admin_reaction get_log(const shared_history& source, const query& given, 
 }
 
 inline admin_reaction post_trim(const shared_history& source, const query&, const http_request&) {
-    return plain_wait([source](answer_taker answer) {
-        source->reader->trim([send = std::move(answer)] { send({http_status::ok, R"({"ok":true})"}); });
-    });
+    return plain_wait(
+        [source](answer_taker answer) { source->reader->trim([send = std::move(answer)] { send(ok_answer()); }); });
 }
 
 inline admin_answer answer_to_purge(const history::purge_result& ended) {
@@ -107,8 +105,7 @@ inline admin_reaction post_purge(const shared_history& source, const query& give
     const auto timeout_ms = given.number("timeout_ms", usual_ms);
     // A path that was forgotten must not mean all paths.
     if (given.path().empty() || !timeout_ms || *timeout_ms > longest_ms)
-        return admin_answer::failure(http_status::bad_request,
-                                     "path is required, and timeout_ms must be a number of milliseconds");
+        return bad_request("path is required, and timeout_ms must be a number of milliseconds");
     const duration timeout = std::chrono::milliseconds(*timeout_ms);
     return plain_wait([source, path = given.path(), timeout](answer_taker answer) {
         source->reader->purge(path, timeout, [send = std::move(answer)](const history::purge_result& ended) {

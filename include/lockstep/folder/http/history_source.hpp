@@ -27,8 +27,7 @@ struct history_source {
     /// `silent` is that of a past_content.
     admin_answer refusal(history::refusal why, const std::vector<node_id>& silent = {}) const {
         using history::refusal;
-        if (!reader || why == refusal::busy)
-            return admin_answer::failure(http_status::service_unavailable, "the node is busy: try again");
+        if (!reader || why == refusal::busy) return busy_answer();
         const history::extent range = reader->range();
         if (why == refusal::not_yet)
             return admin_answer::failure(http_status::not_found,

@@ -121,12 +121,11 @@ private:
         lock_options wanted{given.text("name")};
         wanted.path = given.path();
         if (!folder::valid_lock_name(wanted.name))
-            return admin_answer::failure(http_status::bad_request,
-                                         "name must have 1 to 255 bytes, and no control characters");
+            return bad_request("name must have 1 to 255 bytes, and no control characters");
         if (!read_time(given.text("ttl_ms"), wanted.ttl) || !folder::valid_lock_ttl(wanted.ttl))
-            return admin_answer::failure(http_status::bad_request, "ttl_ms must be a number from 2000 to 3600000");
+            return bad_request("ttl_ms must be a number from 2000 to 3600000");
         if (!read_time(given.text("timeout_ms"), wanted.timeout))
-            return admin_answer::failure(http_status::bad_request, "timeout_ms must be a number of milliseconds");
+            return bad_request("timeout_ms must be a number of milliseconds");
         return {.takes_over = [this, locks, wanted, tells_edits](admin_stream socket) {
             const auto connection = std::make_shared<lock_connection>(std::move(socket), *locks, tells_edits);
             open_.remove_if([](const auto& former) { return former.expired(); });
@@ -142,7 +141,7 @@ private:
 inline std::vector<admin_route> holder_routes(lock_service* locks) {
     const auto unlock = [locks](const query& given, const http_request&) {
         const auto fence = given.number("fence", 0);
-        if (!fence) return admin_answer::failure(http_status::bad_request, "fence must be a number");
+        if (!fence) return bad_request("fence must be a number");
         const std::string refusal = locks->evict(given.text("name"), *fence);
         if (!refusal.empty()) return admin_answer::failure(http_status::conflict, refusal);
         return admin_answer{http_status::ok, "{}"};

@@ -34,10 +34,8 @@ namespace detail {
 inline admin_reaction begin_edit(const std::shared_ptr<page_editor>& editor, page_edit::what kind, const query& given) {
     const auto at = parse_number<std::uint64_t>(given.text("at")),
                seen = parse_number<std::uint64_t>(given.text("seen"));
-    if (given.path().empty() || !seen)
-        return admin_answer::failure(http_status::bad_request, "path is required, and seen must be an index");
-    if (kind == page_edit::what::restore && !at)
-        return admin_answer::failure(http_status::bad_request, "at must be an index");
+    if (given.path().empty() || !seen) return bad_request("path is required, and seen must be an index");
+    if (kind == page_edit::what::restore && !at) return bad_request("at must be an index");
     const page_edit edit{kind, given.path(), log_index(at.value_or(0)), log_index(*seen)};
     return admin_wait([editor, edit](answer_taker answer) {
         (*editor)(edit, [send = std::move(answer)](const page_edit_result& ended) {
@@ -57,8 +55,7 @@ inline std::vector<admin_route> page_edit_routes(page_editor edit) {
     auto resolve = [editor](const query& given, const http_request&) -> admin_reaction {
         const std::string keep = given.text("keep");
         if (keep == "merged") return begin_edit(editor, what::merge, given);
-        if (keep != "copy" && keep != "original")
-            return admin_answer::failure(http_status::bad_request, "keep must be copy, original or merged");
+        if (keep != "copy" && keep != "original") return bad_request("keep must be copy, original or merged");
         return begin_edit(editor, keep == "copy" ? what::keep_copy : what::keep_original, given);
     };
     constexpr auto session = admin_route::access::session;

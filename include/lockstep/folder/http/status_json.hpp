@@ -19,6 +19,10 @@
 namespace lockstep {
 namespace detail {
 
+inline boost::json::value or_null(std::optional<std::uint64_t> number) {
+    return number ? boost::json::value(*number) : boost::json::value();
+}
+
 inline boost::json::array to_json_array(const named_paths& paths) {
     boost::json::array out;
     for (const auto& skipped : paths.first)
@@ -40,28 +44,25 @@ inline boost::json::array to_json_array(const std::vector<conflict_copy>& copies
 
 inline boost::json::array to_json_array(const std::vector<transfer_status>& transfers) {
     boost::json::array out;
-    for (const auto& one : transfers) {
-        boost::json::object fields{
-            {"path", json_text(one.path)}, {"what", one.what}, {"bytes", one.bytes}, {"done", one.done},
-            {"arrived", one.arrived},      {"rate", one.rate}, {"left_ms", nullptr}};
-        if (const auto left = one.left_ms()) fields["left_ms"] = *left;
-        out.emplace_back(std::move(fields));
-    }
+    for (const auto& one : transfers)
+        out.push_back(boost::json::object{{"path", json_text(one.path)},
+                                          {"what", one.what},
+                                          {"bytes", one.bytes},
+                                          {"done", one.done},
+                                          {"arrived", one.arrived},
+                                          {"rate", one.rate},
+                                          {"left_ms", or_null(one.left_ms())}});
     return out;
 }
 
 inline boost::json::array to_json_array(const std::vector<work_status>& progress) {
     boost::json::array out;
-    for (const auto& one : progress) {
-        boost::json::object fields{{"what", to_string(one.kind)},
-                                   {"bytes", nullptr},
-                                   {"done", one.done},
-                                   {"rate", one.rate},
-                                   {"left_ms", nullptr}};
-        if (one.bytes) fields["bytes"] = *one.bytes;
-        if (one.left_ms) fields["left_ms"] = *one.left_ms;
-        out.emplace_back(std::move(fields));
-    }
+    for (const auto& one : progress)
+        out.push_back(boost::json::object{{"what", to_string(one.kind)},
+                                          {"bytes", or_null(one.bytes)},
+                                          {"done", one.done},
+                                          {"rate", one.rate},
+                                          {"left_ms", or_null(one.left_ms)}});
     return out;
 }
 
@@ -130,7 +131,7 @@ inline std::string to_json(const node_status& s) {
         {"history_bytes", s.history_bytes},
         {"tree_bytes", s.tree_bytes},
         {"spare_bytes", s.spare_bytes},
-        {"spare_max", nullptr},
+        {"spare_max", detail::or_null(s.spare_max)},
         {"thin_files", s.thin_files},
         {"thin_bytes", s.thin_bytes},
         {"kept_files", s.kept_files},
@@ -194,7 +195,6 @@ inline std::string to_json(const node_status& s) {
         {"xattrs", s.xattrs},
         {"hide_conflicts", s.hide_conflicts},
     };
-    if (s.spare_max) out["spare_max"] = *s.spare_max;
     return boost::json::serialize(out);
 }
 

@@ -31,10 +31,9 @@ inline admin_reaction with_entry(const shared_history& source, const query& give
     if (const auto index = parse_number<std::uint64_t>(when)) at.index = log_index(*index);
     else at.time_ms = parse_rfc3339(when);
     if (!when.empty() && !at.index && !at.time_ms)
-        return admin_answer::failure(http_status::bad_request,
-                                     "at must be an index, or a time such as 2030-01-02T15:04:05Z");
+        return bad_request("at must be an index, or a time such as 2030-01-02T15:04:05Z");
     const auto levels = given.number("depth", UINT64_MAX);
-    if (!levels) return admin_answer::failure(http_status::bad_request, "depth must be a number");
+    if (!levels) return bad_request("depth must be a number");
     return plain_wait([source, at, path = given.path(), depth = *levels, answer_with](answer_taker answer) {
         auto found = [source, path, depth, answer_with, send = std::move(answer)](history::past_tree past) mutable {
             if (past.refused != history::refusal::none || !source->reader) return send(source->refusal(past.refused));
@@ -49,6 +48,15 @@ inline admin_reaction with_entry(const shared_history& source, const query& give
         };
         source->reader->tree_at(at, std::move(found));
     });
+}
+
+/// A route for the entry that with_entry() finds.
+template <entry_answerer AnswerWith>
+admin_route entry_route(const shared_history& source, std::string_view path, std::vector<std::string_view> parameters) {
+    const auto react = [](const shared_history& from, const query& given, const http_request&) {
+        return with_entry(from, given, AnswerWith);
+    };
+    return history_route(source, path, http_verb::get, std::move(parameters), react);
 }
 
 inline admin_answer tree_listing(past_entry top) {
@@ -98,8 +106,7 @@ inline admin_answer content_answer(const std::shared_ptr<content_stream>& stream
 
 inline void send_content(const shared_history& source, past_entry file, answer_taker answer) {
     if (file.tree.is_directory(file.id))
-        return answer(
-            admin_answer::failure(http_status::bad_request, (file.path.empty() ? "." : file.path) + " is a directory"));
+        return answer(bad_request((file.path.empty() ? "." : file.path) + " is a directory"));
     const folder::entry& entry = *file.tree.find(file.id);
     auto opened = [source, size = entry.size, taker = std::move(answer)](history::past_content content) mutable {
         if (content.refused != history::refusal::none) return taker(source->refusal(content.refused, content.silent));
@@ -114,43 +121,28 @@ inline void send_content(const shared_history& source, past_entry file, answer_t
     source->reader->open(entry, std::move(opened));
 }
 
-inline admin_reaction get_tree(const shared_history& source, const query& given, const http_request&) {
-    return with_entry(source, given, [](const shared_history&, past_entry top, answer_taker send) {
-        send(tree_listing(std::move(top)));
-    });
-}
+inline void send_tree(const shared_history&, past_entry top, answer_taker send) { send(tree_listing(std::move(top))); }
 
-inline admin_reaction get_conflicts(const shared_history& source, const query& given, const http_request&) {
-    return with_entry(source, given, [](const shared_history& from, past_entry top, answer_taker send) {
-        conflict_listing copies(from, tree_walk(std::move(top.tree), top.id, std::move(top.path), top.depth));
-        send(lines_answer([rest = std::move(copies)](piece_taker take) mutable { rest.read(std::move(take)); }));
-    });
-}
-
-inline admin_reaction get_file(const shared_history& source, const query& given, const http_request&) {
-    return with_entry(source, given, send_content);
+inline void send_conflicts(const shared_history& source, past_entry top, answer_taker send) {
+    conflict_listing copies(source, tree_walk(std::move(top.tree), top.id, std::move(top.path), top.depth));
+    send(lines_answer([rest = std::move(copies)](piece_taker take) mutable { rest.read(std::move(take)); }));
 }
 
 inline void confirm_copy(const shared_history& source, past_entry file, answer_taker answer) {
-    if (file.tree.is_directory(file.id))
-        return answer(admin_answer::failure(http_status::bad_request, "path must name a file"));
+    if (file.tree.is_directory(file.id)) return answer(bad_request("path must name a file"));
     auto opened = [source, send = std::move(answer)](const history::past_content& copy) {
-        if (copy.refused == history::refusal::none) send({http_status::ok, R"({"ok":true})"});
+        if (copy.refused == history::refusal::none) send(ok_answer());
         else send(source->refusal(copy.refused, copy.silent));
     };
     source->reader->open_copy(*file.tree.find(file.id), std::move(opened));
 }
 
-inline admin_reaction get_copy(const shared_history& source, const query& given, const http_request&) {
-    return with_entry(source, given, confirm_copy);
-}
-
 inline std::vector<admin_route> tree_routes(const shared_history& source) {
     std::vector<admin_route> routes;
-    routes.push_back(history_route(source, "/tree", http_verb::get, {"path", "at", "depth"}, get_tree));
-    routes.push_back(history_route(source, "/conflicts", http_verb::get, {"path"}, get_conflicts));
-    routes.push_back(history_route(source, "/file", http_verb::get, {"path", "at"}, get_file));
-    routes.push_back(history_route(source, "/copy", http_verb::get, {"path"}, get_copy));
+    routes.push_back(entry_route<send_tree>(source, "/tree", {"path", "at", "depth"}));
+    routes.push_back(entry_route<send_conflicts>(source, "/conflicts", {"path"}));
+    routes.push_back(entry_route<send_content>(source, "/file", {"path", "at"}));
+    routes.push_back(entry_route<confirm_copy>(source, "/copy", {"path"}));
     return routes;
 }
 

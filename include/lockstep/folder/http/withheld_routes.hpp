@@ -19,8 +19,7 @@ inline admin_route release_route(const admin_hooks& hooks) {
     auto react = [&hooks](const query& given, const http_request& asked) -> admin_reaction {
         if (!hooks.release) return admin_answer::failure(http_status::not_implemented, "this server releases no paths");
         // Ignoring a path in the body would release all paths.
-        if (!asked.body().empty())
-            return admin_answer::failure(http_status::bad_request, "/release takes no body: send ?path=PATH");
+        if (!asked.body().empty()) return bad_request("/release takes no body: send ?path=PATH");
         const result<std::size_t> count = hooks.release(given.path());
         if (!count) return not_scanned_yet();
         return admin_answer{http_status::ok, R"({"released":)" + std::to_string(*count) + "}"};
@@ -34,7 +33,7 @@ inline admin_route withhold_route(const admin_hooks& hooks) {
         if (!hooks.withhold)
             return admin_answer::failure(http_status::not_implemented, "this server withholds nothing");
         if (!hooks.withhold()) return not_scanned_yet();
-        return admin_answer{http_status::ok, R"({"ok":true})"};
+        return ok_answer();
     };
     return {"/withhold", http_verb::post, admin_route::access::socket, {}, std::move(react)};
 }

@@ -60,9 +60,8 @@ struct cluster {
 
     std::size_t size() const { return peers.size() + 1; }
     std::size_t count(standing wanted) const {
-        std::size_t count = 0;
-        for (const auto* peer : peers) count += standing_of(*peer) == wanted ? 1 : 0;
-        return count;
+        const auto of_peer = [](const object* peer) { return standing_of(*peer); };
+        return static_cast<std::size_t>(std::ranges::count(peers, wanted, of_peer));
     }
     std::vector<const object*> unreachable() const {
         std::vector<const object*> found = peers;
