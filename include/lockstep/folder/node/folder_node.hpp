@@ -19,7 +19,6 @@
 #include <lockstep/folder/node/parts/folder_taking.hpp>
 #include <lockstep/folder/node/parts/late_edit_guard.hpp>
 #include <lockstep/folder/node/parts/log_pace.hpp>
-#include <lockstep/folder/node/parts/server_options.hpp>
 #include <lockstep/folder/node/parts/spare_budget.hpp>
 #include <lockstep/folder/node/parts/spared_directory.hpp>
 #include <lockstep/folder/node/parts/top_keeper.hpp>
@@ -245,7 +244,6 @@ public:
         s.is_taking = directory_ && directory_->is_taking() && kind() != member_kind::witness;
         if (s.is_taking) s.warnings.push_back(detail::taking_text(replicates() ? mirror_->obstacle_to_taking() : ""));
         budget_.fill(s, tree_.spares().status());
-        detail::fill_server_options(s, options_);
         s.damaged = tree_.spares().damaged();
         s.unverified_bytes = tree_.spares().unverified_bytes();
         s.damages_found = tree_.spares().damage_found();

@@ -1,10 +1,9 @@
-// Checks and reports the options `owners`, `xattrs` and `hide_conflicts`.
+// Checks the options `owners` and `xattrs`.
 #pragma once
 
 #include <lockstep/cluster/member/start_result.hpp>
 #include <lockstep/concepts/metadata.hpp>
 #include <lockstep/folder/node/options.hpp>
-#include <lockstep/folder/node/status.hpp>
 
 #include <string>
 
@@ -24,12 +23,6 @@ start_result check_server_options([[maybe_unused]] FileSystem& fs, const node_op
         return {errc::unsupported, option + " needs a file system policy that stores metadata"};
     }
     return {};
-}
-
-inline void fill_server_options(node_status& s, const node_options& o) {
-    s.owners = o.owners;
-    s.xattrs = o.xattrs;
-    s.hide_conflicts = o.hide_conflicts;
 }
 
 }  // namespace lockstep::detail

@@ -55,6 +55,9 @@ public:
         s.blocked = peer_disks_.blocked(condition_.options.id, rt_.now());
         s.on_one_disk = single_disk_.holds_edits();
         if (s.on_one_disk) s.members.may_fail = std::min(s.members.may_fail, 0);
+        s.owners = condition_.options.owners;
+        s.xattrs = condition_.options.xattrs;
+        s.hide_conflicts = condition_.options.hide_conflicts;
         s.commands = commands_;
         s.conflicts = conflicts_;
         s.leader_changes = leader_changes_;

@@ -21,11 +21,6 @@ namespace lockstep {
 /// beginning of unwritable files and conflict copies.
 class status_changes {
 public:
-    /// Shorter problems are not reported.
-    static constexpr duration begins_after = detail::lasting_problems::begins_after;
-    /// A problem is over once it has been absent for this long. A file that cannot be replicated briefly disappears
-    /// from the node status during a rescan. That gap must not count as the end of the problem.
-    static constexpr duration ends_after = detail::lasting_problems::ends_after;
     /// A node that is silent for longer, and four round trips, counts as unreachable in any case.
     static constexpr duration silence_max = std::chrono::seconds(5);
 
@@ -33,7 +28,7 @@ public:
         see_peers(status, now);
         see_paths(status, now);
         see_conflicts(status, now);
-        if (status.barrier && status.barrier->age >= begins_after)
+        if (status.barrier && status.barrier->age >= detail::lasting_problems::begins_after)
             problems_.see("barrier", now,
                           {report::level::info, "a barrier is still waiting: " + status.barrier->missing},
                           "the waiting barrier has ended");
@@ -69,9 +64,11 @@ private:
         });
     }
 
+    /// A file that cannot be replicated briefly disappears from the node status during a rescan. That gap must not
+    /// count as the end of the problem: see lasting_problems::ends_after.
     void see_paths(const node_status& status, time_point now) {
         for (const auto& [path, why] : status.skipped.first) {
-            if (is_held(status, path)) continue;
+            if (std::ranges::contains(status.held.first, path, &skipped_path::path)) continue;
             const char* const trouble = why.starts_with(sync::stand_in_reason) ? ": " : " is not replicated: ";
             problems_.see("skipped " + path, now, {report::level::warning, path + trouble + why},
                           path + " is no longer skipped: it can be replicated, or was removed");
@@ -92,12 +89,6 @@ private:
             if (is_full || copy.age > conflict_copies::kept_for - std::chrono::minutes(1)) problems_.forget(key);
             else problems_.see(key, now, {}, "the conflict copy " + copy.path + " was renamed or removed");
         }
-    }
-
-    static bool is_held(const node_status& status, const std::string& path) {
-        for (const skipped_path& held : status.held.first)
-            if (held.path == path) return true;
-        return false;
     }
 
     detail::lasting_problems problems_;

@@ -10,8 +10,6 @@
 
 namespace lockstep {
 
-inline constexpr std::size_t unsent_files_named_max = named_paths::named_max;
-
 /// Lines for the log. `undecided` are the proposals of an edit_tracker, or null.
 template <file_system FileSystem, class Proposals>
 std::vector<std::string> describe_unsent_files(FileSystem& fs, const std::string& directory,
@@ -22,7 +20,7 @@ std::vector<std::string> describe_unsent_files(FileSystem& fs, const std::string
             search.add_known(proposal.command.path, detail::unsent_kind::changed, 0);
     // In the mount point of an absent disk, all files would seem removed.
     if (auto root = fs.open_directory(directory); root && fs.status_at(*root, sync::control_directory))
-        while (!search.is_done() && search.found() <= unsent_files_named_max) search.step(fs, *root);
+        while (!search.is_done() && search.found() <= named_paths::named_max) search.step(fs, *root);
     const named_paths paths = search.paths();
     std::vector<std::string> lines;
     for (const skipped_path& one : paths.first) lines.push_back(one.path + " has an edit that may be on no other node");

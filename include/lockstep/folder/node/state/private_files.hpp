@@ -33,7 +33,7 @@ enum class privacy_work : std::uint8_t {
 namespace detail {
 
 inline bool is_node_file(std::string_view name) {
-    return name == "lock" || std::ranges::find(node_file_names, name) != std::end(node_file_names);
+    return name == "lock" || std::ranges::contains(node_file_names, name);
 }
 
 /// `above` is empty for the top, and else the name of the subdirectory with a slash.
