@@ -22,7 +22,9 @@
 namespace lockstep::testing {
 
 template <class Fixture>
-class byte_streams_check {
+class byte_streams_check : conformance_suite<Fixture> {
+    using suite = conformance_suite<Fixture>;
+    using suite::expect, suite::fixture_, suite::failures_;
     using streams = typename Fixture::streams;
     using stream = typename streams::stream;
     using stream_ptr = std::shared_ptr<stream>;
@@ -31,7 +33,7 @@ class byte_streams_check {
 public:
     /// With `secure`, the tests connect with connect_secure(). Both machines must then have a key.
     explicit byte_streams_check(fixture_maker<Fixture> fixtures, bool secure = false)
-        : make_(std::move(fixtures)), secure_(secure) {}
+        : suite(std::move(fixtures)), secure_(secure) {}
     std::vector<std::string> run() {
         run("bytes arrive in order in both directions", [](auto& c) { c.exchange(); });
         run("a write of many buffers arrives completely", [](auto& c) { c.many_buffers(); });
@@ -52,17 +54,12 @@ private:
 
     template <class Check>
     void run(std::string name, Check check) {
-        name_ = std::move(name);
-        fixture_ = make_();
-        check(*this);
-        dialled_ = accepted_ = nullptr;
-        fixture_ = nullptr;
+        suite::with_fixture(std::move(name), [&] {
+            check(*this);
+            dialled_ = accepted_ = nullptr;
+        });
     }
 
-    bool expect(bool held, const char* what) {
-        if (!held) failures_.push_back(name_ + ": " + what);
-        return held;
-    }
     template <class Predicate>
     bool wait(Predicate p) {
         return fixture_->drive(p, patience);
@@ -251,11 +248,7 @@ private:
         fixture_->drive([&] { return false; }, moment);
     }
 
-    std::string name_;
-    std::vector<std::string> failures_;
-    fixture_maker<Fixture> make_;
     bool secure_;
-    std::unique_ptr<Fixture> fixture_;
     stream_ptr dialled_;
     stream_ptr accepted_;
 };

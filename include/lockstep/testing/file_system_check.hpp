@@ -14,9 +14,12 @@
 namespace lockstep::testing {
 
 template <class Fixture>
-class file_system_check {
+class file_system_check : protected conformance_suite<Fixture> {
 protected:
-    explicit file_system_check(fixture_maker<Fixture> fixtures) : make_(std::move(fixtures)) {}
+    using suite = conformance_suite<Fixture>;
+    using suite::expect, suite::fixture_, suite::failures_;
+
+    explicit file_system_check(fixture_maker<Fixture> fixtures) : suite(std::move(fixtures)) {}
 
     using fs_type = typename Fixture::file_system;
     static_assert(file_system<fs_type>);
@@ -25,26 +28,19 @@ protected:
 
     template <class Check>
     void run(std::string name, Check check) {
-        name_ = std::move(name);
-        fixture_ = make_();
-        {
+        suite::with_fixture(std::move(name), [&] {
             auto root = fs().open_directory(fixture_->root());
             if (expect(root.has_value(), "the fixture's directory cannot be opened")) {
                 root_ = std::make_unique<directory>(std::move(*root));
                 check();
             }
             root_ = nullptr;
-        }
-        fixture_ = nullptr;
+        });
     }
 
     fs_type& fs() { return fixture_->fs(); }
     directory& root() { return *root_; }
 
-    bool expect(bool held, const std::string& what) {
-        if (!held) failures_.push_back(name_ + ": " + what);
-        return held;
-    }
     template <class T>
     bool works(const result<T>& r, const std::string& what) {
         return expect(r.has_value(), what + " failed" + (r.has_value() ? "" : ": " + r.error().message()));
@@ -86,11 +82,7 @@ protected:
         return all;
     }
 
-    std::string name_;
-    fixture_maker<Fixture> make_;
-    std::unique_ptr<Fixture> fixture_;
     std::unique_ptr<directory> root_;
-    std::vector<std::string> failures_;
 };
 
 }  // namespace lockstep::testing

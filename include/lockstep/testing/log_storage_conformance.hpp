@@ -23,11 +23,13 @@
 namespace lockstep::testing {
 
 template <class Fixture>
-class log_storage_check {
+class log_storage_check : conformance_suite<Fixture> {
+    using suite = conformance_suite<Fixture>;
+    using suite::expect, suite::fixture_, suite::failures_;
     static_assert(log_storage<typename Fixture::storage>);
 
 public:
-    explicit log_storage_check(fixture_maker<Fixture> fixtures) : make_(std::move(fixtures)) {}
+    explicit log_storage_check(fixture_maker<Fixture> fixtures) : suite(std::move(fixtures)) {}
     std::vector<std::string> run() {
         run("a new log is empty", [](auto& c) { c.empty(); });
         run("appended records can be read", [](auto& c) { c.round_trip(); });
@@ -96,17 +98,10 @@ private:
 
     template <class Check>
     void run(std::string name, Check check) {
-        name_ = std::move(name);
         model_ = {};
-        fixture_ = make_();
-        check(*this);
-        fixture_ = nullptr;
+        suite::with_fixture(std::move(name), [&] { check(*this); });
     }
 
-    bool expect(bool held, const std::string& what) {
-        if (!held) failures_.push_back(name_ + ": " + what);
-        return held;
-    }
     auto& log() { return fixture_->log(); }
 
     static log_record record(std::uint64_t index, std::uint64_t term, std::string_view data = "data") {
@@ -407,11 +402,7 @@ private:
         }
     }
 
-    std::string name_;
     model model_;
-    fixture_maker<Fixture> make_;
-    std::unique_ptr<Fixture> fixture_;
-    std::vector<std::string> failures_;
 };
 
 template <class Fixture, class... Args>

@@ -24,11 +24,13 @@
 namespace lockstep::testing {
 
 template <class Fixture>
-class runtime_check {
+class runtime_check : conformance_suite<Fixture> {
+    using suite = conformance_suite<Fixture>;
+    using suite::expect, suite::fixture_, suite::failures_;
     static_assert(runtime<typename Fixture::runtime_type>);
 
 public:
-    explicit runtime_check(fixture_maker<Fixture> fixtures) : make_(std::move(fixtures)) {}
+    explicit runtime_check(fixture_maker<Fixture> fixtures) : suite(std::move(fixtures)) {}
     std::vector<std::string> run() {
         run("posted tasks run in order", [](auto& c) { c.posts(); });
         run("timers run in order of time", [](auto& c) { c.timers(); });
@@ -48,14 +50,7 @@ private:
 
     template <class Check>
     void run(std::string name, Check check) {
-        name_ = std::move(name);
-        fixture_ = make_();
-        check(*this);
-        fixture_ = nullptr;
-    }
-    bool expect(bool held, const char* what) {
-        if (!held) failures_.push_back(name_ + ": " + what);
-        return held;
+        suite::with_fixture(std::move(name), [&] { check(*this); });
     }
     template <class Predicate>
     bool wait(Predicate p) {
@@ -159,11 +154,6 @@ private:
         expect(!ran, "a task ran after the runtime stopped");
         expect(held.use_count() == 2, "a task was not destroyed");  // only `held` and `callback` remain
     }
-
-    fixture_maker<Fixture> make_;
-    std::unique_ptr<Fixture> fixture_;
-    std::string name_;
-    std::vector<std::string> failures_;
 };
 
 /// Runs all tests and returns the failures.

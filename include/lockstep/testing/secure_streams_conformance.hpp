@@ -17,13 +17,15 @@
 namespace lockstep::testing {
 
 template <class Fixture>
-class secure_streams_check {
+class secure_streams_check : conformance_suite<Fixture> {
+    using suite = conformance_suite<Fixture>;
+    using suite::expect, suite::fixture_, suite::failures_, suite::make_;
     using streams = typename Fixture::streams;
     using stream_ptr = std::shared_ptr<typename streams::stream>;
     static_assert(secure_streams<streams>);
 
 public:
-    explicit secure_streams_check(fixture_maker<Fixture> fixtures) : make_(std::move(fixtures)) {}
+    explicit secure_streams_check(fixture_maker<Fixture> fixtures) : suite(std::move(fixtures)) {}
     std::vector<std::string> run() {
         run_byte_streams("clear streams between machines with keys: ", false);
         run_byte_streams("secure streams: ", true);
@@ -52,17 +54,12 @@ private:
 
     template <class Check>
     void run(std::string name, Check check) {
-        name_ = std::move(name);
-        fixture_ = make_();
-        check(*this);
-        dialled_.reset();
-        accepted_ = nullptr;
-        read_.reset();
-        fixture_ = nullptr;
-    }
-    bool expect(bool held, const char* what) {
-        if (!held) failures_.push_back(name_ + ": " + what);
-        return held;
+        suite::with_fixture(std::move(name), [&] {
+            check(*this);
+            dialled_.reset();
+            accepted_ = nullptr;
+            read_.reset();
+        });
     }
 
     /// The listener reads once, and closes a stream that starts like TLS, as a transport does.
@@ -111,10 +108,6 @@ private:
         expect(!dialled_->has_value() && dialled_->error() == errc::end_of_stream, "the error is not end_of_stream");
     }
 
-    std::string name_;
-    std::vector<std::string> failures_;
-    fixture_maker<Fixture> make_;
-    std::unique_ptr<Fixture> fixture_;
     std::optional<result<stream_ptr>> dialled_;
     stream_ptr accepted_;
     std::array<std::byte, 16> buffer_{};
