@@ -211,33 +211,23 @@ add_library(lockstep_tls_compiled STATIC ${PROJECT_BINARY_DIR}/generated/tls.cpp
 target_link_libraries(lockstep_tls_compiled PUBLIC lockstep_compiled lockstep::tls PRIVATE lockstep_warnings)
 
 # What the compiled targets are for a user, for tests and examples. The benchmarks compile an optimised copy.
-file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp @ONLY
-    CONTENT "#include <lockstep/cluster/embed/impl/standard_cluster.ipp>\n")
-add_library(lockstep_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp)
-target_compile_definitions(lockstep_standard_cluster INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_LOG_READER)
-target_link_libraries(lockstep_standard_cluster PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
+# add_compiled_part(NAME BODY BASE_TARGET SCOPE MACRO...) defines lockstep_NAME.
+function(add_compiled_part name body base)
+    set(source ${PROJECT_BINARY_DIR}/generated/${name}.cpp)
+    file(CONFIGURE OUTPUT ${source} @ONLY CONTENT "#include <lockstep/cluster/${body}.ipp>\n")
+    add_library(lockstep_${name} STATIC ${source})
+    target_compile_definitions(lockstep_${name} ${ARGN})
+    target_link_libraries(lockstep_${name} PUBLIC ${base} PRIVATE lockstep_warnings lockstep_quickest_build)
+endfunction()
 
-file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_tls_cluster.cpp @ONLY
-    CONTENT "#include <lockstep/cluster/embed/impl/standard_tls_cluster.ipp>\n")
-add_library(lockstep_standard_tls_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_tls_cluster.cpp)
-target_compile_definitions(lockstep_standard_tls_cluster
+add_compiled_part(standard_cluster embed/impl/standard_cluster lockstep_compiled
+    INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_LOG_READER)
+add_compiled_part(standard_tls_cluster embed/impl/standard_tls_cluster lockstep_tls_compiled
     INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_TLS_CLUSTER LOCKSTEP_COMPILED_LOG_READER)
-target_link_libraries(lockstep_standard_tls_cluster
-    PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
-
+add_compiled_part(standard_groups groups/embed/impl/standard_groups lockstep_compiled INTERFACE LOCKSTEP_COMPILED_GROUPS)
 if(NOT LOCKSTEP_PORTABLE)
-    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/cluster_port.cpp @ONLY
-        CONTENT "#include <lockstep/cluster/http/impl/machine_port.ipp>\n")
-    add_library(lockstep_cluster_port STATIC ${PROJECT_BINARY_DIR}/generated/cluster_port.cpp)
-    target_compile_definitions(lockstep_cluster_port PUBLIC LOCKSTEP_COMPILED_CLUSTER_PORT)
-    target_link_libraries(lockstep_cluster_port PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
+    add_compiled_part(cluster_port http/impl/machine_port lockstep_compiled PUBLIC LOCKSTEP_COMPILED_CLUSTER_PORT)
 endif()
-
-file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_groups.cpp @ONLY
-    CONTENT "#include <lockstep/cluster/groups/embed/impl/standard_groups.ipp>\n")
-add_library(lockstep_standard_groups STATIC ${PROJECT_BINARY_DIR}/generated/standard_groups.cpp)
-target_compile_definitions(lockstep_standard_groups INTERFACE LOCKSTEP_COMPILED_GROUPS)
-target_link_libraries(lockstep_standard_groups PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
 
 enable_testing()
 include(tests/suites.cmake)
