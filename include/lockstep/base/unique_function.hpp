@@ -1,4 +1,5 @@
-// A move-only function wrapper, so that callbacks can own move-only state. (std::move_only_function is C++23.)
+// A move-only function wrapper, so that callbacks can own move-only state. std::move_only_function cannot replace it:
+// that has no const call of a mutable target, allocates for a target of four words, and libc++ 22 lacks it.
 #pragma once
 
 #include <lockstep/base/assert.hpp>
