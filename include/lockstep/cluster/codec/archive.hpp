@@ -63,6 +63,8 @@ public:
         at_ += count;
         return out;
     }
+    /// Copies the next bytes.
+    void fill(std::span<std::uint8_t> to) { std::memcpy(to.data(), take(to.size()).data(), to.size()); }
     /// Returns the next bytes. They share ownership with the input and are not copied.
     shared_bytes slice(std::size_t count) {
         take(count);
@@ -157,15 +159,11 @@ void save(codec::output_archive& ar, const strong_uuid<Tag>& id) {
 }
 template <class Tag>
 void load(codec::input_archive& ar, strong_uuid<Tag>& id) {
-    const auto bytes = ar.take(id.bytes.size());
-    std::memcpy(id.bytes.data(), bytes.data(), bytes.size());
+    ar.fill(id.bytes);
 }
 
 inline void save(codec::output_archive& ar, const content_hash& h) { ar.raw(std::as_bytes(std::span(h.bytes))); }
-inline void load(codec::input_archive& ar, content_hash& h) {
-    const auto bytes = ar.take(h.bytes.size());
-    std::memcpy(h.bytes.data(), bytes.data(), bytes.size());
-}
+inline void load(codec::input_archive& ar, content_hash& h) { ar.fill(h.bytes); }
 
 template <class Archive>
 void serialize(Archive& ar, log_position& at) {

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +20,12 @@ struct founding_record {
     cluster_id cluster;
     std::vector<std::pair<node_id, disk_id>> members;
     friend bool operator==(const founding_record&, const founding_record&) = default;
+
+    std::set<node_id> ids() const {
+        std::set<node_id> nodes;
+        for (const auto& [node, disk] : members) nodes.insert(node);
+        return nodes;
+    }
 };
 
 /// Identifies the file that stores a node_identity. The values differ in a copy of the state directory.

@@ -168,10 +168,6 @@ inline void load(codec::input_archive& ar, message& m) {
 inline void save(codec::output_archive& ar, const member_message& m) { codec::save_variant(ar, m.body); }
 inline void load(codec::input_archive& ar, member_message& m) { codec::load_variant(ar, m.body); }
 
-inline void save(codec::output_archive& ar, const envelope& e) {
-    ar(e.group);
-    codec::save_variant(ar, e.body);
-}
 inline void load(codec::input_archive& ar, envelope& e) {
     ar(e.group);
     codec::load_variant(ar, e.body);

@@ -5,15 +5,12 @@
 #include <lockstep/cluster/codec/impl/configuration_at.ipp>
 #include <lockstep/cluster/codec/member_messages.hpp>
 
-#include <cstring>
 #include <span>
 
 namespace lockstep {
 
 inline void save(codec::output_archive& ar, const public_key& key) { ar.raw(std::as_bytes(std::span(key.bytes))); }
-inline void load(codec::input_archive& ar, public_key& key) {
-    std::memcpy(key.bytes.data(), ar.take(key.bytes.size()).data(), key.bytes.size());
-}
+inline void load(codec::input_archive& ar, public_key& key) { ar.fill(key.bytes); }
 
 template <class Archive>
 void serialize(Archive& ar, members_notice& n) {

@@ -11,36 +11,21 @@
 
 namespace lockstep {
 
-namespace codec {
-struct member_field {
-    std::pair<node_id, disk_id> value;
-};
-template <class Archive>
-void serialize(Archive& ar, member_field& m) {
-    ar(m.value.first, m.value.second);
-}
-
-struct record_field {
-    std::optional<founding_record>& value;
-};
-}  // namespace codec
-
 inline void save(codec::output_archive& ar, const founding_record& r) {
     ar(r.cluster);
     ar.number(static_cast<std::uint32_t>(r.members.size()));
-    for (const auto& member : r.members) ar(codec::member_field{member});
+    for (const auto& [node, disk] : r.members) ar(node, disk);
 }
 inline void load(codec::input_archive& ar, founding_record& r) {
     ar(r.cluster);
-    r.members.clear();
-    for (std::size_t n = ar.count(codec::members_max, 24); n > 0; --n) {
-        codec::member_field member;
-        ar(member);
-        r.members.push_back(member.value);
-    }
+    r.members.resize(ar.count(codec::members_max, 24));
+    for (auto& [node, disk] : r.members) ar(node, disk);
 }
 
 namespace codec {
+struct record_field {
+    std::optional<founding_record>& value;
+};
 inline void save(output_archive& ar, const record_field& r) {
     ar(r.value.has_value());
     if (r.value) ar(*r.value);

@@ -13,35 +13,18 @@ inline constexpr std::uint8_t identity_version = 5;
 inline constexpr std::uint8_t snapshot_record_version = 2;
 inline constexpr std::uint8_t members_version = 1;
 
-/// An identity in version 2 of the format.
-struct located_identity {
+/// Each version appends fields to the one before. Version 4 adds none, and means `configured`. 5 means `has_budget`.
+struct versioned_identity {
     node_identity value;
+    std::uint8_t version = 0;
 };
 template <class Archive>
-void serialize(Archive& ar, located_identity& i) {
-    ar(i.value, i.value.written_to.inode, i.value.written_to.birth_ns, i.value.copied_from, i.value.unmatched);
-}
-
-/// An identity in version 3 of the format. Version 4 has the same fields, and means `configured`.
-struct subvolume_identity {
-    node_identity value;
-};
-template <class Archive>
-void serialize(Archive& ar, subvolume_identity& i) {
-    located_identity located{std::move(i.value)};
-    ar(located, located.value.written_to.subvolume);
-    i.value = std::move(located.value);
-}
-
-/// An identity in version 5 of the format, which means `has_budget`.
-struct budgeted_identity {
-    node_identity value;
-};
-template <class Archive>
-void serialize(Archive& ar, budgeted_identity& i) {
-    subvolume_identity earlier{std::move(i.value)};
-    ar(earlier, earlier.value.configured);
-    i.value = std::move(earlier.value);
+void serialize(Archive& ar, versioned_identity& stored) {
+    node_identity& i = stored.value;
+    ar(i);
+    if (stored.version >= 2) ar(i.written_to.inode, i.written_to.birth_ns, i.copied_from, i.unmatched);
+    if (stored.version >= 3) ar(i.written_to.subvolume);
+    if (stored.version >= 5) ar(i.configured);
 }
 
 inline bool is_located(const node_identity& i) noexcept {
@@ -55,14 +38,9 @@ inline std::uint8_t version_of(const node_identity& i) noexcept {
     return is_located(i) ? 2 : 1;
 }
 
-template <class Encoded>
-result<node_identity> decode_identity_as(const shared_bytes& bytes, std::uint8_t version) {
-    Encoded decoded{};
-    if (const error_code error = decode_into(decoded, bytes, version)) return error;
-    if (version == 4) decoded.value.configured = true;
-    decoded.value.has_budget = version == 5;
-    if (version_of(decoded.value) != version) return make_error_code(errc::corrupt);  // only one encoding is valid
-    return std::move(decoded.value);
+/// The version byte of a file; 0 if it is empty.
+inline std::uint8_t version_in(const shared_bytes& bytes) {
+    return bytes.empty() ? std::uint8_t{0} : std::to_integer<std::uint8_t>(bytes.view().front());
 }
 }  // namespace codec
 
@@ -72,34 +50,23 @@ void serialize(Archive& ar, snapshot_record& r) {
     if (r.configuration) ar(*r.configuration);
 }
 
-namespace codec {
-/// A snapshot record in version 2 of the format.
-struct configured_snapshot_record {
-    snapshot_record value{{}, {}, {}, raft::configuration_at{}};
-};
-template <class Archive>
-void serialize(Archive& ar, configured_snapshot_record& r) {
-    ar(r.value);
-}
-}  // namespace codec
-
 LOCKSTEP_DECL shared_bytes encode_identity(const node_identity& identity) {
     byte_buffer bytes;
     const std::uint8_t version = codec::version_of(identity);
     append_le(bytes, version);
-    if (version == 5) codec::encode_to(bytes, codec::budgeted_identity{identity});
-    else if (version >= 3) codec::encode_to(bytes, codec::subvolume_identity{identity});
-    else if (version == 2) codec::encode_to(bytes, codec::located_identity{identity});
-    else codec::encode_to(bytes, identity);
+    codec::encode_to(bytes, codec::versioned_identity{identity, version});
     return shared_bytes(std::move(bytes));
 }
 
 LOCKSTEP_DECL result<node_identity> decode_identity(const shared_bytes& bytes) {
-    if (bytes.empty() || bytes.view().front() == std::byte{1}) return codec::decode_all<node_identity>(bytes, 1);
-    if (bytes.view().front() == std::byte{2}) return codec::decode_identity_as<codec::located_identity>(bytes, 2);
-    const auto version = std::to_integer<std::uint8_t>(bytes.view().front());
-    if (version == 3 || version == 4) return codec::decode_identity_as<codec::subvolume_identity>(bytes, version);
-    return codec::decode_identity_as<codec::budgeted_identity>(bytes, codec::identity_version);
+    const std::uint8_t version = codec::version_in(bytes);
+    codec::versioned_identity decoded{{}, version};
+    if (const error_code error = codec::decode_into(decoded, bytes, codec::identity_version)) return error;
+    if (version == 4) decoded.value.configured = true;
+    decoded.value.has_budget = version == 5;
+    // Only one encoding is valid.
+    if (codec::version_of(decoded.value) != version) return make_error_code(errc::corrupt);
+    return std::move(decoded.value);
 }
 
 LOCKSTEP_DECL shared_bytes encode_snapshot_record(const snapshot_record& record) {
@@ -111,10 +78,10 @@ LOCKSTEP_DECL shared_bytes encode_snapshot_record(const snapshot_record& record)
 }
 
 LOCKSTEP_DECL result<snapshot_record> decode_snapshot_record(const shared_bytes& bytes) {
-    if (bytes.empty() || bytes.view().front() == std::byte{1}) return codec::decode_all<snapshot_record>(bytes, 1);
-    codec::configured_snapshot_record decoded;
+    snapshot_record decoded;
+    if (codec::version_in(bytes) >= 2) decoded.configuration = raft::configuration_at{};
     if (const error_code error = codec::decode_into(decoded, bytes, codec::snapshot_record_version)) return error;
-    return std::move(decoded.value);
+    return decoded;
 }
 
 LOCKSTEP_DECL shared_bytes encode_members(const raft::configuration_at& members) {
