@@ -54,7 +54,7 @@ TEST_CASE("after a refused frame the sender is told once when the queue is half 
     CHECK(q.bytes() == 50);
     CHECK(q.take_drained());
     CHECK_FALSE(q.take_drained());
-    q.refuse();
+    CHECK_FALSE(q.push(of(51)));
     q.clear();
     CHECK(q.take_drained());
 }

@@ -23,6 +23,7 @@ public:
     explicit acceptor(std::shared_ptr<hub<Runtime>> h) : hub_(std::move(h)) {}
 
     void accept(std::shared_ptr<Stream> stream) {
+        if (hub_->stopped) return;
         strangers_.push_back(std::make_shared<link>(hub_, this->weak_from_this(), std::move(stream)));
         const auto added = strangers_.back();
         added->start();
@@ -96,24 +97,19 @@ private:
     /// Closes the oldest stranger of the larger group: those that have sent nothing, or the others. So idle
     /// connections, however fast they come, do not displace a member that is in the middle of its handshake.
     void close_a_stranger() {
-        const auto idle =
-            std::count_if(strangers_.begin(), strangers_.end(), [](const auto& s) { return s->is_idle(); });
-        const bool of_idle = 2 * static_cast<std::size_t>(idle) > strangers_.size();
-        const auto oldest = std::find_if(strangers_.begin(), strangers_.end(),
-                                         [of_idle](const auto& s) { return s->is_idle() == of_idle; });
+        const auto is_idle = [](const auto& s) { return s->is_idle(); };
+        const auto idle = static_cast<std::size_t>(std::ranges::count_if(strangers_, is_idle));
+        const bool of_idle = 2 * idle > strangers_.size();
+        const auto oldest = std::ranges::find(strangers_, of_idle, is_idle);
         ++hub_->counters.rejected;
         (*oldest)->close();
         std::erase_if(strangers_, [closed = oldest->get()](const auto& s) { return s.get() == closed; });
     }
 
     void replace(way w, std::shared_ptr<link> l) {
-        std::shared_ptr<link> old;
-        if (const auto found = members_.find(w); found != members_.end()) {
-            old = std::move(found->second);
-            members_.erase(found);
-        }
+        const auto old = members_.extract(w);
         if (l) members_.try_emplace(w, std::move(l));
-        if (old) old->close();
+        if (old) old.mapped()->close();
     }
 
     std::shared_ptr<hub<Runtime>> hub_;

@@ -30,9 +30,7 @@ public:
     door& operator=(const door&) = delete;
 
     result<> listen(const std::string& address) {
-        return streams_.listen(address, [accepts = acceptor_, h = hub_](std::shared_ptr<stream> s) {
-            if (!h->stopped) accepts->accept(std::move(s));
-        });
+        return streams_.listen(address, [to = acceptor_](std::shared_ptr<stream> s) { to->accept(std::move(s)); });
     }
 
 private:

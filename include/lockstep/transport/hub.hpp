@@ -6,6 +6,7 @@
 #include <lockstep/transport/certificate_checks.hpp>
 #include <lockstep/transport/handshake.hpp>
 #include <lockstep/transport/options.hpp>
+#include <lockstep/transport/recent_problems.hpp>
 #include <lockstep/transport/upload_pacer.hpp>
 
 #include <algorithm>
@@ -85,11 +86,7 @@ struct hub {
 
     /// Reports a problem, unless the same text was reported recently.
     void problem(std::string text, std::optional<refusal_reason> reason = {}) {
-        if (stopped) return;
-        const time_point now = runtime.now();
-        std::erase_if(told_, [&](const auto& reported) { return reported.second + options.problem_interval <= now; });
-        if (told_.contains(text) || told_.size() >= options.problems_max) return;
-        told_.try_emplace(text, now);
+        if (stopped || !told_.admit(text, runtime.now())) return;
         if (reason == refusal_reason::unknown_node && callbacks.unknown_peer) callbacks.unknown_peer(std::move(text));
         else callbacks.problem(std::move(text));
     }
@@ -104,7 +101,7 @@ struct hub {
     }
 
 private:
-    std::map<std::string, time_point> told_;
+    lockstep::detail::recent_problems told_{options.problem_interval, options.problems_max};
 };
 
 /// A reusable timer. Setting or stopping it cancels the previous callback. Stops on destruction.

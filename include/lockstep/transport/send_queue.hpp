@@ -21,15 +21,13 @@ public:
     bool push(shared_bytes frame) {
         const bool fits = bytes_ == 0 || (bytes_ <= bytes_max_ && frame.size() <= bytes_max_ - bytes_);
         if (!fits || frames_.size() >= frames_max_) {
-            refuse();
+            refused_ = true;
             return false;
         }
         bytes_ += frame.size();
         frames_.push_back(std::move(frame));
         return true;
     }
-    /// Notes that a frame was refused, so that take_drained() reports when there is room again.
-    void refuse() noexcept { refused_ = true; }
 
     bool empty() const noexcept { return frames_.empty(); }
     /// Size of all frames that are queued or being written.

@@ -53,9 +53,7 @@ public:
                    transport_callbacks callbacks) {
         LOCKSTEP_ASSERT(!acceptor_ && self.node != no_node);
         auto accepts = std::make_shared<acceptor>(hub_);
-        if (!listen.empty()) {
-            LOCKSTEP_TRY(listen_for(accepts, listen));
-        }
+        if (!listen.empty()) LOCKSTEP_TRY(listen_for(accepts, listen));
         if (!peers_set_) hub_->peers.peers = std::move(peers);
         hub_->self = self;
         hub_->callbacks = completed(std::move(callbacks));
@@ -219,9 +217,7 @@ private:
     static constexpr std::array channels{channel::control, channel::bulk, channel::urgent};
 
     result<> listen_for(const std::shared_ptr<acceptor>& accepts, const std::string& address) {
-        return streams_.listen(address, [accepts, h = hub_](std::shared_ptr<stream> s) {
-            if (!h->stopped) accepts->accept(std::move(s));
-        });
+        return streams_.listen(address, [accepts](std::shared_ptr<stream> s) { accepts->accept(std::move(s)); });
     }
 
     conversation* find(node_id peer, channel on, bool is_dialled) const {

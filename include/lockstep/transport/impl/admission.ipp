@@ -30,8 +30,7 @@ inline rejection reject_stranger(const hello& peer, const public_key& key, const
 }  // namespace detail
 
 LOCKSTEP_DECL const peer_address* find_peer(const peer_list& list, node_id node) {
-    const auto found =
-        std::find_if(list.peers.begin(), list.peers.end(), [node](const peer_address& p) { return p.node == node; });
+    const auto found = std::ranges::find(list.peers, node, &peer_address::node);
     return found == list.peers.end() ? nullptr : &*found;
 }
 

@@ -2,6 +2,7 @@
 
 #include <lockstep/transport/handshake.hpp>
 
+#include <lockstep/base/byte_reader.hpp>
 #include <lockstep/base/endian.hpp>
 
 #include <utility>
@@ -9,10 +10,13 @@
 namespace lockstep::framing {
 namespace detail {
 
-inline void append_hello(byte_buffer& to, const hello& h) {
-    append_le(to, h.node.value);
-    for (const auto b : h.disk.bytes) to.push_back(static_cast<std::byte>(b));
-    for (const auto b : h.cluster.bytes) to.push_back(static_cast<std::byte>(b));
+/// The fields that all messages begin with.
+inline byte_buffer begin_message(std::uint16_t version, const hello& from) {
+    byte_buffer to;
+    append_bytes(to, bytes_le(handshake_magic, version, from.node.value));
+    append_bytes(to, std::as_bytes(std::span(from.disk.bytes)));
+    append_bytes(to, std::as_bytes(std::span(from.cluster.bytes)));
+    return to;
 }
 
 /// The last fields of a hello or welcome.
@@ -25,61 +29,29 @@ inline void append_optional_fields(byte_buffer& to, const hello& h) {
     append_le(to, h.remembered.value);
 }
 
-inline byte_buffer begin_message(std::uint16_t version) {
-    byte_buffer to;
-    append_le(to, handshake_magic);
-    append_le(to, version);
-    return to;
+inline result<> read_beginning(byte_reader& in, std::uint16_t& version, hello& from) {
+    const auto magic = in.number<std::uint64_t>();
+    version = in.number<std::uint16_t>();
+    if (!in.failed() && magic != handshake_magic) return error_code(errc::corrupt);
+    from.node = node_id(in.number<std::uint64_t>());
+    for (std::uint8_t& byte : from.disk.bytes) byte = in.number<std::uint8_t>();
+    for (std::uint8_t& byte : from.cluster.bytes) byte = in.number<std::uint8_t>();
+    if (in.failed()) return error_code(errc::truncated);
+    return {};
 }
 
-/// Reads fields one after the other. The caller must have checked the length.
-class field_reader {
-public:
-    explicit field_reader(byte_view bytes) : rest_(bytes) {}
-    template <class T>
-    T number() {
-        const T value = load_le<T>(rest_.data());
-        rest_ = rest_.subspan(sizeof(T));
-        return value;
-    }
-    hello who() {
-        hello h;
-        h.node = node_id(number<std::uint64_t>());
-        for (auto& b : h.disk.bytes) b = number<std::uint8_t>();
-        for (auto& b : h.cluster.bytes) b = number<std::uint8_t>();
-        return h;
-    }
-    void read_optional_fields(hello& h) {
-        h.log_format = number_or_zero<std::uint8_t>();
-        h.run = number_or_zero<std::uint64_t>();
-        h.badge = host_badge(number_or_zero<std::uint64_t>());
-        h.remembered = host_badge(number_or_zero<std::uint64_t>());
-    }
-
-private:
-    template <class T>
-    T number_or_zero() {
-        return rest_.size() < sizeof(T) ? T{} : number<T>();
-    }
-
-    byte_view rest_;
-};
-
-inline constexpr std::size_t prefix_bytes = 8 + 2;
-inline constexpr std::size_t hello_bytes = 8 + 16 + 16;
-
-inline result<> check_message(byte_view bytes, std::size_t fields) {
-    if (bytes.size() < prefix_bytes) return error_code(errc::truncated);
-    if (load_le<std::uint64_t>(bytes.data()) != handshake_magic) return error_code(errc::corrupt);
-    if (bytes.size() < prefix_bytes + fields) return error_code(errc::truncated);
-    return {};
+/// The reader gives 0 for a missing field.
+inline void read_optional_fields(byte_reader& in, hello& h) {
+    h.log_format = in.number<std::uint8_t>();
+    h.run = in.number<std::uint64_t>();
+    h.badge = host_badge(in.number<std::uint64_t>());
+    h.remembered = host_badge(in.number<std::uint64_t>());
 }
 
 }  // namespace detail
 
 LOCKSTEP_DECL shared_bytes encode(const hello_message& m) {
-    byte_buffer to = detail::begin_message(m.version);
-    detail::append_hello(to, m.from);
+    byte_buffer to = detail::begin_message(m.version, m.from);
     append_le(to, m.expected.value);
     append_le(to, std::to_underlying(m.on));
     detail::append_optional_fields(to, m.from);
@@ -87,48 +59,42 @@ LOCKSTEP_DECL shared_bytes encode(const hello_message& m) {
 }
 
 LOCKSTEP_DECL shared_bytes encode(const welcome_message& m) {
-    byte_buffer to = detail::begin_message(m.version);
-    detail::append_hello(to, m.from);
+    byte_buffer to = detail::begin_message(m.version, m.from);
     detail::append_optional_fields(to, m.from);
     return shared_bytes(std::move(to));
 }
 
 LOCKSTEP_DECL shared_bytes encode(const refusal_message& m) {
-    byte_buffer to = detail::begin_message(m.version);
-    detail::append_hello(to, m.from);
+    byte_buffer to = detail::begin_message(m.version, m.from);
     append_le(to, std::to_underlying(m.reason));
     return shared_bytes(std::move(to));
 }
 
 LOCKSTEP_DECL result<hello_message> decode_hello(byte_view bytes) {
-    LOCKSTEP_TRY(detail::check_message(bytes, detail::hello_bytes + 8 + 1));
-    detail::field_reader in(bytes.subspan(8));
+    byte_reader in(bytes);
     hello_message m;
-    m.version = in.number<std::uint16_t>();
-    m.from = in.who();
+    LOCKSTEP_TRY(detail::read_beginning(in, m.version, m.from));
     m.expected = node_id(in.number<std::uint64_t>());
     m.on = static_cast<channel>(in.number<std::uint8_t>());
-    in.read_optional_fields(m.from);
+    if (in.failed()) return error_code(errc::truncated);
+    detail::read_optional_fields(in, m.from);
     return m;
 }
 
 LOCKSTEP_DECL result<welcome_message> decode_welcome(byte_view bytes) {
-    LOCKSTEP_TRY(detail::check_message(bytes, detail::hello_bytes));
-    detail::field_reader in(bytes.subspan(8));
+    byte_reader in(bytes);
     welcome_message m;
-    m.version = in.number<std::uint16_t>();
-    m.from = in.who();
-    in.read_optional_fields(m.from);
+    LOCKSTEP_TRY(detail::read_beginning(in, m.version, m.from));
+    detail::read_optional_fields(in, m.from);
     return m;
 }
 
 LOCKSTEP_DECL result<refusal_message> decode_refusal(byte_view bytes) {
-    LOCKSTEP_TRY(detail::check_message(bytes, detail::hello_bytes + 1));
-    detail::field_reader in(bytes.subspan(8));
+    byte_reader in(bytes);
     refusal_message m;
-    m.version = in.number<std::uint16_t>();
-    m.from = in.who();
+    LOCKSTEP_TRY(detail::read_beginning(in, m.version, m.from));
     m.reason = static_cast<refusal_reason>(in.number<std::uint8_t>());
+    if (in.failed()) return error_code(errc::truncated);
     return m;
 }
 
