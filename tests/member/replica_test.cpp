@@ -92,7 +92,7 @@ public:
     }
     void save(member& m, std::uint64_t kept) {
         m.saved = m.now;
-        m.raft->snapshot_saved(m.now.at.index, m.now.at.index - kept);
+        m.raft->step(raft::input::snapshot_saved{m.now.at.index, m.now.at.index - kept});
         loop_.advance(1ms);
     }
     bool equal() {
@@ -150,10 +150,10 @@ TEST_CASE("a follower behind the leader's compacted log installs a snapshot, and
     g.start(away);
     REQUIRE(g.reach([&] { return !away.asked.empty(); }));
     CHECK(away.asked.front() == raft::install_request{leader.saved.at, leader.id});
-    away.raft->install_failed(away.asked.front());
+    away.raft->step(raft::input::install_failed{away.asked.front()});
     REQUIRE(g.reach([&] { return away.asked.size() == 2; }));
     away.saved = away.now = leader.saved;
-    away.raft->snapshot_installed(away.saved.at);
+    away.raft->step(raft::input::snapshot_installed{away.saved.at});
     g.add(1000);
     REQUIRE(g.reach([&] { return g.equal(); }));
     CHECK(away.applied.back() == away.saved.at.index.value + 1);
@@ -201,7 +201,7 @@ TEST_CASE("if a snapshot is installed while entries are applied, the entries tha
     g.meanwhile = [&](group::member& m, log_index index) {
         if (&m != &away || index.value != 10) return;
         m.saved = m.now = leader.saved;
-        m.raft->snapshot_installed(m.saved.at);
+        m.raft->step(raft::input::snapshot_installed{m.saved.at});
     };
     g.start(away);
     REQUIRE(g.reach([&] { return g.equal(); }));

@@ -75,6 +75,15 @@ struct configuration {
         for (const auto& node : nodes) found += is_of_kind(node.first, kind) ? 1 : 0;
         return found;
     }
+    /// Whether the voters for which `is_there(node, disk)` holds are a majority of each set.
+    bool is_quorum(const auto& is_there) const {
+        const auto has_majority = [&](const voter_set& set) {
+            std::size_t found = 0;
+            for (const auto& [node, disk] : set) found += is_there(node, disk) ? 1 : 0;
+            return 2 * found > set.size();
+        };
+        return has_majority(voters) && (!is_joint() || has_majority(outgoing));
+    }
     bool has_voting_witness() const {
         return count(member_kind::witness, voters) + count(member_kind::witness, outgoing) != 0;
     }

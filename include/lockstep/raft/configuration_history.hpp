@@ -38,9 +38,7 @@ public:
 
 private:
     std::vector<configuration_at>::const_iterator in_force_at(log_index index) const noexcept {
-        const auto later = std::upper_bound(std::next(all_.begin()), all_.end(), index,
-                                            [](log_index i, const configuration_at& c) { return i < c.index; });
-        return std::prev(later);
+        return std::prev(std::ranges::upper_bound(all_.begin() + 1, all_.end(), index, {}, &configuration_at::index));
     }
 
     std::vector<configuration_at> all_;

@@ -120,8 +120,7 @@ inline bool is_urgent(const message& m) {
 inline bool carries_configuration(const message& m) {
     if (const auto* offer = std::get_if<snapshot_offer>(&m.body)) return offer->configuration.has_value();
     const auto* append = std::get_if<append_request>(&m.body);
-    const auto is_configuration = [](const entry& e) { return e.kind == entry_kind::configuration; };
-    return append != nullptr && std::any_of(append->entries.begin(), append->entries.end(), is_configuration);
+    return append != nullptr && std::ranges::contains(append->entries, entry_kind::configuration, &entry::kind);
 }
 
 }  // namespace lockstep::raft

@@ -80,13 +80,8 @@ private:
     template <class Which>
     std::vector<pending_read> take(Which which) {
         std::vector<pending_read> taken;
-        auto kept = pending_.begin();
-        for (auto it = pending_.begin(); it != pending_.end(); ++it) {
-            if (which(*it)) taken.push_back(std::move(*it));
-            else if (kept != it) *kept++ = std::move(*it);
-            else ++kept;
-        }
-        pending_.erase(kept, pending_.end());
+        std::ranges::copy_if(pending_, std::back_inserter(taken), which);
+        std::erase_if(pending_, which);
         return taken;
     }
 

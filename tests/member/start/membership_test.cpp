@@ -25,7 +25,7 @@ struct member {
         for (const auto id : ids) out.push_back({node_id(id), ""});
         return out;
     }
-    std::string open() { return part.open(identity, {}); }
+    std::string open() { return part.open(identity, {}, {}); }
 
     membership_callbacks callbacks() {
         membership_callbacks from;

@@ -87,14 +87,9 @@ private:
     }
 
     bool can_elect(const std::set<node_id>& nodes) const {
-        const auto votes = [&](const auto& voter) {
-            const auto& [node, disk] = voter;
+        return former_.known.newest().is_quorum([&](node_id node, disk_id disk) {
             return nodes.contains(node) && disk == (node == options_.id ? former_.self.disk : disks_.at(node));
-        };
-        const auto has_majority = [&](const raft::voter_set& voters) {
-            return voters.empty() || 2 * static_cast<std::size_t>(std::ranges::count_if(voters, votes)) > voters.size();
-        };
-        return has_majority(former_.known.newest().voters) && has_majority(former_.known.newest().outgoing);
+        });
     }
 
     std::string objection() const {

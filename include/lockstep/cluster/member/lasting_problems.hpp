@@ -54,8 +54,7 @@ public:
     /// A peer that was removed while it was unreachable is not reachable again.
     template <class IsListed>
     void forget_removed_peers(IsListed is_listed) {
-        for (auto at = problems_.begin(); at != problems_.end();)
-            at = at->second.is_of_peer && !is_listed(at->first) ? problems_.erase(at) : std::next(at);
+        std::erase_if(problems_, [&](const auto& known) { return known.second.is_of_peer && !is_listed(known.first); });
     }
 
     std::vector<problem_news> take_news(time_point now) {

@@ -346,10 +346,7 @@ private:
         callbacks.fail = [this](std::string why) { life_.fail(std::move(why), errc::wrong_cluster); };
         callbacks.warn = [this](std::string text) { observe(report::level::warning, std::move(text)); };
         callbacks.changed = [this](bool committed) { roster_changed(committed); };
-        callbacks.fresh_cluster = [this] {
-            const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
-            return cluster_id::from(rt_.random(), low);
-        };
+        callbacks.fresh_cluster = [this] { return recovery_.template random_id<cluster_id>(); };
         return callbacks;
     }
 

@@ -35,8 +35,7 @@ public:
             if (!options.certificates.empty()) transport_.require_certificates();
     }
 
-    typename P::transport& transport() noexcept { return transport_; }
-    const typename P::transport& transport() const noexcept { return transport_; }
+    auto& transport(this auto& self) noexcept { return self.transport_; }
 
     std::string own_address() const { return reachable_address(options_); }
     /// Whether this node can send to `node`, which may be itself.
@@ -77,16 +76,15 @@ public:
         return false;
     }
 
+    /// Precondition: follow() was called with this roster.
     start_result start(const hello& self, const roster& known, transport_callbacks callbacks) {
         if (options_.upload_limit != 0) {
             if constexpr (limits_upload<typename P::transport>) transport_.limit_upload(options_.upload_limit);
             else return {errc::unsupported, "upload_limit: the transport has no limit_upload()"};
         }
         stir();
-        std::vector<peer_address> peers = known.peers();
-        for (const peer_address& peer : peers) linked_.insert(peer.node);
         const result<> up =
-            transport_.start(self, listens() ? options_.listen : std::string(), std::move(peers), std::move(callbacks));
+            transport_.start(self, listens() ? options_.listen : std::string(), known.peers(), std::move(callbacks));
         return up ? start_result{} : cannot_listen(up.error());
     }
 

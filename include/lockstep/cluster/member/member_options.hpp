@@ -147,8 +147,8 @@ struct member_callbacks {
     /// Answers the leader, who waits with a change of members. Called once the query's index is applied. If this
     /// callback is empty, that is all that a node needs.
     unique_function<readiness_report(const readiness_query&)> readiness;
-    /// Whether `apply` only queues the entry. The node then calls confirm_applied() and share_digest() itself, and
-    /// `digest` may be empty.
+    /// Whether `apply` only queues the entry. The node then steps raft::input::applied and shares its digests
+    /// itself, and `digest` may be empty.
     bool applies_later = false;
     unique_function<void(node_id)> peer_interrupted;  ///< bulk or urgent messages to or from the peer may be lost
     /// The highest node_identity::session that a peer is known to have stored. May be empty.

@@ -88,8 +88,7 @@ inline void describe_links(member_status& member, node_id self, const standing_m
 inline void add_reported_witness(const raft::configuration& c, standing_map& connected) {
     for (const auto& voter : c.voters) {
         const auto is_linked = [&](const auto& said) { return reaches(said.second, voter.first); };
-        if (c.is_of_kind(voter.first, member_kind::witness) &&
-            std::any_of(connected.begin(), connected.end(), is_linked))
+        if (c.is_of_kind(voter.first, member_kind::witness) && std::ranges::any_of(connected, is_linked))
             connected[voter.first] = std::nullopt;
     }
 }

@@ -27,8 +27,8 @@ struct replica_callbacks {
     unique_function<void(raft::message&&)> send;
     /// Called for each committed entry, in order, once per run of the process. Includes entries that are no commands.
     unique_function<void(const raft::entry&)> apply;
-    /// Fetch and install this snapshot, abandoning any earlier request. Then call snapshot_installed() or
-    /// install_failed(). Give up once all entries that the snapshot covers have arrived through the log. If this callback
+    /// Fetch and install this snapshot, abandoning any earlier request. Then step raft::input::snapshot_installed or
+    /// install_failed. Give up once all entries that the snapshot covers have arrived through the log. If this callback
     /// is empty, a node cannot catch up after the others have compacted their logs.
     unique_function<void(const raft::install_request&)> install;
     unique_function<void(const raft::event&)> event;
@@ -91,18 +91,6 @@ public:
     void propose(std::vector<shared_bytes> commands) {
         if (!commands.empty()) step(raft::input::propose{std::move(commands)});
     }
-
-    /// Call once a snapshot of the applied state at `index` is durable. The log may then drop entries up to
-    /// `keep_from`.
-    void snapshot_saved(log_index index, log_index keep_from) { step(raft::input::snapshot_saved{index, keep_from}); }
-
-    /// Call once the requested snapshot is durable and has replaced the applied state. Log entries that the snapshot
-    /// covers are no longer applied. A log that does not contain `at` is cleared by the next write or, after a crash,
-    /// at the next start. `configuration` is that of the request.
-    void snapshot_installed(log_position at, std::optional<raft::configuration_at> configuration = std::nullopt) {
-        step(raft::input::snapshot_installed{at, std::move(configuration)});
-    }
-    void install_failed(const raft::install_request& what) { step(raft::input::install_failed{what}); }
 
     /// Calls `done(true, …)` once everything that any member had committed before this call is applied here. Calls
     /// `done(false, …)` if no leader confirmed the commit index: try again.
@@ -201,19 +189,13 @@ private:
     }
 
     void fetch(const raft::fetch_request& wanted) {
-        read({wanted.from, wanted.to, wanted.bytes_max}, /*again=*/false,
+        read(wanted, /*again=*/false,
              [this](std::vector<raft::entry> entries) { step(raft::input::fetched{std::move(entries)}); });
     }
 
-    struct extent {
-        log_index from;
-        log_index to;
-        std::size_t bytes_max = 0;
-    };
-
     /// Retries a failed read once, because the error may be transient. A second failure stops the replica: an
     /// unreadable log could block peers on entries that only this node holds.
-    void read(extent wanted, bool again, unique_function<void(std::vector<raft::entry>)> done) {
+    void read(raft::fetch_request wanted, bool again, unique_function<void(std::vector<raft::entry>)> done) {
         auto answered = [this, wanted, again, done = std::move(done)](std::vector<log_record> records,
                                                                       const storage_error& error) mutable {
             if (stopped_) return;
@@ -231,12 +213,10 @@ private:
     }
 
     void answer(const raft::read_result& result) {
-        auto at = asked_.find(result.id);
-        if (at == asked_.end()) return;
-        auto done = std::move(at->second);
-        asked_.erase(at);
-        if (!result.ok) return done(false, result.index);
-        confirmed_.try_emplace({result.index, result.id}, std::move(done));
+        auto asked = asked_.extract(result.id);
+        if (!asked) return;
+        if (!result.ok) return asked.mapped()(false, result.index);
+        confirmed_.try_emplace({result.index, result.id}, std::move(asked.mapped()));
     }
 
     void serve_reads() {

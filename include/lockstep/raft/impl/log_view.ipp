@@ -22,15 +22,13 @@ LOCKSTEP_DECL std::optional<lockstep::term> log_view::term_at(log_index index) c
     if (index < base_.index || index > last_) return std::nullopt;
     // Fast path: most lookups are in the newest run.
     if (index >= runs_.back().first) return runs_.back().term;
-    const auto behind = std::upper_bound(runs_.begin(), runs_.end(), index,
-                                         [](log_index i, const term_run& run) { return i < run.first; });
+    const auto behind = std::ranges::upper_bound(runs_, index, {}, &term_run::first);
     return std::prev(behind)->term;
 }
 
 LOCKSTEP_DECL std::optional<log_index> log_view::last_at_most(log_index bound, lockstep::term t) const {
     if (bound < base_.index || t < base_.term) return std::nullopt;
-    const auto behind = std::upper_bound(runs_.begin(), runs_.end(), t,
-                                         [](lockstep::term wanted, const term_run& run) { return wanted < run.term; });
+    const auto behind = std::ranges::upper_bound(runs_, t, {}, &term_run::term);
     if (behind == runs_.begin()) return base_.index;
     const log_index end = behind == runs_.end() ? last_ : behind->first - 1;
     return std::min(bound, end);
@@ -65,8 +63,7 @@ LOCKSTEP_DECL void log_view::drop(log_index to) {
         window_.pop_front();
     }
     std::erase_if(block_, [&](const entry& e) { return e.index <= to; });
-    const auto behind = std::upper_bound(runs_.begin(), runs_.end(), to + 1,
-                                         [](log_index i, const term_run& run) { return i < run.first; });
+    const auto behind = std::ranges::upper_bound(runs_, to + 1, {}, &term_run::first);
     if (to == last_) runs_.clear();
     else runs_.erase(runs_.begin(), std::prev(behind));
     if (!runs_.empty()) runs_.front().first = to + 1;

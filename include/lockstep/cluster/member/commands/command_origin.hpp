@@ -119,9 +119,6 @@ public:
     void leader_came(time_point now) { outbox_.resend_by(now); }
 
     /// The commands to propose now, in order. For `are_settled`, see outbox::resend_due().
-    std::vector<outbox::piece> take(time_point now) {
-        return take(now, [](time_point) { return true; });
-    }
     template <class Settled>
     std::vector<outbox::piece> take(time_point now, Settled are_settled) {
         auto pieces = outbox_.take_leaving();

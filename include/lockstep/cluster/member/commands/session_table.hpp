@@ -128,11 +128,7 @@ public:
 
     std::uint64_t digest(std::uint64_t seed) const {
         byte_buffer bytes;
-        for (const auto& [member, s] : sessions_) {
-            append_le(bytes, member.value);
-            append_le(bytes, s.begin.value);
-            append_le(bytes, s.last);
-        }
+        for (const auto& [member, s] : sessions_) append_bytes(bytes, bytes_le(member.value, s.begin.value, s.last));
         return checksum(bytes, seed);
     }
 

@@ -9,7 +9,6 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/cluster/codec/node_messages.hpp>
 
-#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -17,12 +16,6 @@
 #include <vector>
 
 namespace lockstep {
-
-enum class membership_standing : std::uint8_t {
-    waiting,  ///< no founding record yet
-    voter,
-    follower,  ///< does not vote: the founding record omits this node, or lists another disk id for it
-};
 
 class formation {
 public:
@@ -34,24 +27,12 @@ public:
 
     const std::optional<founding_record>& record() const noexcept { return record_; }
 
-    membership_standing standing() const {
-        if (!record_) return membership_standing::waiting;
-        return lists(self_, disk_) ? membership_standing::voter : membership_standing::follower;
-    }
-
-    /// Whether the founding record lists `node` with this disk id. True while there is no founding record.
-    bool lists(node_id node, disk_id disk) const {
-        if (!record_) return true;
-        return std::any_of(record_->members.begin(), record_->members.end(),
-                           [&](const auto& member) { return member.first == node && member.second == disk; });
-    }
-
     founding_state answer() const { return {empty_, record_}; }
 
     /// Takes a peer's answer. Returns true if this node must make the peer's founding record durable and then adopt it.
     bool hear(node_id peer, disk_id disk, const founding_state& said) {
         if (record_) return false;
-        if (said.record && names(*said.record, self_)) return true;
+        if (said.record && said.record->ids().contains(self_)) return true;
         if (said.empty && !said.record) empty_disks_[peer] = disk;
         else empty_disks_.erase(peer);
         return false;
@@ -86,11 +67,6 @@ public:
     }
 
 private:
-    static bool names(const founding_record& record, node_id node) {
-        return std::any_of(record.members.begin(), record.members.end(),
-                           [&](const auto& member) { return member.first == node; });
-    }
-
     node_id self_;
     disk_id disk_;
     std::set<node_id> listed_;

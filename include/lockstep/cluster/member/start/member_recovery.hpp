@@ -78,6 +78,12 @@ public:
         records_.retire_disk(random_id<disk_id>(), with_.has_files, std::move(done));
     }
 
+    template <class Id>
+    Id random_id() {
+        const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
+        return Id::from(rt_.random(), low);
+    }
+
     // The state as it is when `ready` is called.
     const recovered_log& log() const noexcept { return recovered_; }
     const member_start& state() const noexcept { return with_; }
@@ -110,11 +116,6 @@ private:
     /// A copy does not vote, but `state_moved` would let it.
     bool has_vote_to_lose() const {
         return may_have_vote(identity()) || (with_.is_log_doubted && !identity().copied_from.empty());
-    }
-    template <class Id>
-    Id random_id() {
-        const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
-        return Id::from(rt_.random(), low);
     }
 
     /// A snapshot may hold the wrong state. Without one, the log makes a new state.

@@ -28,11 +28,9 @@ namespace lockstep {
 /// `record`. Empty if the members are the same.
 inline std::string wrong_members_text(const std::set<node_id>& listed, const founding_record& record,
                                       const std::string& state) {
-    std::set<node_id> members;
-    for (const auto& member : record.members) members.insert(member.first);
-    if (members == listed) return {};
+    if (record.ids() == listed) return {};
     return "this node is configured for a cluster of " + nodes_text(listed) + ", but the state in " + state +
-           " belongs to a cluster of " + nodes_text(members) + ". Start the node with its original peers";
+           " belongs to a cluster of " + nodes_text(record.ids()) + ". Start the node with its original peers";
 }
 
 struct membership_callbacks {
@@ -80,7 +78,6 @@ public:
     };
     /// Call once the state directory and the log are open. Returns why the start must be refused, or an empty string.
     /// Until the members have changed, the configured ones must be those of the founding record.
-    std::string open(const node_identity& identity, const recovered_log& log) { return open(identity, log, stored{}); }
     std::string open(const node_identity& identity, const recovered_log& log, const stored& with) {
         const bool empty = log.last_index == log_index{} && log.term == term{} && !identity.founding;
         known_.open({self_, with.address, with.key}, with.founders);
@@ -136,14 +133,19 @@ public:
         return "an answer from " + (known_.has_changed() ? nodes_text(peers()) : nodes_text(opened().missing()));
     }
 
-    // The next three functions require founded().
+    // The next two functions require founded().
     cluster_id cluster() const { return record().cluster; }
-    std::set<node_id> founders() const { return ids_of(record().members); }
+    std::set<node_id> founders() const { return record().ids(); }
+
     /// Whether the founding record lists this node with its present disk.
-    bool is_founder() const { return opened().standing() == membership_standing::voter; }
+    bool is_founder() const { return founded() && std::ranges::contains(record().members, std::pair(self_, disk_)); }
 
     /// The voters of the newest configuration that this node knows. Empty until the cluster is known.
-    std::set<node_id> voters() const { return ids_of(known_.newest().voters); }
+    std::set<node_id> voters() const {
+        std::set<node_id> nodes;
+        for (const auto& [node, disk] : known_.newest().voters) nodes.insert(node);
+        return nodes;
+    }
     std::size_t voter_count() const { return known_.newest().voters.size(); }
     /// Whether this node is a voter that does not vote, because its state directory was wiped or restored.
     bool follows_only() const { return !counts(self_); }
@@ -159,14 +161,8 @@ public:
     bool proven(node_id node) const { return known_.newest().is_voter(node, disk_of(node)); }
     /// Whether these nodes are known to be a majority of each set of voters.
     bool is_quorum(const std::set<node_id>& nodes) const {
-        const raft::configuration& c = known_.newest();
-        const auto has_majority = [&](const raft::voter_set& voters) {
-            const auto is_there = [&](const auto& voter) {
-                return nodes.contains(voter.first) && disk_of(voter.first) == voter.second;
-            };
-            return 2 * static_cast<std::size_t>(std::ranges::count_if(voters, is_there)) > voters.size();
-        };
-        return has_majority(c.voters) && (!c.is_joint() || has_majority(c.outgoing));
+        const auto is_there = [&](node_id node, disk_id disk) { return nodes.contains(node) && disk_of(node) == disk; };
+        return known_.newest().is_quorum(is_there);
     }
 
     /// Explains why too few members can vote to ever elect a leader. Empty if an election is possible. The text
@@ -290,13 +286,6 @@ public:
     }
 
 private:
-    template <class Pairs>
-    static std::set<node_id> ids_of(const Pairs& pairs) {
-        std::set<node_id> nodes;
-        for (const auto& [node, disk] : pairs) nodes.insert(node);
-        return nodes;
-    }
-
     formation& opened() {
         LOCKSTEP_ASSERT(formation_.has_value());
         return *formation_;
@@ -340,10 +329,9 @@ private:
 
     void adopt(founding_record record) {
         adopting_ = true;
-        if (known_.has_founders() && !known_.has_changed() && ids_of(record.members) != listed())
+        if (known_.has_founders() && !known_.has_changed() && record.ids() != listed())
             return callbacks_.fail("this node lists " + nodes_text(listed()) + " as founders, but " +
-                                   nodes_text(ids_of(record.members)) +
-                                   " founded the cluster. Give each node the same list");
+                                   nodes_text(record.ids()) + " founded the cluster. Give each node the same list");
         callbacks_.persist(record, [this, record] {
             opened().adopt(record);
             known_.found(record);
